@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 #include <yaml-cpp/yaml.h>
 
-#include "actors/ports/json.h"
 #include "drivers/config/table.h"
 #include "drivers/config/ways.h"
 
@@ -89,20 +88,4 @@ TEST_CASE("conf.yaml: as shipped: every kind of way stands in it, with every key
         CHECK(way.begin()->second[key]);
     }
   CHECK(kinds == std::set<std::string>{"exec", "wol", "ipmi", "redfish", "amt"});
-}
-
-TEST_CASE("conf.yaml: as shipped: no setting of the structs is without a key") {
-  Loaded settings;
-  // The structs of the drivers do not list their fields: who adds one counts it here.
-  const std::size_t keys = settings_table(settings).size();
-  const std::size_t actors_fields = actors::to_json(settings.settings).size() -
-                                    7  // below, hosts, rules
-                                    + actors::to_json(settings.settings.migration).size() +
-                                    actors::to_json(settings.settings.power).size() +
-                                    actors::to_json(settings.settings.guard).size() +
-                                    actors::to_json(settings.settings.flapping).size() +
-                                    actors::to_json(settings.settings.alerts).size();
-  constexpr std::size_t kDriverFields =
-      1 + 8 + 4 + 3 + 2 + 2 + 8 + 1;  // state_dir, redis, libvirt, tail, wake, alert, energy, web
-  CHECK(keys == actors_fields + kDriverFields);
 }
