@@ -6,13 +6,19 @@
 #include "tools/commands/commands.h"
 
 int main(int argc, char** argv) try {
-  CLI::App app{"nemuri: keeps only as many hosts of a KVM/libvirt cluster awake as its VMs need"};
+  CLI::App app{"nemuri: keeps only as many hosts of a KVM/libvirt cluster awake as its VMs need",
+               "nemuri"};
   app.require_subcommand(1);
-  app.footer("Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.");
+  app.footer(
+      "You can also write:\n"
+      "    nemuri vm list|create|place|start|migrate|stop|destroy\n"
+      "    nemuri host list|add|maintenance|ready|sleep|wake\n\n"
+      "Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.");
   int exit_code = 0;
   commands::add_all(app, exit_code);
   try {
-    app.parse(argc, argv);
+    const auto words = commands::without_noun({argv + 1, argv + argc});
+    app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : 2;
   }

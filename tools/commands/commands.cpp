@@ -1,6 +1,7 @@
 #include "tools/commands/commands.h"
 
 #include <cstdio>
+#include <map>
 
 #include "tools/commands/options.h"
 
@@ -10,6 +11,24 @@ void add_version(CLI::App& app, int&) {
   app.add_subcommand("version", "Prints the version")->callback([] {
     std::puts("nemuri " NEMURI_VERSION);
   });
+}
+
+std::vector<std::string> without_noun(std::vector<std::string> words) {
+  if (words.size() < 2) return words;
+  const std::map<std::string, std::vector<std::string>> other_names{
+      {"vm list", {"status"}},
+      {"vm destroy", {"stop", "--now"}},
+      {"host list", {"status"}},
+      {"host add", {"join"}},
+      {"host ready", {"maintenance", "--end"}}};
+  if (const auto name = other_names.find(words[0] + ' ' + words[1]); name != other_names.end()) {
+    words.erase(words.begin(), words.begin() + 2);
+    words.insert(words.begin(), name->second.begin(), name->second.end());
+    return words;
+  }
+  const auto noun = words.begin() + (words[0] == "explain" && words.size() > 2 ? 1 : 0);
+  if (*noun == "vm" || *noun == "host") words.erase(noun);
+  return words;
 }
 
 void add_all(CLI::App& app, int& exit_code) {

@@ -4,6 +4,7 @@
 
 #include <CLI/CLI.hpp>
 #include <string>
+#include <vector>
 
 namespace commands {
 
@@ -14,6 +15,8 @@ inline constexpr int kBadUsage = 2;
 int run_doctor(const std::string& config_file);
 
 void add_all(CLI::App& app, int& exit_code);
+/// Turns `vm start web1` into `start web1`, `host ready h1` into `maintenance --end h1`, and so on.
+std::vector<std::string> without_noun(std::vector<std::string> words);
 
 void add_run(CLI::App& app, int& exit_code);
 /// Wrong options of it are a CLI::ParseError, as it has a file of options too.
