@@ -346,14 +346,18 @@ libvirt:
   reconnect_longest: 10s
 
 # --------------------------------------------------------------------------------------------------
-# The socket for `nemuri tail` and `nemuri status`. All settings of this section need a restart.
+# The sockets for `nemuri tail`, `nemuri status` and commands. All settings of this section need a restart.
 
 tail:
   # Path of the socket. Empty: nemuri.sock in state_dir.
   socket: ""
 
-  # Members of this group may read the tail and the status. Empty: the group that runs nemuri.
+  # Members of this group may read the tail and the status. Empty: only root and the user that runs nemuri.
   group: ""
+
+  # Members of this group may give commands, such as `nemuri migrate`. Commands have a second socket beside the first.
+  # Trust these people like root on all hosts, because they can create any VM. Empty: no group.
+  operators: ""
 
   # Memory for old lines, for `nemuri tail --since`. [0B..16GiB]
   history_bytes: 16MiB

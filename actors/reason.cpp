@@ -186,6 +186,20 @@ constexpr auto kRows = std::to_array<Row>({
       "migration, "
       "first type `virsh domjobabort --postcopy` on the source"}},
     {not_started, {"not_started", "was not started on {about}: {detail}"}},
+    {start_asked, {"start_asked", "will be started on {about}, as you asked"}},
+    {start_needs_room,
+     {"start_needs_room",
+      "waits until other VMs have left {about}, which has too little free memory"}},
+    {makes_room, {"makes_room", "leaves, so that a VM can start on {about}"}},
+    {makes_no_room,
+     {"makes_no_room",
+      "a VM cannot start on {about} yet, because {detail} has no place on another host"}},
+    {start_done, {"start_done", "was started on {about}"}},
+    {stop_asked,
+     {"stop_asked",
+      "was told to stop, and is not moved meanwhile; if its guest does not react, use nemuri stop "
+      "--now"}},
+    {not_stopped, {"not_stopped", "may still run on {about}: {detail}"}},
     {runs_on_both,
      {"runs_on_both",
       "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "

@@ -32,9 +32,13 @@ struct LibvirtSettings {
   reactor::Duration reconnect_longest{10'000};
 };
 
+/// The path of the socket for commands is that of the tail socket with this at its end.
+inline constexpr const char* kCommandSocketEnd = ".commands";
+
 struct TailSettings {
-  std::string socket;                               ///< empty: `state_dir`/nemuri.sock
-  std::string group;                                ///< of the socket; empty: unchanged
+  std::string socket;     ///< empty: `state_dir`/nemuri.sock
+  std::string group;      ///< of the socket; empty: none
+  std::string operators;  ///< group of the socket for commands; empty: none
   std::int64_t history_bytes = 16LL * 1024 * 1024;  ///< kept for --since
 };
 

@@ -1,5 +1,6 @@
 #include "actors/controller/controller.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/ports/text.h"
@@ -126,8 +127,20 @@ void Controller::settings_changed(Settings settings, std::string difference) {
   put(input::NewSettings{std::move(settings), std::move(difference)});
 }
 
-void Controller::drill(std::vector<HostId> hosts) {
-  put(input::DrillAsked{std::move(hosts)});
+void Controller::command(Input input) {
+  put(std::move(input));
+  end_turn();
+}
+
+// First drops the definitions of earlier commands that are over.
+void Controller::create(input::CreateAsked vm, std::string xml) {
+  std::erase_if(definitions_, [this](const auto& kept) {
+    return std::ranges::none_of(director_.pool().hosts, [&](const auto& host) {
+      return host.second.to_start.contains(kept.first);
+    });
+  });
+  definitions_[vm.vm] = std::move(xml);
+  command(std::move(vm));
 }
 
 void Controller::linked(const HostId& host, ports::HostLook look) {
@@ -289,7 +302,8 @@ void Controller::carry_out(const effect::Act& effect) {
 
 void Controller::done(const effect::Act& effect, std::optional<input::Failure> failure) {
   const bool starts = effect.act == ports::DomainAct::start;
-  if (starts || (failure && effect.act == ports::DomainAct::destroy))
+  const bool ends = effect.act == ports::DomainAct::destroy || stops(effect.act);
+  if (starts || (failure && ends))
     put(input::ActDone{effect.host, effect.vm, effect.act, std::move(failure)});
 }
 
@@ -299,10 +313,19 @@ void Controller::carry_out(const effect::StartAnew& effect) {
       put(input::ActDone{effect.host, effect.vm, ports::DomainAct::start, failure});
   };
   ports_.stream.read_definition(effect.vm, [this, effect, finish](const Result<std::string>& xml) {
-    if (xml.ok()) return ports_.hypervisor.start(effect.host, xml.value(), finish);
+    if (xml.ok())
+      return ports_.hypervisor.start(effect.host, xml.value(), ports::Definition::leave, finish);
     const bool none = xml.error().code == Errc::refused;
     finish(Error{none ? Errc::refused : Errc::busy, xml.error().detail});
   });
+}
+
+void Controller::carry_out(const effect::Create& effect) {
+  ports_.hypervisor.start(
+      effect.host, definitions_[effect.vm], ports::Definition::add,
+      [this, effect](const Result<Unit>& result) {
+        done({effect.host, effect.vm, ports::DomainAct::start}, failure_of(result));
+      });
 }
 
 void Controller::carry_out(const effect::GiveOrder& effect) {
@@ -333,19 +356,21 @@ void Controller::carry_out(const effect::SendAlert& effect) {
 void Controller::refuse(const Effect& effect, const Error& why) {
   const input::Failure failure{why.code == Errc::outcome_unknown ? Errc::unreachable : why.code,
                                why.detail};
+  const input::Failure not_tried{Errc::busy, why.detail};
   if (const auto* keep = std::get_if<effect::KeepDefinition>(&effect)) {
     put(input::DefinitionDone{keep->migration, failure});
   } else if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect)) {
-    put(input::DefinitionDone{mark->migration, input::Failure{Errc::busy, why.detail}});
+    put(input::DefinitionDone{mark->migration, not_tried});
   } else if (const auto* migrate = std::get_if<effect::Migrate>(&effect)) {
-    put(input::MigrateDone{migrate->migration, input::Failure{Errc::busy, why.detail}});
+    put(input::MigrateDone{migrate->migration, not_tried});
   } else if (const auto* resume = std::get_if<effect::ResumePostcopy>(&effect)) {
-    put(input::ResumeDone{resume->migration, input::Failure{Errc::busy, why.detail}});
+    put(input::ResumeDone{resume->migration, not_tried});
   } else if (const auto* act = std::get_if<effect::Act>(&effect)) {
-    done(*act, input::Failure{Errc::busy, why.detail});
+    done(*act, not_tried);
   } else if (const auto* anew = std::get_if<effect::StartAnew>(&effect)) {
-    put(input::ActDone{anew->host, anew->vm, ports::DomainAct::start,
-                       input::Failure{Errc::busy, why.detail}});
+    put(input::ActDone{anew->host, anew->vm, ports::DomainAct::start, not_tried});
+  } else if (const auto* create = std::get_if<effect::Create>(&effect)) {
+    put(input::ActDone{create->host, create->vm, ports::DomainAct::start, not_tried});
   } else if (const auto* order = std::get_if<effect::GiveOrder>(&effect)) {
     put(input::OrderDone{order->host, order->order.kind, std::nullopt, why.detail,
                          order->order.vm});

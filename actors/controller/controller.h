@@ -39,21 +39,10 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void tick() { put(input::Ticked{}); }
   void end_turn();
   void settings_changed(Settings settings, std::string difference);
-  /// Tests that these hosts wake, one after the other.
-  void drill(std::vector<HostId> hosts);
-  /// Begins or ends the maintenance of a host.
-  void maintain(HostId host, bool on, std::optional<reactor::Instant> until) {
-    put(input::MaintenanceAsked{std::move(host), on, until});
-  }
-  /// The host stays awake for power.after_hand.
-  void want(HostId host) { put(input::HostWanted{std::move(host)}); }
-  /// It may sleep at once.
-  void release(HostId host) { put(input::HostReleased{std::move(host)}); }
-  /// Starts nothing new until then, or until resume().
-  void pause(std::optional<reactor::Instant> until) { put(input::PauseAsked{true, until}); }
-  void resume() { put(input::PauseAsked{false, {}}); }
-  void move(VmId vm, HostId to) { put(input::MoveAsked{vm, std::move(to)}); }
-  void start(VmId vm, HostId on) { put(input::StartAsked{vm, std::move(on)}); }
+  /// A command of an operator. It gets a turn at once, so that the next command sees its result.
+  void command(Input input);
+  /// The same for a new VM with this definition.
+  void create(input::CreateAsked vm, std::string xml);
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
@@ -108,6 +97,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void done(const effect::Act& effect, std::optional<input::Failure> failure);
   void carry_out(const effect::ResumePostcopy& effect);
   void carry_out(const effect::StartAnew& effect);
+  void carry_out(const effect::Create& effect);
   void carry_out(const effect::KeepRecord& effect);
   void carry_out(const effect::ReadRecord& effect);
   void carry_out(const effect::GiveOrder& effect);
@@ -124,6 +114,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   Journal journal_;
   std::vector<Input> inbox_;
   std::map<std::string, std::int64_t> reached_;
+  std::map<VmId, std::string> definitions_;  ///< of VMs that are to be created
   /// Looks under way; true: one more is wanted.
   std::map<std::pair<HostId, VmId>, bool> looks_;
   bool leading_ = false;

@@ -164,21 +164,20 @@ class Explanation {
   Json lines_ = Json::array();
 };
 
-using Known = std::pair<const VmId, Vm>;
+}  // namespace
 
-Result<const Known*> find_vm(const Pool& pool, const std::string& name) {
-  if (const auto id = VmId::parse(name); id && pool.vms.contains(*id)) return &*pool.vms.find(*id);
-  const Known* found = nullptr;
-  for (const Known& known : pool.vms) {
-    if (known.second.name != name) continue;
+// A UUID is never taken for a name, so that no VM can take the place of another.
+Result<VmId> find_vm(const Pool& pool, const std::string& name) {
+  const auto uuid = VmId::parse(name);
+  std::optional<VmId> found;
+  for (const auto& [id, vm] : pool.vms) {
+    if (uuid ? id != *uuid : vm.name != name) continue;
     if (found) return Error{Errc::refused, "several VMs are called '" + name + "'; use the UUID"};
-    found = &known;
+    found = id;
   }
-  if (found) return found;
+  if (found) return *found;
   return Error{Errc::refused, "no VM that runs is called '" + name + "'"};
 }
-
-}  // namespace
 
 Result<Json> explanation_of(Instant now, const Director& director, const std::string& name) {
   const Pool& pool = director.pool();
@@ -186,32 +185,33 @@ Result<Json> explanation_of(Instant now, const Director& director, const std::st
     return Explanation{now, director}.of(host->second);
   const auto vm = find_vm(pool, name);
   if (!vm.ok()) return vm.error();
-  return Explanation{now, director}.of(vm.value()->first, vm.value()->second);
+  return Explanation{now, director}.of(vm.value(), pool.vms.at(vm.value()));
 }
 
 Result<Destination> destination_of(Instant now, const Director& director, const std::string& vm,
                                    const HostId& host) {
   const auto found = find_vm(director.pool(), vm);
   if (!found.ok()) return found.error();
-  return Explanation{now, director}.destination(found.value()->first, host);
+  return Explanation{now, director}.destination(found.value(), host);
 }
 
-Result<const Host*> host_for(const Director& director, Kib memory, const HostId& host) {
-  constexpr Mcores kBootsWith{1'000};
-  const Pool& pool = director.pool();
+Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId& host) {
+  const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
+  if (const std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
+    return no(why);
+  const Rulebook rules{pool};
   if (host.text.empty()) {
-    const Rulebook rules{pool};
-    const Host* best = Rooms{pool, rules}.place(Load{kBootsWith, memory});
-    if (!best)
-      return Error{Errc::refused,
-                   "no host has a free core and the memory for another VM; you can choose a host "
-                   "with --on"};
-    return best;
+    if (const Host* best = Rooms{pool, rules}.place(vm)) return best->plan.name;
+    return no(
+        "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
+        "room there");
   }
   const auto named = pool.hosts.find(host);
   if (named == pool.hosts.end() || !wait_for(named->second))
-    return Error{Errc::refused, host.text + " is not in the pool, or cannot be used now"};
-  return &named->second;
+    return no(host.text + " is not in the pool, or cannot be used now");
+  if (const auto rule = rules.forbids(vm, named->second))
+    return no("a rule forbids " + host.text + " (" + *rule + ")");
+  return host;
 }
 
 }  // namespace actors

@@ -5,6 +5,9 @@
 
 namespace actors {
 
+/// A running VM by its name or UUID. Errors: refused (no such VM, or several).
+reactor::Result<VmId> find_vm(const Pool& pool, const std::string& name);
+
 /// {"type":"explanation","name":..,"state":..,"for_ms":..,"lines":[{"about":..,"why":..},..]}
 /// `name`: a host, or the name or UUID of a VM. Errors: refused (no such name, or several VMs).
 reactor::Result<Json> explanation_of(reactor::Instant now, const Director& director,
@@ -20,6 +23,6 @@ reactor::Result<Destination> destination_of(reactor::Instant now, const Director
                                             const std::string& vm, const HostId& host);
 
 /// For `nemuri create`: where a new VM has room. `host` is empty: the best one. Errors: refused.
-reactor::Result<const Host*> host_for(const Director& director, Kib memory, const HostId& host);
+reactor::Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId& host);
 
 }  // namespace actors

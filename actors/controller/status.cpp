@@ -178,7 +178,7 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   if (host.record.in_maintenance())
     out["why_not"] = "its host is in maintenance; `nemuri maintenance --end " +
                      host.plan.name.text + "` ends that";
-  else if (host.start_late && host.to_start.contains(vm))
+  else if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
     out["why_not"] = "libvirt still starts it";
   else if (!host.linked && host.actor.state() == HostState::silent)
     out["why_not"] = "its host does not answer";

@@ -55,6 +55,7 @@ void Director::feed_hosts() {
     if (const auto until = host->record.maintenance_until(); until && stage_.now >= *until)
       take(input::MaintenanceAsked{host->plan.name, false});
     hosts_.feed(*host);
+    commands_.go_on(*host);
     if (ticked_) tick(*host);
     note_due(*host);
   }

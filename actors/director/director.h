@@ -10,6 +10,7 @@
 #include "actors/director/kept_moves.h"
 #include "actors/director/moves.h"
 #include "actors/director/samples.h"
+#include "actors/director/vm_commands.h"
 
 namespace actors {
 
@@ -69,7 +70,9 @@ class Director {
   void take(const input::HostReleased& event) { hosts_.release(event.host); }
   void take(const input::PauseAsked& event) { guard_.take(event); }
   void take(const input::MoveAsked& event) { moves_.take(event); }
-  void take(const input::StartAsked& event) { hosts_.take(event); }
+  void take(const input::CreateAsked& event) { commands_.take(event); }
+  void take(const input::StartAsked& event) { commands_.take(event); }
+  void take(const input::StopAsked& event) { commands_.take(event); }
   void take(const input::Linked& event) {
     readiness_.take(event);
     sightings_.take(event);
@@ -80,6 +83,7 @@ class Director {
     sightings_.take(event);
   }
   void take(const input::LookDone& event) {
+    commands_.take(event);
     readiness_.take(event);
     sightings_.take(event);
   }
@@ -91,7 +95,7 @@ class Director {
   void take(const input::ResumeDone& event) { migrations_.take(event); }
   void take(const input::ActDone& event) {
     migrations_.take(event);
-    hosts_.take(event);
+    commands_.take(event);
   }
   void take(const input::Leading& event);
   void take(const input::Blind& event) { guard_.take(event); }
@@ -118,6 +122,7 @@ class Director {
   Stage stage_;
   PoolGuard guard_{stage_};
   Vms vms_{stage_};
+  VmCommands commands_{stage_, vms_};
   Surveys surveys_{stage_, vms_};
   Links links_{stage_, surveys_};
   Readiness readiness_{stage_, guard_};

@@ -140,7 +140,6 @@ struct ResumePostcopy : OfCall {
   static constexpr bool kConsequences = true;
 };
 
-/// On one host of a migration.
 struct Act {
   static constexpr auto kKind = "act"sv;
   static constexpr bool kConsequences = true;
@@ -156,6 +155,12 @@ struct Act {
 /// From its kept definition.
 struct StartAnew : OfDomain {
   static constexpr auto kKind = "start_anew"sv;
+  static constexpr bool kConsequences = true;
+};
+
+/// Defines and starts the VM of an input::CreateAsked.
+struct Create : OfDomain {
+  static constexpr auto kKind = "create"sv;
   static constexpr bool kConsequences = true;
 };
 
@@ -226,7 +231,8 @@ using Effect =
     std::variant<effect::ReadHello, effect::OpenLink, effect::CloseLink, effect::LookAt,
                  effect::Search, effect::Survey, effect::ReadPower, effect::KeepDefinition,
                  effect::MarkDefinition, effect::DropDefinition, effect::ReadMoves, effect::Migrate,
-                 effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::KeepRecord,
-                 effect::ReadRecord, effect::GiveOrder, effect::WakeHost, effect::SendAlert>;
+                 effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
+                 effect::KeepRecord, effect::ReadRecord, effect::GiveOrder, effect::WakeHost,
+                 effect::SendAlert>;
 
 }  // namespace actors

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/pool/passing.h"
-#include "actors/ports/text.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -113,105 +111,6 @@ void Hosts::feed(Host& host) {
   if (down && host.use.residents.empty()) tell(host, SaidDown{});
   tell(host, readiness_.needs_of(host));
   say_why_awake(host);
-  start_wanted(host);
-}
-
-void Hosts::take(const input::StartAsked& event) {
-  Host* host = pool_.find(event.host);
-  if (!host) return;
-  host->to_start.try_emplace(event.vm, StartStep::wanted);
-  stage_.touch_use(*host);
-  ask_hosts(*host, event.vm, true);
-}
-
-// Somebody may start the VM on another host in the same moment, or may have done so just as that
-// host fell asleep. A host that sleeps during its maintenance cannot be asked.
-void Hosts::ask_hosts(const Host& starts, const VmId& vm, bool wake) {
-  for (auto& [id, host] : pool_.hosts) {
-    const bool answers = host.linked || (wake && !host.record.in_maintenance());
-    if ((wake && &host == &starts) || !answers || !host.record.is_shut_off(vm)) continue;
-    stage_.may_run(vm, host);
-    if (host.linked) stage_.ask(effect::LookAt{id, vm});
-  }
-}
-
-// Until a VM has started, it counts as one that needs the host. So the host is woken, and does not
-// sleep meanwhile. Somebody else may have started the VM since the operator asked, or removed its
-// saved memory, so the hosts are asked once more. libvirt gets one start at a time, because a busy
-// host needs seconds for each.
-void Hosts::start_wanted(Host& host) {
-  const HostState state = host.actor.state();
-  const bool comes =
-      state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  if (host.to_start.empty() || (comes && !host.record.in_maintenance())) return;
-  const std::map<VmId, StartStep> all = host.to_start;
-  const auto starts = [](const auto& vm) { return vm.second == StartStep::ordered; };
-  if (const auto first = std::ranges::find_if(all, starts); first != all.end())
-    return look_if_started(host, first->first);
-  for (const auto& [vm, step] : all) {
-    if (state != HostState::awake || !host.linked) {
-      refuse_start(host, vm, "the host is " + std::string{name_of(state)});
-    } else if (host.record.in_maintenance()) {
-      refuse_start(host, vm, "the host is in maintenance");
-    } else if (const auto other = may_run_on(pool_, vm)) {
-      if (!is_asked(pool_, *other, vm)) refuse_start(host, vm, why_not_start(pool_, vm, *other));
-    } else if (step == StartStep::wanted) {
-      host.to_start[vm] = StartStep::checked;
-      ask_hosts(host, vm, false);
-      stage_.touch_use(host);
-    } else if (const std::string why = why_not_without_memory(host, vm); !why.empty()) {
-      refuse_start(host, vm, why);
-    } else {
-      host.to_start[vm] = StartStep::ordered;
-      return stage_.ask(effect::Act{host.plan.name, vm, ports::DomainAct::start});
-    }
-  }
-}
-
-// A start can take minutes, for example if libvirt loads much saved memory.
-void Hosts::look_if_started(Host& host, const VmId& vm) {
-  if (!host.start_late) return;
-  if (host.use.residents.contains(vm)) {
-    host.to_start.erase(vm);
-    host.start_late.reset();
-  } else if (stage_.now >= *host.start_late) {
-    refuse_start(host, vm, "libvirt has not started it in time, and still may");
-  }
-}
-
-void Hosts::take(const input::ActDone& event) {
-  constexpr Duration kStartTakes{120'000};
-  Host* host = pool_.find(event.host);
-  if (!host || !host->to_start.contains(event.vm)) return;
-  if (event.failure && event.failure->code == reactor::Errc::outcome_unknown) {
-    host->start_late = stage_.now + kStartTakes;
-    return stage_.ask(effect::LookAt{event.host, event.vm});
-  }
-  if (event.failure) {
-    // libvirt does not say if a VM that is off was moved.
-    for (const auto& [id, other] : pool_.hosts)
-      if (other.linked) stage_.ask(effect::LookAt{id, event.vm});
-    return refuse_start(*host, event.vm, in_quotes(event.failure->detail));
-  }
-  host->to_start.erase(event.vm);
-  stage_.may_run(event.vm, *host);
-}
-
-void Hosts::refuse_start(Host& host, const VmId& vm, std::string why) {
-  host.to_start.erase(vm);
-  host.start_late.reset();
-  stage_.touch_use(host);
-  const std::map<VmId, std::string> names = host.record.shut_off();
-  const auto name = names.find(vm);
-  const std::string state{name_of(VmState::gone)};
-  stage_.say({ActorKind::vm,
-              vm.text(),
-              name == names.end() ? vm.text() : name->second,
-              state,
-              state,
-              {.code = not_started, .about = host.plan.name.text, .detail = std::move(why)},
-              {},
-              host.plan.name.text});
 }
 
 // Nothing needs the host, and still it is not put to sleep. Each reason is said once.

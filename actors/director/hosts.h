@@ -25,9 +25,6 @@ class Hosts {
   void release(const HostId& id);
   /// An earlier controller knew that a person uses the host.
   void recall_use(const HostId& id);
-  /// Wakes the host if it sleeps, and starts the VM there.
-  void take(const input::StartAsked& event);
-  void take(const input::ActDone& event);
   // Results of the actor's orders and wakes.
   void take(const input::AgentReply& event);
   void take(const input::OrderDone& event);
@@ -39,11 +36,6 @@ class Hosts {
   void act(Host& host, const HostEffect& effect);
   void give(Host& host, ports::OrderKind kind);
   void say_why_awake(Host& host);
-  /// `wake`: also those that sleep.
-  void ask_hosts(const Host& starts, const VmId& vm, bool wake);
-  void start_wanted(Host& host);
-  void look_if_started(Host& host, const VmId& vm);
-  void refuse_start(Host& host, const VmId& vm, std::string why);
 
   Stage& stage_;
   Pool& pool_;

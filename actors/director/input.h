@@ -170,7 +170,7 @@ struct ResumeDone : CallDone {
   static constexpr auto kKind = "resume_returned"sv;
 };
 
-/// A domain was started, or not; or it was not destroyed.
+/// A domain was started, or not; or it could not be destroyed or stopped.
 struct ActDone {
   static constexpr auto kKind = "act_done"sv;
   HostId host;
@@ -249,6 +249,30 @@ struct StartAsked {
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("vm", self.vm)("host", self.host);
+  }
+};
+
+/// An operator creates a VM. Its definition may contain passwords, so it is not in the journal.
+struct CreateAsked {
+  static constexpr auto kKind = "create_asked"sv;
+  VmId vm;
+  HostId host;
+  std::string name;
+  Kib memory;
+  template <class Archive, class Self>
+  static void fields(Archive& archive, Self& self) {
+    archive("vm", self.vm)("host", self.host)("name", self.name)("memory_kib", self.memory);
+  }
+};
+
+/// An operator stops a VM.
+struct StopAsked {
+  static constexpr auto kKind = "stop_asked"sv;
+  VmId vm;
+  bool at_once = false;  ///< without asking the guest
+  template <class Archive, class Self>
+  static void fields(Archive& archive, Self& self) {
+    archive("vm", self.vm)("at_once", self.at_once);
   }
 };
 
@@ -379,7 +403,7 @@ using Input =
                  input::ActDone, input::OrderDone, input::WakeDone, input::PowerDone,
                  input::RecordRead, input::MovesRead, input::DrillAsked, input::MaintenanceAsked,
                  input::HostWanted, input::HostReleased, input::PauseAsked, input::MoveAsked,
-                 input::StartAsked, input::AlertDone, input::Leading, input::Blind,
-                 input::NewSettings, input::Ticked>;
+                 input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
+                 input::Leading, input::Blind, input::NewSettings, input::Ticked>;
 
 }  // namespace actors

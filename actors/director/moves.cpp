@@ -72,7 +72,8 @@ void Moves::plan() {
 // Before the policy plans, so that it knows of these moves.
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
-    const bool any_reason = host->record.in_maintenance() || !pool_.settings.rules.empty();
+    const bool any_reason =
+        host->record.in_maintenance() || !host->to_start.empty() || !pool_.settings.rules.empty();
     return !any_reason || host->use.residents.empty();
   });
   if (hosts.empty()) return;

@@ -1,5 +1,7 @@
 #include "actors/policy/evacuation.h"
 
+#include <algorithm>
+
 #include "actors/policy/rooms.h"
 #include "actors/ports/text.h"
 
@@ -12,14 +14,22 @@ struct Need {
   Reason leaves, stays;
 };
 
-std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Planned& planned,
+bool start_needs_room(const Room& room) {
+  const auto waits = [](const auto& vm) { return vm.second.step == StartStep::no_room; };
+  return room.used.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
+}
+
+std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Rooms& rooms,
                               const Host& host, const VmId& vm) {
   const std::string& there = host.plan.name.text;
   const std::string name = as_name(pool.name_of_vm(vm));
   if (host.record.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  const auto rule = rules.broken_by(vm, planned);
+  if (host.order && start_needs_room(rooms.of(host)))
+    return Need{{.code = ReasonCode::makes_room, .about = there},
+                {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
+  const auto rule = rules.broken_by(vm, rooms.planned());
   if (!rule) return std::nullopt;
   return Need{
       {.code = ReasonCode::rule_broken, .about = there, .detail = *rule},
@@ -40,7 +50,7 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
       const VmActor& actor = pool.vms.at(vm).actor;
       const bool stays = actor.state() == VmState::unmanaged && !host->record.in_maintenance();
       if (!stays && (actor.state() != VmState::resting || actor.fixed(now))) continue;
-      auto need = why_leave(pool, rules, rooms.planned(), *host, vm);
+      auto need = why_leave(pool, rules, rooms, *host, vm);
       if (!need) continue;
       const Host* to = stays ? nullptr : rooms.place(vm, Partners::follow);
       if (!to) {

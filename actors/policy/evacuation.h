@@ -1,5 +1,5 @@
-// For any policy: VMs that must leave their host, because it is in maintenance or because a rule
-// forbids it. Hosts are woken for them.
+// For any policy: VMs that must leave their host, because it is in maintenance, a rule forbids it,
+// or another VM has to start there. Hosts are woken for them.
 #pragma once
 
 #include "actors/policy/policy.h"

@@ -42,7 +42,8 @@ Rooms::Rooms(const Pool& pool, const Rulebook& rules) : pool_(&pool), rules_(&ru
     rooms_.push_back({.host = host,
                       .used = Load{host->load.needed(), pool.memory_of(*host)} + coming,
                       .most = host->terms.desk.most,
-                      .vms = std::ssize(host->use.residents) + host->desk.tickets_out(),
+                      .vms = std::ssize(host->use.residents) + std::ssize(host->to_start) +
+                             host->desk.tickets_out(),
                       .coming = host->desk.tickets_out() + host->desk.waiting()});
   }
   note_leaving();
@@ -94,11 +95,16 @@ const Host* Rooms::place(const VmId& vm, Partners partners) const {
   });
 }
 
-const Host* Rooms::place(const Load& need) const {
-  return best(need, [&](const Host& host) {
-    return host.hello && !host.desk.misfit(host.terms.desk, need) &&
-           !why_in_doubt(*pool_, host.plan.name);
-  });
+// Nobody knows yet how much CPU the VM needs. It gets a free core if a host has one.
+const Host* Rooms::place(const ports::VmNeeds& vm) const {
+  const auto may_go_to = [&](const Host& host) {
+    const auto& most = host.terms.desk.vms;
+    return host.hello && (!most || of(host).vms < *most) && !why_in_doubt(*pool_, host.plan.name) &&
+           !rules_->forbids(vm, host);
+  };
+  const Kib memory = pool_->least_memory(vm.memory);
+  const Host* with_core = best({Mcores{1'000}, memory}, may_go_to);
+  return with_core ? with_core : best({{}, memory}, may_go_to);
 }
 
 std::array<std::int64_t, 6> Rooms::cost_of(const Room& room, const Load& need) const {

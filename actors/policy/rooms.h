@@ -38,7 +38,7 @@ class Rooms {
   /// that is ready first. Null: no host can take the VM.
   const Host* place(const VmId& vm, Partners partners) const;
   /// The same for a VM that does not exist yet.
-  const Host* place(const Load& need) const;
+  const Host* place(const ports::VmNeeds& vm) const;
 
  private:
   template <class May>

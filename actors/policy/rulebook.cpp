@@ -84,6 +84,19 @@ std::optional<std::string> Rulebook::forbids(const VmId& vm, const Host& to, Par
   return std::nullopt;
 }
 
+std::optional<std::string> Rulebook::forbids(const ports::VmNeeds& vm, const Host& to) const {
+  std::vector<std::string> words = vm.labels;
+  words.push_back(vm.vm.text());
+  for (const auto& [rule, vms, on_host] : entries_) {
+    if (!is_named(rule->vms, vm.name, words)) continue;
+    const std::int64_t there = on_host.contains(to.plan.name) ? on_host.at(to.plan.name) : 0;
+    if (!allows(*rule, to.plan)) return only_there(*rule);
+    if (rule->at_most > 0 && there >= rule->at_most) return at_most(*rule);
+    if (rule->together && there == 0 && !vms.empty()) return together(*rule);
+  }
+  return std::nullopt;
+}
+
 bool Rulebook::has_partners(const VmId& vm) const {
   return std::ranges::any_of(entries_, [&](const Entry& entry) {
     return entry.rule->together && entry.vms.size() > 1 && entry.has(vm);

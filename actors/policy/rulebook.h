@@ -26,6 +26,8 @@ class Rulebook {
   /// The rule that forbids this move; none: it is allowed.
   std::optional<std::string> forbids(const VmId& vm, const Host& to, Partners partners,
                                      const Planned& planned = {}) const;
+  /// The same for a VM that does not exist yet.
+  std::optional<std::string> forbids(const ports::VmNeeds& vm, const Host& to) const;
   /// A rule keeps the VM together with others.
   bool has_partners(const VmId& vm) const;
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the

@@ -136,16 +136,22 @@ Kib Pool::memory_of(const VmId& id) const {
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
   if (settings.memory_overcommit_pct == 100 || used.count == 0) return vm.max_memory;
-  const std::int64_t least = vm.max_memory.count * 100 / settings.memory_overcommit_pct;
+  const std::int64_t least = least_memory(vm.max_memory).count;
   return {std::min(std::max(used.count * kMarginPct / 100, least), vm.max_memory.count)};
 }
 
+Kib Pool::least_memory(Kib maximum) const {
+  return {std::min(maximum.count, kMostAmount) * 100 / settings.memory_overcommit_pct};
+}
+
 Kib Pool::memory_of(const Host& host) const {
-  if (settings.memory_overcommit_pct == 100) return host.use.memory;
-  Kib sum;
+  Kib starting, running;
+  for (const auto& [vm, start] : host.to_start)
+    if (!host.use.residents.contains(vm)) starting = starting + least_memory(start.memory);
+  if (settings.memory_overcommit_pct == 100) return starting + host.use.memory;
   for (const VmId& vm : host.use.residents)
-    sum = sum + memory_of(vm);
-  return std::max(sum, host.load.memory());
+    running = running + memory_of(vm);
+  return starting + std::max(running, host.load.memory());
 }
 
 bool Pool::short_of_memory(const Host& host) const {

@@ -44,12 +44,28 @@ struct Terms {
 enum class StartStep {
   wanted,   ///< its host may still sleep
   checked,  ///< its host is awake, and the other hosts were asked once more
-  ordered   ///< libvirt starts it
+  no_room,  ///< other VMs have to leave first
+  ordered,  ///< libvirt starts it
+  late,     ///< libvirt has not answered in time
+  started   ///< libvirt says that it runs, but no look has shown it yet
 };
 constexpr auto names(StartStep) {
   using namespace std::string_view_literals;
-  return std::array{"wanted"sv, "checked"sv, "ordered"sv};
+  return std::array{"wanted"sv, "checked"sv, "no_room"sv, "ordered"sv, "late"sv, "started"sv};
 }
+
+struct Start {
+  std::string name;
+  Kib memory{};         ///< maximum; 0: not known yet
+  bool is_new = false;  ///< no host defines the VM yet
+  StartStep step = StartStep::wanted;
+  reactor::Instant until{};  ///< time limit of no_room, late and started
+  template <class Archive, class Self>
+  static void fields(Archive& archive, Self& self) {
+    archive("name", self.name)("memory_kib", self.memory)("is_new", self.is_new);
+    archive("step", self.step)("until", self.until);
+  }
+};
 
 /// A part of a VM on a host, left by a migration that nemuri does not follow.
 struct Part {
@@ -106,9 +122,7 @@ struct Host {
   reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
   std::optional<OrderId> suspend_order;
   HostRecord record;
-  std::map<VmId, StartStep> to_start;  ///< by an operator
-  /// libvirt has not said yet whether the start succeeded. After this time, it probably did not.
-  std::optional<reactor::Instant> start_late{};
+  std::map<VmId, Start> to_start;  ///< by an operator
   /// A VM was lost on its way here. Until then, the host gets no others.
   std::optional<reactor::Instant> shunned_until{};
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
@@ -134,7 +148,7 @@ struct Host {
     archive("passing", self.passing)("look_again", self.look_again);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
     archive("suspend_order", self.suspend_order)("record", self.record);
-    archive("to_start", self.to_start)("start_late", self.start_late);
+    archive("to_start", self.to_start);
     archive("shunned_until", self.shunned_until)("slept_boot", self.slept_boot);
     archive("drill_not_before", self.drill_not_before);
     archive("record_read", self.record_read)("reserve", self.reserve)("said", self.said);
@@ -228,7 +242,9 @@ struct Pool {
 
   /// Memory that a host must have for the VM: its maximum, or with memory.overcommit what it uses.
   Kib memory_of(const VmId& id) const;
-  /// The sum for all VMs on the host. At least what the host uses now.
+  /// The same for a VM of this size that uses nothing yet.
+  Kib least_memory(Kib maximum) const;
+  /// The sum for all VMs that run or start on the host. At least what the host uses now.
   Kib memory_of(const Host& host) const;
   /// Its VMs use more memory than was expected, so the host may soon have to swap.
   bool short_of_memory(const Host& host) const;

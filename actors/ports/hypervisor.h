@@ -53,11 +53,22 @@ enum class DomainAct {
   abort,           ///< stops a migration that has not switched; on the source
   switch_over,     ///< switches a running migration to postcopy, if migrate() does not do that
   pause_postcopy,  ///< stops the source's side of a broken postcopy, so that it can be resumed
+  shut_down,       ///< asks the guest to shut down; refused if the VM migrates or has no definition
+  switch_off,      ///< the same without asking the guest
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv, "start"sv,       "destroy"sv,       "undefine"sv,
-                    "abort"sv,   "switch_over"sv, "pause_postcopy"sv};
+  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,   "undefine"sv,  "abort"sv,
+                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv, "switch_off"sv};
 }
+constexpr bool stops(DomainAct act) {
+  return act == DomainAct::shut_down || act == DomainAct::switch_off;
+}
+
+/// What a start from XML does with the definitions of the host.
+enum class Definition {
+  leave,  ///< nothing
+  add     ///< the XML becomes a new one, if the VM starts
+};
 
 class HypervisorListener {
  public:
@@ -104,9 +115,10 @@ class Hypervisor {
   /// outcome_unknown.
   virtual void act(const HostId& host, const VmId& vm, DomainAct act, Done<reactor::Unit> done) = 0;
 
-  /// Starts a domain as describe() wrote it. Errors: refused (it is there already, or can't be
+  /// Starts a domain from its XML. Errors: refused (it is there already, or can't be
   /// started), unreachable, outcome_unknown.
-  virtual void start(const HostId& host, const std::string& xml, Done<reactor::Unit> done) = 0;
+  virtual void start(const HostId& host, const std::string& xml, Definition definition,
+                     Done<reactor::Unit> done) = 0;
 };
 
 }  // namespace actors::ports

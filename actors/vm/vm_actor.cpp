@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
 constexpr std::int64_t kMcoresPerPct = 10;  // of one vCPU
+constexpr Duration kShutsDownWithin{300'000};
 
 bool has_target(VmState state) {
   return state == asking || state == waiting || state == moving || state == stranded;
@@ -86,9 +87,16 @@ VmActor::Next VmActor::on_anywhere(Turn& turn) {
   if (const auto* vanished = turn.get<Vanished>()) return Step{gone, vanished->why};
   if (const auto* event = turn.get<Placed>()) return placed(turn, *event);
   if (const auto* found = turn.get<FoundMoving>(); found && at_rest()) return found_moving(*found);
+  if (turn.get<ToldToStop>() && at_rest()) return told_to_stop(turn);
   if (unmovable_ && at_rest() && state_ != unmanaged) return Step{unmanaged, *unmovable_};
   if (turn.get<Tick>()) return to_and_fro(turn);
   return {};
+}
+
+// If a migration lost the VM now, `on_lost: restart` would start it again.
+VmActor::Step VmActor::told_to_stop(const Turn& turn) {
+  stop_until_ = turn.now + kShutsDownWithin;
+  return {has_target(state_) ? resting : state_, {.code = stop_asked, .clears_at = stop_until_}};
 }
 
 // Reports a change of flapping when the VM is not migrating.
@@ -260,6 +268,7 @@ void VmActor::hold(const Turn& turn) {
 }
 
 std::optional<Reason> VmActor::fixed(Instant now) const {
+  if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < hold_until_) return Reason{.code = held, .clears_at = hold_until_};
   if (now < cool_until_) return cools();
   if (state_ != resting && state_ != asking) return Reason{.code = not_ready};
@@ -273,6 +282,7 @@ Reason VmActor::cools() const {
 
 std::optional<Reason> VmActor::waits(Instant now) const {
   if (unmovable_) return unmovable_;
+  if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();
   if (now < hold_until_) return Reason{.code = held, .clears_at = hold_until_};
   return std::nullopt;

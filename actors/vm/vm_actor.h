@@ -50,6 +50,7 @@ struct Granted {  ///< it has a ticket there
 struct Refused {  ///< it does not move now: no host has room, or there is no need any more
   Reason why;
 };
+struct ToldToStop {};
 struct MigrationBegan {};
 struct FoundMoving {  ///< in a migration that we did not start, or on both hosts of one
   HostId source;
@@ -72,8 +73,8 @@ struct Vanished {
   Reason why;
 };
 using VmEvent =
-    std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused, MigrationBegan,
-                 FoundMoving, CameTo, Stayed, Broke, Vanished, reactor::Tick>;
+    std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused, ToldToStop,
+                 MigrationBegan, FoundMoving, CameTo, Stayed, Broke, Vanished, reactor::Tick>;
 
 enum class VmState {
   unknown,    ///< seen, but its load is not known yet
@@ -115,7 +116,7 @@ class VmActor {
   /// Why nothing may move the VM now; none: it may move.
   std::optional<Reason> fixed(reactor::Instant now) const;
   /// When its last hold or cool-down is over.
-  reactor::Instant free_at() const { return std::max(hold_until_, cool_until_); }
+  reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
   /// True if the VM moves back and forth too often.
@@ -127,7 +128,7 @@ class VmActor {
     archive("motive", self.motive_)("terms", self.terms_)("average", self.average_);
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
-    archive("listed", self.listed_)("refused", self.refused_);
+    archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -152,6 +153,7 @@ class VmActor {
   Next refused(const Turn& turn, const Refused& event);
   Next busy_again(const Turn& turn) const;
   Step granted(const Granted& event);
+  Step told_to_stop(const Turn& turn);
   Step found_moving(const FoundMoving& event);
   Step came(const Turn& turn, const CameTo& event);
   Step stayed(const Turn& turn, const Stayed& event);
@@ -172,6 +174,7 @@ class VmActor {
   std::int64_t vcpus_ = 1;
   reactor::Instant hold_until_{};  ///< after a migration ended or an operator moved it
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
+  reactor::Instant stop_until_{};  ///< its guest has time to shut down
   reactor::Instant retry_at_{};    ///< asks for a ticket again
   std::int64_t failures_ = 0;      ///< in a row
   std::optional<ReasonCode> refused_;  ///< while it asks: why it did not get a ticket the last time

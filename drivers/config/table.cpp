@@ -174,6 +174,7 @@ Table energy(DriverSettings& d) {
 Table tail(TailSettings& t) {
   return {{"tail.socket", Text{&t.socket, bad_socket_path}, kRestart},
           {"tail.group", Text{&t.group, bad_group}, kRestart},
+          {"tail.operators", Text{&t.operators, bad_group}, kRestart},
           {"tail.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi), kRestart}};
 }
 

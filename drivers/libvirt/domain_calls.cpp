@@ -12,6 +12,7 @@
 
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/domain_xml.h"
 
 namespace drivers::libvirt {
 
@@ -169,6 +170,8 @@ std::string_view doing(DomainAct act) {
     case DomainAct::undefine: return "removing the old definition of";
     case DomainAct::abort: return "aborting the migration of";
     case DomainAct::switch_over: return "switching to postcopy";
+    case DomainAct::shut_down:
+    case DomainAct::switch_off: return "stopping";
     case DomainAct::pause_postcopy: break;
   }
   return "stopping the postcopy of";
@@ -211,10 +214,25 @@ int abort_job(const Conn& conn, virDomainPtr domain) {
   return code;
 }
 
+// Somebody may have started or migrated the VM since nemuri decided. Empty: the call may be made.
+std::string why_not(virDomainPtr domain, DomainAct act) {
+  if (domain == nullptr || (act != DomainAct::destroy && !stops(act))) return {};
+  const auto seen = look(domain);
+  if (!seen) return {};
+  const bool whole = !is_part(seen->state) || is_restored(*seen);
+  if (act == DomainAct::destroy) return whole ? "all of the VM is there" : "";
+  if (!whole || seen->job == Job::migration) return "the VM migrates";
+  if (virDomainIsPersistent(domain) != 0) return {};
+  return "libvirt has no permanent definition of it, and would forget it; save one on its host "
+         "with `virsh dumpxml`, and type `virsh define`";
+}
+
 int call(const Conn& conn, virDomainPtr domain, DomainAct act) {
   switch (act) {
     case DomainAct::suspend: return virDomainSuspend(domain);
     case DomainAct::start: return virDomainCreate(domain);
+    case DomainAct::shut_down: return virDomainShutdown(domain);
+    case DomainAct::switch_off:
     case DomainAct::destroy: return virDomainDestroy(domain);
     case DomainAct::undefine: return undefine(domain);
     case DomainAct::abort: return abort_job(conn, domain);
@@ -236,12 +254,8 @@ Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act) {
   }
   const std::string tried = on(doing(act), vm);
   const Domain domain{conn, vm};
-  if (act == DomainAct::destroy && domain.get() != nullptr) {
-    const auto seen = look(domain.get());  // somebody may have started the VM again meanwhile
-    if (seen && (!is_part(seen->state) || is_restored(*seen)))
-      return Error{Errc::refused,
-                   tried + " on this host: not done, because all of the VM is there"};
-  }
+  if (const std::string why = why_not(domain.get(), act); !why.empty())
+    return Error{Errc::refused, tried + " on this host: not done, because " + why};
   if (domain.get() != nullptr && call(conn, domain.get(), act) == 0) return Unit{};
   const Fault fault = last_fault();
   if (!alive(conn) && domain.get() == nullptr)
@@ -260,6 +274,22 @@ Result<Unit> start(const Conn& conn, const std::string& xml) {
   }
   virDomainFree(domain);
   return Unit{};
+}
+
+// libvirt would replace a definition with the same name and UUID without a word.
+Result<Unit> create(const Conn& conn, const std::string& xml) {
+  const auto facts = xml::read_domain(xml);
+  if (!facts || Domain{conn, facts->needs.vm}.get() != nullptr)
+    return Error{Errc::refused, "the host has a VM with this UUID already"};
+  const virDomainPtr domain =
+      virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE);
+  const bool runs = domain != nullptr && virDomainCreate(domain) == 0;
+  const Fault fault = last_fault();
+  if (domain != nullptr && !runs) undefine(domain);
+  if (domain != nullptr) virDomainFree(domain);
+  if (runs) return Unit{};
+  return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "creating the VM", fault,
+                "check its definition and its disks");
 }
 
 // When QEMU itself stops the VM at the end of a precopy, its status is not "paused" but

@@ -36,6 +36,8 @@ reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 reactor::Result<reactor::Unit> act(const Conn& conn, const actors::VmId& vm,
                                    actors::ports::DomainAct act);
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);
+/// Defines the VM and starts it. If it does not start, the definition is removed again.
+reactor::Result<reactor::Unit> create(const Conn& conn, const std::string& xml);
 /// "suspending", "destroying" and so on.
 std::string_view doing(actors::ports::DomainAct act);
 

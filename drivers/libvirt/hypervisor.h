@@ -49,6 +49,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act,
            actors::ports::Done<reactor::Unit> done) override;
   void start(const actors::HostId& host, const std::string& xml,
+             actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 
   /// Why the last attempt to connect to the host failed. Empty: none has failed.

@@ -102,9 +102,10 @@ void LineClient::serve_requests(bool at_end) {
   }
   if (writing_ || broken_ || resting_) return;
   if (at_end && !requests_.empty()) return serve(std::exchange(requests_, {}));
-  if (requests_.size() < buffer_.size()) return;
+  if (requests_.size() < setting_.longest_request) return;
   requests_.clear();
-  if (!std::exchange(skipping_, true)) say_error("the request is longer than 4096 bytes");
+  if (!std::exchange(skipping_, true))
+    say_error("the request is longer than " + std::to_string(setting_.longest_request) + " bytes");
 }
 
 void LineClient::rest(Duration pause) {
@@ -127,8 +128,7 @@ void LineClient::serve(const std::string& line) {
   if (!request.is_object() || !request.contains("op") || !request["op"].is_string())
     return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");
   asked_ = true;
-  const bool may_act = user_ == 0 || user_ == geteuid();
-  if (request["op"] != "tail") return write(setting_.answer(line, may_act) + "\n");
+  if (request["op"] != "tail") return write(setting_.answer(line) + "\n");
   const json since = request.value("since_ms", json(0U));
   if (!since.is_number_unsigned() || since.get<std::uint64_t>() > INT32_MAX * std::uint64_t{1'000})
     return say_error("since_ms is not a number of milliseconds");

@@ -43,8 +43,9 @@ class LineClient {
     const TailLog& log;
     reactor::Duration no_progress;  ///< a client that reads nothing for so long is closed
     std::size_t most_behind;        ///< bytes; a client that is further behind loses lines
+    std::size_t longest_request;
     Budget& budget;
-    std::function<std::string(const std::string&, bool may_act)> answer;
+    std::function<std::string(const std::string&)> answer;
     std::function<void(LineClient&)> leave;
   };
 

@@ -29,6 +29,7 @@ LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer)
                log_,
                options_.no_progress,
                options_.client_bytes,
+               options_.longest_request,
                budget_,
                std::move(answer),
                [this](LineClient& gone) {

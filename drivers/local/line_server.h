@@ -29,15 +29,15 @@ class LineServer {
  public:
   struct Options {
     std::string path;
-    std::string group;  ///< empty: unchanged
+    std::string group;  ///< empty: only our own user may connect
     std::size_t client_bytes =
         4UL * 1024 * 1024;  ///< a client loses lines when more than this waits for it
     std::size_t history_bytes = 16UL * 1024 * 1024;  ///< at least client_bytes are kept
     reactor::Duration no_progress{30'000};  ///< a client that reads nothing for so long is closed
+    std::size_t longest_request = 4'096;
   };
-  /// Answers a request with one line of JSON, without a newline at the end. `may_act` is true for
-  /// root and the user that nemuri runs as. All others may only read.
-  using Answer = std::function<std::string(const std::string& request, bool may_act)>;
+  /// Answers a request with one line of JSON, without a newline at the end.
+  using Answer = std::function<std::string(const std::string& request)>;
 
   LineServer(reactor::Loop& loop, Options options, Answer answer);
   /// Closes all clients and removes the socket's file.

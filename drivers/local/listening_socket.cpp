@@ -63,12 +63,12 @@ std::optional<Error> clear_the_way(const std::string& path) {
 }
 
 std::optional<Error> give_to(const std::string& path, const std::string& group) {
-  if (group.empty()) return {};
   std::array<char, 16UL * 1024> room{};
   struct group entry {};
   struct group* found = nullptr;
   getgrnam_r(group.c_str(), &entry, room.data(), room.size(), &found);
-  if (found == nullptr) return refused(path, "there is no group '" + group + "' (tail.group)");
+  if (found == nullptr)
+    return refused(path, "there is no group '" + group + "' (tail.group, tail.operators)");
   if (lchown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0)
     return failed(path, ("chown to group " + group).c_str());
   return {};
@@ -78,6 +78,7 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
 // that it belongs to by then: nobody else can slip in between.
 std::optional<Error> bind_at(int fd, const std::string& path, const std::string& group) {
   if (fchmod(fd, 0600) != 0 || with_address(bind, fd, path) != 0) return failed(path, "bind");
+  if (group.empty()) return {};
   if (auto error = give_to(path, group)) return error;
   if (chmod(path.c_str(), 0660) != 0) return failed(path, "chmod");
   return {};

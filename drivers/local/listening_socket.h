@@ -15,7 +15,7 @@ struct BoundSocket {
   ino_t inode = 0;  ///< of the socket's file
 };
 
-/// Makes the socket's file, with mode 0660 and this group. Replaces the file of a process that has
+/// Makes the socket's file, for our user and this group. Replaces the file of a process that has
 /// ended. Errors: refused (another process listens there, or it is no socket; no such group; no
 /// permission).
 reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::string& group);

@@ -77,7 +77,7 @@ Error in_use(const std::string& lock) {
 }  // namespace
 
 Result<Holder> Holder::take(const std::string& state_dir) {
-  const auto folder = make_private_folder(state_dir);
+  const auto folder = make_private_folder(state_dir, kPassThrough);
   if (!folder.ok()) return folder.error();
   const std::string path = state_dir + "/lock";
   Fd lock{open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};

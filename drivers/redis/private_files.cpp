@@ -42,7 +42,7 @@ Error bad_password_file(Errc code, const std::string& path, std::string_view why
 
 }  // namespace
 
-Result<Unit> make_private_folder(const std::string& path) {
+Result<Unit> make_private_folder(const std::string& path, unsigned allowed) {
   const auto parent = std::filesystem::path{path}.parent_path();
   std::error_code error;
   if (!parent.empty()) std::filesystem::create_directories(parent, error);
@@ -52,7 +52,7 @@ Result<Unit> make_private_folder(const std::string& path) {
   if (!S_ISDIR(info.st_mode)) return Error{Errc::refused, path + ": not a folder"};
   if (info.st_uid != geteuid())
     return Error{Errc::refused, path + ": belongs to user " + std::to_string(info.st_uid)};
-  if ((info.st_mode & 077U) != 0)
+  if ((info.st_mode & 077U & ~allowed) != 0)
     return Error{Errc::refused, path + ": others may enter it: chmod 700 it"};
   return Unit{};
 }

@@ -9,9 +9,12 @@
 
 namespace drivers::redis {
 
+/// Others may need these rights to reach the sockets in the state folder.
+inline constexpr unsigned kPassThrough = 0011;
+
 /// Creates the folder with mode 0700, and its parents. An existing folder must belong to our user,
-/// and others must have no rights there.
-reactor::Result<reactor::Unit> make_private_folder(const std::string& path);
+/// and others must have no rights there but those in the mode `allowed`.
+reactor::Result<reactor::Unit> make_private_folder(const std::string& path, unsigned allowed = 0);
 
 /// Replaces the file atomically, with mode 0600.
 reactor::Result<reactor::Unit> write_private_file(const std::string& path, std::string_view text);

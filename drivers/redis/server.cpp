@@ -141,7 +141,7 @@ void Server::start(Done<Endpoint> done) {
 // Creates the folders, the secrets and the ACL file.
 Result<Unit> Server::prepare() {
   for (const std::string& folder : {settings_.state_dir, folder_, settings_.state_dir + kSecrets}) {
-    auto made = make_private_folder(folder);
+    auto made = make_private_folder(folder, folder == settings_.state_dir ? kPassThrough : 0);
     if (!made.ok()) return made;
   }
   const auto path = parse_url("unix:" + endpoint_.unix_path);  // checks the length of the path

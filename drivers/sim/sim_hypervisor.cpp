@@ -309,6 +309,8 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm, DomainAct a
     case DomainAct::abort: return migrator_.abort(vm);
     case DomainAct::switch_over: return migrator_.switch_over(vm);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
+    case DomainAct::shut_down:
+    case DomainAct::switch_off: return Error{Errc::refused, "simulated VMs cannot be stopped"};
     case DomainAct::undefine: break;
   }
   if (world_.domain(host, vm)) return Error{Errc::refused, "domain is running"};
@@ -340,10 +342,12 @@ Result<Unit> SimHypervisor::destroy(std::size_t host, std::size_t vm) {
   return Unit{};
 }
 
-void SimHypervisor::start(const HostId& host, const std::string& xml, Done<Unit> done) {
+void SimHypervisor::start(const HostId& host, const std::string& xml, actors::ports::Definition,
+                          Done<Unit> done) {
   ask(host, kStarts, std::move(done), [this, xml](std::size_t place) -> Result<Unit> {
     const auto known = world_.find(vm_of(xml));
-    return known ? start(place, *known) : Error{Errc::refused, "the domain is not known"};
+    return known ? start(place, *known)
+                 : Error{Errc::refused, "simulated hosts run only the VMs of their scenario"};
   });
 }
 

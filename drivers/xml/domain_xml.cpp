@@ -30,9 +30,10 @@ std::int64_t kib(const xml_node& amount, const char* number) {
   const std::string_view unit = amount.attribute("unit").as_string("KiB");
   const std::int64_t count = pugi::xml_text{amount.text()}.as_llong(0);
   const std::int64_t size = *number != '\0' ? amount.attribute(number).as_llong(0) : count;
-  const int factor = unit.starts_with('M') ? 1024 : unit.starts_with('G') ? 1024 * 1024 : 1;
+  const std::size_t prefix = "kKmMgGtT"sv.find(unit.substr(0, 1));
+  const std::int64_t factor = prefix == unit.npos ? 1 : std::int64_t{1} << (prefix / 2 * 10);
   const auto bounded = std::clamp(size, std::int64_t{0}, actors::kMostAmount / factor) * factor;
-  return unit.starts_with('b') ? bounded / 1024 : bounded;
+  return prefix == unit.npos ? bounded / 1024 : bounded;
 }
 
 std::string attribute(const xml_node& node, const char* name) {
@@ -200,6 +201,15 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   out.cpu = read_cpu(domain, needs, host_cpu);
   if (out.cpu) needs.cpu = out.cpu->id;
   return out;
+}
+
+std::string with_uuid(const std::string& xml, const std::string& uuid) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  xml_node domain = document.child("domain");
+  if (domain.child("uuid")) return xml;
+  domain.prepend_child("uuid").text() = uuid.c_str();
+  return text_of(domain);
 }
 
 }  // namespace drivers::xml

@@ -22,4 +22,7 @@ struct DomainFacts {
 /// <cpu> of the host's capabilities. It replaces a CPU in mode host-passthrough. Empty: unknown.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});
 
+/// Adds this UUID to the XML of a domain that has none.
+std::string with_uuid(const std::string& xml, const std::string& uuid);
+
 }  // namespace drivers::xml

@@ -72,7 +72,8 @@ class World {
   actors::Duration copy_takes{2'000};               ///< from the switch to the last page
   std::vector<actors::effect::Migrate> migrations;  ///< all that were ever called
   int aborts = 0;
-  int starts = 0, most_starts = 0;  ///< of VMs, at one time
+  std::vector<actors::effect::Act> stops;  ///< no guest reacts
+  int starts = 0, most_starts = 0;         ///< of VMs, at one time
   reactor::Duration start_takes = 2s;
 
   void add(const std::string& vm, const std::string& host, std::int64_t mcores) {
@@ -164,6 +165,7 @@ class World {
   void carry(const actors::effect::Migrate& effect);
   void carry(const actors::effect::Act& effect) {
     aborts += effect.act == actors::ports::DomainAct::abort ? 1 : 0;
+    if (actors::ports::stops(effect.act)) stops.push_back(effect);
     if (effect.act != actors::ports::DomainAct::start) return;
     most_starts = std::max(most_starts, ++starts);
     actors::input::ActDone done{effect.host, effect.vm, effect.act, std::nullopt};
@@ -176,6 +178,10 @@ class World {
     if (!late) return;
     done.failure = {reactor::Errc::outcome_unknown, "no answer"};
     after(10s, [this, done] { give(done); });
+  }
+  void carry(const actors::effect::Create& effect) {
+    off[effect.vm] = {.name = seen(effect.host.text).to_start.at(effect.vm).name};
+    carry(actors::effect::Act{effect.host, effect.vm, actors::ports::DomainAct::start});
   }
   void carry(const actors::effect::GiveOrder& effect);
   void carry(const actors::effect::WakeHost& effect);

@@ -93,7 +93,8 @@ inline actors::ports::DomainLook World::look(const actors::HostId& host,
     return {.vm = id,
             .state = DomainState::shut_off,
             .has_memory = false,
-            .name = defined->second.name};
+            .name = defined->second.name,
+            .max_memory = defined->second.memory};
   if (found == vms.end()) return {.vm = id};
   const WorldVm& vm = found->second;
   const auto whole = vm.moved_at ? DomainState::running_migrated : DomainState::running;

@@ -96,9 +96,7 @@ void socket(Text text) {
   INVARIANT(write(ends[0], text.data(), text.size()) == std::ssize(text));
   shutdown(ends[0], SHUT_WR);
   reactor::Owned<uv_pipe_t> pipe{new uv_pipe_t{}};
-  reactor::Owned<uv_timer_t> timer{new uv_timer_t{}};
   uv_pipe_init(loop.uv(), pipe.get(), 0);
-  uv_timer_init(loop.uv(), timer.get());
   uv_pipe_open(pipe.get(), ends[1]);
   Budget budget;
   std::unique_ptr<LineClient> client;
@@ -106,10 +104,11 @@ void socket(Text text) {
                                     log,
                                     {},
                                     0,
+                                    4'096,
                                     budget,
-                                    [](const std::string& request, bool) { return request; },
+                                    [](const std::string& request) { return request; },
                                     [&client](LineClient&) { client.reset(); }};
-  client = std::make_unique<LineClient>(setting, std::move(pipe), std::move(timer));
+  client = std::make_unique<LineClient>(setting, std::move(pipe));
   for (std::size_t read = 0; client && read <= text.size(); read += 1'024)
     uv_run(loop.uv(), UV_RUN_NOWAIT);
   client.reset();

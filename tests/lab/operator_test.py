@@ -75,6 +75,7 @@ class Operator(PoolTest):
         self.assertEqual(self.states("new"), {host: "running"})
         self.nemuri("stop", "--now", "new")
         self.virsh(host, "undefine", "new")
+        self.failed_create_leaves_nothing(file)
         with open(file, "w", encoding="utf-8") as out:
             out.write(re.sub(r"<uuid>.*</uuid>", "", definition))
         self.lab("wake", "h2")
@@ -83,6 +84,13 @@ class Operator(PoolTest):
         self.assertIn("a VM 'vm0' is on h1 already", self.nemuri("start", "vm0", code=1))
         self.virsh("h2", "undefine", "vm0")
         self.replay()
+
+    def failed_create_leaves_nothing(self, file):
+        broken = content_of(file).replace("<kernel>", "<kernel>/missing").replace("<name>new", "<name>broken")
+        with open(file, "w", encoding="utf-8") as out:
+            out.write(broken)
+        self.assertIn("/missing", self.nemuri("create", file, code=1))
+        self.assertEqual(self.states("broken"), {})
 
     def one_of_two_creates(self, file):
         """Two operators create the same VM at the same time, on two hosts. Where it is."""

@@ -71,7 +71,7 @@ struct Tail {
   explicit Tail(std::size_t client_bytes = 4 << 20, std::size_t history_bytes = 16 << 20,
                 reactor::Duration no_progress = 30s, reactor::Duration answer_takes = 0ms)
       : server(running.loop, {path, "", client_bytes, history_bytes, no_progress},
-               [answer_takes](const std::string& request, bool) {
+               [answer_takes](const std::string& request) {
                  std::this_thread::sleep_for(answer_takes);
                  return R"({"answer":)" + request + "}";
                }) {

@@ -19,7 +19,7 @@ TEST_CASE("tail socket: the server goes while clients are behind: they see an en
   RunningLoop running;
   std::optional<Client> client;
   {
-    LineServer server{running.loop, {path, ""}, [](const std::string&, bool) { return "{}"; }};
+    LineServer server{running.loop, {path, ""}, [](const std::string&) { return "{}"; }};
     REQUIRE(server.open().ok());
     client.emplace(path);
     client->send("{\"op\":\"tail\"}\n");
@@ -35,11 +35,11 @@ TEST_CASE("tail socket: the server goes while clients are behind: they see an en
   }));
 }
 
-TEST_CASE("tail socket: the file: for owner and group, of the group that is asked for") {
+TEST_CASE("tail socket: the file: only for its owner and the group that is asked for") {
   Tail fixture;
   struct stat made {};
   REQUIRE(stat(fixture.path.c_str(), &made) == 0);
-  CHECK((made.st_mode & 07777) == 0660);
+  CHECK((made.st_mode & 07777) == 0600);
   const struct group* own = getgrgid(getgid());
   REQUIRE(own != nullptr);
   LineServer other{fixture.running.loop, {fixture.path + "2", own->gr_name}, {}};

@@ -3,6 +3,7 @@ import glob
 import json
 import os
 import random
+import shutil
 import signal
 import socket
 import subprocess
@@ -19,17 +20,6 @@ DAY = os.path.join(os.path.dirname(__file__), "..", "scenarios", "paper_day")
 LIMIT = 60  # seconds: for a machine that is busy with other tests
 KILLS = int(os.environ.get("NEMURI_REDIS_KILLS", "3"))  # more by hand
 NOTICED_WITHIN = 3  # seconds
-
-
-STRANGER = """
-import socket, sys
-client = socket.socket(socket.AF_UNIX)
-client.connect(sys.argv[1])
-lines = client.makefile("rw")
-for request in '{"op":"status"}', '{"op":"drill","hosts":["srv1"]}':
-    print(request, file=lines, flush=True)
-    print(lines.readline(), end="")
-"""
 
 
 def anything(dice, depth=0):
@@ -87,7 +77,7 @@ class Live(unittest.TestCase):
     def ask(self, *requests):
         """An answer for each request, on one connection."""
         with socket.socket(socket.AF_UNIX) as client:
-            client.connect(os.path.join(self.state, "nemuri.sock"))
+            client.connect(os.path.join(self.state, "nemuri.sock.commands"))
             client.settimeout(LIMIT)
             with client.makefile("rw") as lines:
                 for request in requests:
@@ -99,8 +89,8 @@ class Live(unittest.TestCase):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
-        keys = ["hosts", "all_empty", "since_ms", "op", "x"]
-        odd = [{"op": dice.choice(["status", "drill", "vm"]),
+        keys = ["hosts", "all_empty", "since_ms", "op", "x", "xml", "name"]
+        odd = [{"op": dice.choice(["status", "drill", "vm", "create", "stop"]),
                 **{key: anything(dice) for key in dice.sample(keys, dice.randrange(4))}}
                for _ in range(150)]
         odd += [{"op": "drill", "all_empty": 1}, {"op": "drill", "hosts": [None]}]
@@ -112,18 +102,30 @@ class Live(unittest.TestCase):
         self.end()
 
     @unittest.skipUnless(os.geteuid() == 0, "needs a second user")
-    def test_who_may_only_read_gets_no_drill(self):
-        self.start("--simulate", self.long_day(), "--state-dir", self.state)
-        self.tail().wait(LIMIT, to="leading")
+    def test_one_group_reads_and_another_gives_commands(self):
+        os.chmod(self.folder.name, 0o711)
+        program, conf = shutil.copy(NEMURI, self.folder.name), os.path.join(self.folder.name, "conf.yaml")
+        with open(conf, "w") as out:
+            json.dump({"state_dir": self.state, "tail": {"group": "users", "operators": "staff"},
+                       "web": {"listen": ""}, "hosts": [{"name": "h1", "may_sleep": False}]}, out)
         path = os.path.join(self.state, "nemuri.sock")
-        for place, mode in ((self.folder.name, 0o711), (self.state, 0o711), (path, 0o666)):
-            os.chmod(place, mode)
-        done = subprocess.run(["/usr/bin/python3", "-c", STRANGER, path], user=65534, group=65534,
-                              extra_groups=[], capture_output=True, text=True, timeout=LIMIT, cwd="/")
-        status, drill = map(json.loads, done.stdout.splitlines())
-        self.assertEqual(status["type"], "status", done.stderr)
-        self.assertIn("only root", drill["error"])
-        self.end()
+
+        def typed(group, *words, **more):
+            return subprocess.run(words, user="nobody", group=group, extra_groups=[], capture_output=True, text=True,
+                                  timeout=LIMIT, cwd="/", env=dict(os.environ, NEMURI_SOCKET=path), **more)
+
+        for _ in range(2):  # the second controller accepts the folder of the first
+            self.start("--config", conf)
+            self.tail().wait(LIMIT, actor="pool")
+            self.assertIn("h1", typed("users", program, "host", "list").stdout)
+            self.assertIn("tail.operators", typed("users", program, "resume").stderr)
+            self.assertIn("socket of their own",
+                          typed("users", "socat", "-t", str(LIMIT), "-", f"UNIX:{path}", input='{"op":"pause"}').stdout)
+            self.assertEqual(typed("staff", program, "resume").returncode, 0)
+            self.assertEqual(typed("nogroup", program, "status").returncode, 1)
+            for private in os.listdir(self.state):
+                self.assertEqual(os.stat(os.path.join(self.state, private)).st_mode & 0o007, 0, private)
+            self.end()
 
     # Commands are in flight at any time: the reader's XREAD, the lease, statistics, journal entries.
     def test_redis_is_killed_again_and_again_and_noticed_each_time(self):

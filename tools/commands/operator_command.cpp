@@ -86,7 +86,7 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
 int wait_until_done(const char* command, const HostOptions& options, const LeftIn& left_in) {
   std::string said;
   while (true) {
-    const auto status = ask(options.socket, {{"op", "status"}});
+    const auto status = ask(command_socket(options.socket), {{"op", "status"}});
     if (!status.ok()) return fail(command, status.error().detail);
     const Left left = left_in(status.value(), options.hosts);
     if (!left.ok()) return fail(command, left.error().detail);
@@ -102,7 +102,7 @@ int maintain(const HostOptions& options) {
   Json request{{"op", "maintenance"}, {"hosts", options.hosts}, {"on", !options.end}};
   if (!options.until.empty())
     request["time_ms"] = std::chrono::milliseconds{*time_until(options.until)}.count();
-  const auto answer = ask(options.socket, request);
+  const auto answer = ask(command_socket(options.socket), request);
   if (!answer.ok()) return fail("maintenance", answer.error().detail);
   for (const Json& host : answer.value().value("longer", Json::array()))
     fmt::print("{} stays in maintenance for longer, as somebody has asked for that\n",
@@ -116,7 +116,8 @@ int maintain(const HostOptions& options) {
 }
 
 int let_sleep(const HostOptions& options) {
-  const auto answer = ask(options.socket, {{"op", "sleep"}, {"hosts", options.hosts}});
+  const auto answer =
+      ask(command_socket(options.socket), {{"op", "sleep"}, {"hosts", options.hosts}});
   if (!answer.ok()) return fail("sleep", answer.error().detail);
   return options.no_wait ? 0 : wait_until_done("sleep", options, awake_of);
 }
@@ -124,7 +125,7 @@ int let_sleep(const HostOptions& options) {
 int pause(const std::string& socket, bool on, std::int64_t ms) {
   Json request{{"op", "pause"}, {"on", on}};
   if (ms > 0) request["time_ms"] = ms;
-  const auto answer = ask(socket, request);
+  const auto answer = ask(command_socket(socket), request);
   return answer.ok() ? 0 : fail(on ? "pause" : "resume", answer.error().detail);
 }
 

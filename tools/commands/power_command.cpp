@@ -23,7 +23,7 @@ struct TestOptions {
 /// The hosts whose drills were asked for. Errors: unreachable, refused.
 reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options) {
   const auto answer =
-      ask(options.socket,
+      ask(command_socket(options.socket),
           {{"op", "drill"}, {"hosts", options.hosts}, {"all_empty", options.all_empty}});
   if (!answer.ok()) return answer.error();
   return answer.value()["hosts"].get<std::set<std::string>>();
@@ -65,7 +65,7 @@ int test(const TestOptions& options) {
     fail("power test", "give either the names of hosts, or --all-empty");
     return kBadUsage;
   }
-  auto client = open_tail(options.socket);
+  auto client = open_tail(command_socket(options.socket));
   if (!client.ok()) return fail("power test", client.error().detail);
   SocketClient tail = std::move(client).value();
   const auto asked = ask_for_drills(options);

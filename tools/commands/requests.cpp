@@ -12,11 +12,13 @@
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "drivers/redis/private_files.h"
+#include "drivers/xml/domain_xml.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
 
+namespace input = actors::input;
 using actors::HostId;
 using actors::Json;
 using reactor::Duration;
@@ -30,13 +32,14 @@ struct Requests::Request {
   std::optional<std::vector<HostId>> hosts;
   std::optional<bool> all_empty;
   std::optional<bool> on;
-  std::optional<Duration> time;  ///< none: until it is ended
-  std::optional<actors::Kib> memory;
+  std::optional<Duration> time;    ///< none: until it is ended
+  std::optional<std::string> xml;  ///< of a new VM
+  std::optional<bool> at_once;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("op", self.op)("name", self.name)("to", self.to)("hosts", self.hosts);
     archive("all_empty", self.all_empty)("on", self.on)("time_ms", self.time);
-    archive("memory_kib", self.memory);
+    archive("xml", self.xml)("at_once", self.at_once);
   }
 };
 
@@ -76,33 +79,34 @@ std::string Requests::answer(const std::string& text, bool may_act) {
   return to_line(out.ok() ? out.value() : Json{{"type", "error"}, {"error", out.error().detail}});
 }
 
+// What libvirt has reported so far may change the answer to a command.
 Requests::Answer Requests::answer(const Request& request, bool may_act) {
+  if (may_act) controller_.end_turn();
   const actors::Director& director = controller_.director();
   if (request.op == "status") return actors::status_of(loop_.now(), director);
   if (request.op == "explain")
     return actors::explanation_of(loop_.now(), director, request.name.value_or(""));
-  if (request.op == "place" && !request.name) return place(request);
+  if (!may_act)
+    return Error{Errc::refused,
+                 "op must be tail, status or explain; commands have a socket of their own"};
+  if (request.op == "pause") return pause(request);
+  if (request.op == "want") return want(request);
   const auto acts = {
       std::pair{"maintenance", &Requests::maintain}, std::pair{"drill", &Requests::drill},
-      std::pair{"migrate", &Requests::migrate},      std::pair{"start", &Requests::start},
-      std::pair{"pause", &Requests::pause},          std::pair{"want", &Requests::want},
-      std::pair{"sleep", &Requests::let_sleep},      std::pair{"place", &Requests::place}};
+      std::pair{"migrate", &Requests::migrate},      std::pair{"sleep", &Requests::let_sleep},
+      std::pair{"start", &Requests::start},          std::pair{"stop", &Requests::stop},
+      std::pair{"place", &Requests::place},          std::pair{"create", &Requests::place}};
   for (const auto& [op, act] : acts) {
     if (request.op != op) continue;
-    if (!may_act)
-      return Error{Errc::refused, "only root and the user that nemuri runs as may do this"};
+    if (director.blind())
+      return Error{Errc::refused, "nemuri cannot act now: " + *director.why_blind()};
     return (this->*act)(request);
   }
-  return Error{
-      Errc::refused,
-      "op must be tail, status, explain, place, maintenance, drill, migrate, start, pause, want or "
-      "sleep"};
+  return Error{Errc::refused, "there is no op " + actors::in_quotes(request.op)};
 }
 
 Requests::Answer Requests::maintain(const Request& request) {
   const actors::Director& director = controller_.director();
-  if (director.blind())
-    return Error{Errc::refused, "nemuri cannot act now: " + *director.why_blind()};
   const auto hosts = request.hosts.value_or(std::vector<HostId>{});
   for (const HostId& host : hosts)
     if (!director.pool().hosts.contains(host)) return no_host(host);
@@ -113,7 +117,7 @@ Requests::Answer Requests::maintain(const Request& request) {
     if (on && lasts_longer(director.pool().hosts.at(host).record, until))
       out["longer"].push_back(host.text);
     else
-      controller_.maintain(host, on, until);
+      controller_.command(input::MaintenanceAsked{host, on, until});
   return out;
 }
 
@@ -130,13 +134,13 @@ Requests::Answer Requests::drill(const Request& request) {
     if (!pool.hosts.contains(host)) return no_host(host);
     out["hosts"].push_back(host.text);
   }
-  controller_.drill({hosts.begin(), hosts.end()});
+  controller_.command(input::DrillAsked{{hosts.begin(), hosts.end()}});
   return out;
 }
 
 Requests::Answer Requests::want(const Request& request) {
   for (const HostId& host : request.hosts.value_or(std::vector<HostId>{}))
-    controller_.want(host);
+    controller_.command(input::HostWanted{host});
   return Json{{"type", "want"}};
 }
 
@@ -152,7 +156,7 @@ Requests::Answer Requests::let_sleep(const Request& request) {
     if (!why.empty()) return Error{Errc::refused, id.text + " stays awake: " + why};
   }
   for (const HostId& host : hosts)
-    controller_.release(host);
+    controller_.command(input::HostReleased{host});
   return Json{{"type", "sleep"}};
 }
 
@@ -162,28 +166,32 @@ Requests::Answer Requests::migrate(const Request& request) {
                              request.to.value_or(HostId{}));
   if (!found.ok()) return found.error();
   const actors::Destination& there = found.value();
-  controller_.move(there.vm, there.to);
+  controller_.command(input::MoveAsked{there.vm, there.to});
   return Json{{"type", "migrate"}, {"id", there.vm.text()}, {"to", there.to.text}};
 }
 
-// The name of a new VM is kept for it until the command that creates it has ended (`on` is false).
-// Otherwise two operators could create the same VM at the same time.
+// For `place` and `create`.
 Requests::Answer Requests::place(const Request& request) {
-  constexpr Duration kCreateTakes{60'000};
-  const std::string name = request.name.value_or("");
-  std::erase_if(creating_, [&](const auto& vm) { return loop_.now() - vm.second > kCreateTakes; });
-  if (!request.on.value_or(true)) return creating_.erase(name), Json{{"type", "place"}};
-  if (creating_.contains(name))
-    return Error{Errc::refused, "another `nemuri create` is creating " + actors::as_name(name)};
-  if (const auto host = actors::silent_host_of(controller_.director().pool(), name))
-    return Error{Errc::refused,
-                 "a VM with this name ran on " + host->text + ", which does not answer any more"};
-  const auto found =
-      actors::host_for(controller_.director(), request.memory.value_or(actors::Kib{}),
-                       request.to.value_or(HostId{}));
-  if (!found.ok()) return found.error();
-  if (!name.empty()) creating_[name] = loop_.now();
-  return Json{{"type", "place"}, {"host", found.value()->plan.name.text}};
+  const auto facts = drivers::xml::read_domain(request.xml.value_or(""));
+  if (!facts || facts->needs.vm == actors::VmId{})
+    return Error{Errc::refused, "xml must be the definition of a VM, with a name and a UUID"};
+  const actors::ports::VmNeeds& vm = facts->needs;
+  const auto host =
+      actors::host_for(controller_.director().pool(), vm, request.to.value_or(HostId{}));
+  if (!host.ok()) return host.error();
+  if (request.op == "create")
+    controller_.create({vm.vm, host.value(), vm.name, vm.memory}, *request.xml);
+  return Json{{"type", request.op}, {"id", vm.vm.text()}, {"host", host.value().text}};
+}
+
+Requests::Answer Requests::stop(const Request& request) {
+  const actors::Pool& pool = controller_.director().pool();
+  const auto vm = actors::find_vm(pool, request.name.value_or(""));
+  if (!vm.ok()) return vm.error();
+  if (const std::string why = actors::why_not_stop(pool, vm.value()); !why.empty())
+    return Error{Errc::refused, why};
+  controller_.command(input::StopAsked{vm.value(), request.at_once.value_or(false)});
+  return Json{{"type", "stop"}, {"id", vm.value().text()}};
 }
 
 Requests::Answer Requests::start(const Request& request) {
@@ -207,7 +215,7 @@ Requests::Answer Requests::start(const Request& request) {
   if (!why.empty() && why != actors::why_not_without_memory(hosts.at(host), id))
     return Error{Errc::refused, "'" + vm->value("name", "") + "' is defined on " + host.text +
                                     ", but not started: " + why};
-  controller_.start(id, host);
+  controller_.command(input::StartAsked{id, host});
   return Json{{"type", "start"}, {"id", id.text()}, {"host", host.text}};
 }
 
@@ -220,11 +228,8 @@ Requests::Answer Requests::pause(const Request& request) {
   if (on && known.ok() && lasts_longer(known.value(), kept)) return Json{{"type", "pause"}};
   const auto written = drivers::redis::write_private_file(pause_file_, kept);
   if (!written.ok()) return written.error();
-  if (!on) {
-    controller_.resume();
-  } else {
-    controller_.pause(request.time ? std::optional{loop_.now() + *request.time} : std::nullopt);
-  }
+  const auto until = on && request.time ? std::optional{loop_.now() + *request.time} : std::nullopt;
+  controller_.command(input::PauseAsked{on, until});
   return Json{{"type", "pause"}};
 }
 
@@ -232,9 +237,10 @@ Requests::Answer Requests::pause(const Request& request) {
 void Requests::continue_pause() {
   const auto kept = drivers::redis::read_small_file(pause_file_);
   if (!kept.ok()) return spdlog::error("{}", kept.error().detail);
-  if (kept.value() == kUntilResumed) return controller_.pause(std::nullopt);
+  if (kept.value() == kUntilResumed)
+    return controller_.command(input::PauseAsked{true, std::nullopt});
   const Duration left = Duration{std::atoll(kept.value().c_str())} - wall_clock();
-  if (left > Duration{0}) controller_.pause(loop_.now() + left);
+  if (left > Duration{0}) controller_.command(input::PauseAsked{true, loop_.now() + left});
 }
 
 }  // namespace commands

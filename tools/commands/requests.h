@@ -1,7 +1,6 @@
 // What people ask the controller by its socket, and tell it to do.
 #pragma once
 
-#include <map>
 #include <string>
 
 #include "actors/controller/controller.h"
@@ -28,13 +27,13 @@ class Requests {
   Answer let_sleep(const Request& request);
   Answer migrate(const Request& request);
   Answer start(const Request& request);
+  Answer stop(const Request& request);
   Answer pause(const Request& request);
   void continue_pause();
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   std::string pause_file_;
-  std::map<std::string, reactor::Instant> creating_;  ///< names of new VMs, since when
 };
 
 }  // namespace commands

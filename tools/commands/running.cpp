@@ -1,6 +1,7 @@
 #include "tools/commands/running.h"
 
 #include <spdlog/spdlog.h>
+#include <sys/stat.h>
 
 #include <csignal>
 #include <utility>
@@ -20,6 +21,13 @@ drivers::local::LineServer::Options tail_options(const drivers::DriverSettings& 
   return {.path = settings.tail_socket(),
           .group = tail.group,
           .history_bytes = static_cast<std::size_t>(tail.history_bytes)};
+}
+
+drivers::local::LineServer::Options command_options(const drivers::DriverSettings& settings) {
+  return {.path = settings.tail_socket() + drivers::kCommandSocketEnd,
+          .group = settings.tail.operators,
+          .history_bytes = 0,
+          .longest_request = 1UL << 20};  // it may contain the definition of a VM
 }
 
 drivers::redis::StreamSettings stream_settings(const Loaded& config,
@@ -43,7 +51,9 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
       config_(std::move(config)),
       own_redis_(own_redis),
       tail_(loop, tail_options(config_.drivers),
-            [this](const auto& r, bool may_act) { return requests_.answer(r, may_act); }),
+            [this](const auto& request) { return requests_.answer(request, false); }),
+      commands_(loop, command_options(config_.drivers),
+                [this](const auto& request) { return requests_.answer(request, true); }),
       hosts_(hosts),
       relay_(relay),
       stream_(loop, stream_settings(config_, holder, std::move(redis)), relay_),
@@ -74,14 +84,20 @@ actors::ControllerSetup Running::setup() {
       .tail =
           [this](const std::string& line) {
             tail_.publish(line);
+            commands_.publish(line);
             page_.publish(line);
           },
       .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); }};
 }
 
+// The groups must get through the state folder to their sockets. All else in it is private.
 reactor::Result<reactor::Unit> Running::open() {
+  const drivers::TailSettings& tail = config_.drivers.tail;
+  const bool shared = tail.socket.empty() && !(tail.group.empty() && tail.operators.empty());
+  chmod(config_.drivers.state_dir.c_str(), shared ? 0711 : 0700);
   page_.open();
-  return tail_.open();
+  const auto opened = commands_.open();
+  return opened.ok() ? tail_.open() : opened;
 }
 
 void Running::read_config_again() {

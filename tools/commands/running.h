@@ -56,7 +56,7 @@ class Running {
   RunOptions options_;
   drivers::config::Loaded config_;
   drivers::redis::Server* own_redis_;  ///< none: somebody else's
-  drivers::local::LineServer tail_;
+  drivers::local::LineServer tail_, commands_;
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
   drivers::redis::RedisStream stream_;

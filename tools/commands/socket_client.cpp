@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "actors/ports/json.h"
+#include "drivers/settings.h"
 
 namespace commands {
 
@@ -38,7 +39,9 @@ Result<SocketClient> SocketClient::connect(const std::string& path) {
   const auto* generic = reinterpret_cast<const sockaddr*>(&address);
   if (::connect(client.socket_.get(), generic, sizeof address) != 0)
     return socket_error("cannot connect to " + path,
-                        " (is `nemuri run` running? --socket names another socket)");
+                        errno == EACCES
+                            ? " (be root, or see tail.group and tail.operators in conf.yaml)"
+                            : " (is `nemuri run` running? --socket names another socket)");
   return client;
 }
 
@@ -69,17 +72,23 @@ Result<std::optional<std::string>> SocketClient::read_line() {
   }
 }
 
+Result<actors::Json> SocketClient::ask(const actors::Json& question) {
+  if (const auto sent = send_line(question.dump()); !sent.ok()) return sent.error();
+  while (true) {
+    const auto line = read_line();
+    if (!line.ok()) return line.error();
+    actors::Json answer = actors::Json::parse(line.value().value_or(""), nullptr, false);
+    if (!answer.is_object()) return Error{Errc::unreachable, "the controller gave no answer"};
+    const std::string type = answer.value("type", "");
+    if (type == "error") return Error{Errc::refused, answer.value("error", "")};
+    if (type != "change" && type != "lost") return answer;
+  }
+}
+
 Result<actors::Json> ask(const std::string& socket, const actors::Json& question) {
   auto connected = SocketClient::connect(socket_path(socket));
   if (!connected.ok()) return connected.error();
-  SocketClient client = std::move(connected).value();
-  if (const auto sent = client.send_line(question.dump()); !sent.ok()) return sent.error();
-  const auto line = client.read_line();
-  if (!line.ok()) return line.error();
-  actors::Json answer = actors::Json::parse(line.value().value_or(""), nullptr, false);
-  if (!answer.is_object()) return Error{Errc::unreachable, "the controller gave no answer"};
-  if (answer.value("type", "") == "error") return Error{Errc::refused, answer.value("error", "")};
-  return answer;
+  return std::move(connected).value().ask(question);
 }
 
 Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms) {
@@ -95,6 +104,10 @@ std::string socket_path(const std::string& given) {
   if (!given.empty()) return given;
   const char* set = std::getenv("NEMURI_SOCKET");
   return set ? set : "/var/lib/nemuri/nemuri.sock";
+}
+
+std::string command_socket(const std::string& given) {
+  return socket_path(given) + drivers::kCommandSocketEnd;
 }
 
 }  // namespace commands

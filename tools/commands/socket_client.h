@@ -18,6 +18,8 @@ class SocketClient {
   static reactor::Result<SocketClient> connect(const std::string& path);
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
+  /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: as ask().
+  reactor::Result<actors::Json> ask(const actors::Json& question);
   /// The next line without its end; none: the other side closed. Errors: unreachable.
   reactor::Result<std::optional<std::string>> read_line();
 
@@ -37,5 +39,7 @@ reactor::Result<SocketClient> open_tail(const std::string& socket, std::int64_t 
 
 /// `given`, or $NEMURI_SOCKET, or where `nemuri run` puts it by default.
 std::string socket_path(const std::string& given);
+/// The socket for commands, which is beside that one.
+std::string command_socket(const std::string& given);
 
 }  // namespace commands

@@ -153,7 +153,7 @@ void leave_awake(const drivers::DriverSettings& settings, const std::vector<Host
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
-  (void)ask(settings.tail_socket(), {{"op", "want"}, {"hosts", std::move(names)}});
+  (void)ask(command_socket(settings.tail_socket()), {{"op", "want"}, {"hosts", std::move(names)}});
 }
 
 int wake_them(const WakeOptions& options) {

@@ -50,8 +50,9 @@ class PortsOfOneStart final : public actors::ports::Hypervisor,
     to_.hypervisor.act(host, vm, act, guard(std::move(done)));
   }
   void start(const actors::HostId& host, const std::string& xml,
+             actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override {
-    to_.hypervisor.start(host, xml, guard(std::move(done)));
+    to_.hypervisor.start(host, xml, definition, guard(std::move(done)));
   }
   void wake(const actors::HostId& host, int way, actors::ports::Done<reactor::Unit> done) override {
     to_.wake.wake(host, way, guard(std::move(done)));

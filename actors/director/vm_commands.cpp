@@ -1,0 +1,219 @@
+#include "actors/director/vm_commands.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/pool/passing.h"
+#include "actors/ports/text.h"
+
+namespace actors {
+
+using ports::DomainAct;
+
+namespace {
+
+constexpr Duration kStartTakes{120'000};   // libvirt may have to load much saved memory
+constexpr Duration kLeavesWithin{15'000};  // after its hold, a VM that has a place begins to leave
+
+bool is_starting(const Host& host) {
+  return std::ranges::any_of(host.to_start,
+                             [](const auto& vm) { return vm.second.step >= StartStep::ordered; });
+}
+
+bool any_leaves(const Pool& pool, const Host& host) {
+  return std::ranges::any_of(host.use.residents, [&](const VmId& vm) {
+    return !pool.vms.at(vm).place.target.text.empty();
+  });
+}
+
+}  // namespace
+
+std::string why_not_stop(const Pool& pool, const VmId& vm) {
+  const HostId& here = pool.vms.at(vm).actor.host();
+  if (const auto other = also_runs_on(pool, vm))
+    return "it runs on " + here.text + " and on " + other->text +
+           "; decide which copy is right, and type `virsh destroy` on the host of the other";
+  if (pool.migration_of(vm) || ends_of(pool, vm))
+    return "the VM migrates, or its migration broke; see nemuri explain " +
+           as_name(pool.name_of_vm(vm));
+  const auto host = pool.hosts.find(here);
+  const bool answers = host != pool.hosts.end() && host->second.linked;
+  return answers ? "" : "its host " + here.text + " does not answer";
+}
+
+std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name) {
+  for (const auto& [id, host] : pool.hosts) {
+    std::map<VmId, std::string> there = host.record.shut_off();
+    for (const auto& [its_name, other] : host.use.names)
+      there.emplace(other, its_name);
+    for (const auto& [other, start] : host.to_start)
+      there.emplace(other, start.name);
+    for (const auto& [other, part] : host.passing)
+      there.emplace(other, part.name);
+    for (const auto& [other, its_name] : there)
+      if (other == vm || its_name == name)
+        return (its_name == name ? as_name(name) : "a VM with this UUID") + " exists already on " +
+               id.text;
+  }
+  const auto silent = silent_host_of(pool, name);
+  return silent ? "a VM with this name ran on " + silent->text + ", which does not answer any more"
+                : "";
+}
+
+void VmCommands::take(const input::StopAsked& event) {
+  if (!pool_.vms.contains(event.vm) || !why_not_stop(pool_, event.vm).empty()) return;
+  vms_.tell(event.vm, ToldToStop{});
+  stage_.ask(effect::Act{pool_.vms.at(event.vm).actor.host(), event.vm,
+                         event.at_once ? DomainAct::switch_off : DomainAct::shut_down});
+}
+
+void VmCommands::take(const input::CreateAsked& event) {
+  want(event.host, event.vm, {.name = event.name, .memory = event.memory, .is_new = true});
+}
+
+void VmCommands::take(const input::StartAsked& event) {
+  want(event.host, event.vm, {.name = pool_.name_of_vm(event.vm)});
+}
+
+void VmCommands::want(const HostId& on, const VmId& vm, Start start) {
+  Host* host = pool_.find(on);
+  if (!host) return;
+  host->to_start.try_emplace(vm, std::move(start));
+  stage_.touch_use(*host);
+  say(*host, vm, {.code = ReasonCode::start_asked});
+  ask_hosts(*host, vm, true);
+}
+
+// Somebody may start the VM on another host in the same moment, or may have done so just as that
+// host fell asleep. A host that sleeps during its maintenance cannot be asked.
+void VmCommands::ask_hosts(const Host& starts, const VmId& vm, bool wake) {
+  for (auto& [id, host] : pool_.hosts) {
+    const bool answers = host.linked || (wake && !host.record.in_maintenance());
+    if ((wake && &host == &starts) || !answers || !host.record.is_shut_off(vm)) continue;
+    stage_.may_run(vm, host);
+    if (host.linked) stage_.ask(effect::LookAt{id, vm});
+  }
+}
+
+// Only libvirt knows the size of a VM that is shut off.
+void VmCommands::take(const input::LookDone& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || !event.look || !host->to_start.contains(event.vm)) return;
+  Kib& memory = host->to_start.at(event.vm).memory;
+  memory = std::max(memory, event.look->max_memory);
+}
+
+// libvirt gets one start at a time, because a busy host needs seconds for each.
+void VmCommands::go_on(Host& host) {
+  const HostState state = host.actor.state();
+  const bool comes =
+      state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
+  if (host.to_start.empty() || (comes && !host.record.in_maintenance())) return;
+  const std::map<VmId, Start> all = host.to_start;
+  for (const auto& [vm, start] : all)
+    if (start.step > StartStep::ordered) {
+      look_if_started(host, vm, start);
+    } else if (!is_starting(host)) {
+      step(host, vm, host.to_start.at(vm));
+    }
+}
+
+// Somebody else may have started the VM since the operator asked, or removed its saved memory. So
+// the hosts are asked once more just before the start.
+void VmCommands::step(Host& host, const VmId& vm, Start& start) {
+  if (host.record.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
+  if (host.actor.state() != HostState::awake || !host.linked)
+    return refuse(host, vm, "the host does not answer");
+  if (const auto other = may_run_on(pool_, vm)) {
+    if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_not_start(pool_, vm, *other));
+    return;
+  }
+  const std::string memory = why_not_without_memory(host, vm);
+  if (start.step == StartStep::checked && !memory.empty()) return refuse(host, vm, memory);
+  const bool fits =
+      pool_.memory_of(host) + host.desk.promised().memory <= host.terms.desk.most.memory;
+  if (start.step != StartStep::wanted && !fits) return wait_for_room(host, vm, start);
+  if (start.step == StartStep::checked) return order(host, vm, start);
+  start.step = StartStep::checked;
+  ask_hosts(host, vm, false);
+  stage_.touch_use(host);
+}
+
+// evacuate() moves other VMs away meanwhile.
+void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
+  const bool first = std::exchange(start.step, StartStep::no_room) != StartStep::no_room;
+  if (first || any_leaves(pool_, host))
+    start.until = stage_.now + host.terms.stay.hold + kLeavesWithin;
+  if (stage_.now >= start.until || pool_.least_memory(start.memory) > host.terms.desk.most.memory)
+    return refuse(host, vm,
+                  "the host has too little free memory, and nemuri cannot make room; stop another "
+                  "VM there, or use virsh to start it all the same");
+  if (first) say(host, vm, {.code = ReasonCode::start_needs_room});
+}
+
+void VmCommands::order(const Host& host, const VmId& vm, Start& start) {
+  start.step = StartStep::ordered;
+  if (start.is_new) return stage_.ask(effect::Create{host.plan.name, vm});
+  stage_.ask(effect::Act{host.plan.name, vm, DomainAct::start});
+}
+
+void VmCommands::take(const input::ActDone& event) {
+  Host* host = pool_.find(event.host);
+  if (!host) return;
+  if (event.act == DomainAct::start && host->to_start.contains(event.vm))
+    answered(*host, event.vm, event.failure);
+  if (ports::stops(event.act) && event.failure)
+    say(*host, event.vm,
+        {.code = ReasonCode::not_stopped, .detail = in_quotes(event.failure->detail)});
+}
+
+void VmCommands::answered(Host& host, const VmId& vm,
+                          const std::optional<input::Failure>& failure) {
+  if (failure && failure->code != reactor::Errc::outcome_unknown) {
+    // libvirt does not say if a VM that is off was moved.
+    for (const auto& [id, other] : pool_.hosts)
+      if (other.linked) stage_.ask(effect::LookAt{id, vm});
+    return refuse(host, vm, in_quotes(failure->detail));
+  }
+  Start& start = host.to_start.at(vm);
+  start.step = failure ? StartStep::late : StartStep::started;
+  start.until = stage_.now + kStartTakes;
+  stage_.may_run(vm, host);
+}
+
+void VmCommands::look_if_started(Host& host, const VmId& vm, const Start& start) {
+  if (host.use.residents.contains(vm)) {
+    say(host, vm, {.code = ReasonCode::start_done});
+    host.to_start.erase(vm);
+  } else if (start.step == StartStep::started && !host.passing.contains(vm)) {
+    refuse(host, vm, "it ended right after its start");
+  } else if (stage_.now >= start.until) {
+    refuse(host, vm, "libvirt has not started it in time, and still may");
+  } else {
+    stage_.agenda.look_again(host, start.until);
+  }
+}
+
+void VmCommands::refuse(Host& host, const VmId& vm, std::string why) {
+  say(host, vm, {.code = ReasonCode::not_started, .detail = std::move(why)});
+  host.to_start.erase(vm);
+  stage_.touch_use(host);
+}
+
+void VmCommands::say(const Host& host, const VmId& vm, Reason reason) {
+  const auto known = pool_.vms.find(vm);
+  const auto start = host.to_start.find(vm);
+  const std::string state{
+      name_of(known == pool_.vms.end() ? VmState::gone : known->second.actor.state())};
+  reason.about = host.plan.name.text;
+  stage_.say({ActorKind::vm,
+              vm.text(),
+              start == host.to_start.end() ? pool_.name_of_vm(vm) : start->second.name,
+              state,
+              state,
+              std::move(reason),
+              {},
+              host.plan.name.text});
+}
+
+}  // namespace actors

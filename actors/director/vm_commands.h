@@ -1,0 +1,47 @@
+// Creates, starts and stops VMs for an operator.
+//
+// Until a VM has started, it counts as a VM of its host. So the host is woken, its desk keeps the
+// memory free, and other VMs leave if the host is too full.
+#pragma once
+
+#include "actors/director/input.h"
+#include "actors/director/vms.h"
+
+namespace actors {
+
+class VmCommands {
+ public:
+  VmCommands(Stage& stage, Vms& vms) : stage_(stage), pool_(stage.pool), vms_(vms) {}
+
+  void take(const input::CreateAsked& event);
+  void take(const input::StartAsked& event);
+  void take(const input::StopAsked& event);
+  void take(const input::LookDone& event);
+  void take(const input::ActDone& event);
+
+  /// Takes the next step for the VMs that wait for their start on this host.
+  void go_on(Host& host);
+
+ private:
+  void want(const HostId& on, const VmId& vm, Start start);
+  /// `wake`: also those that sleep.
+  void ask_hosts(const Host& starts, const VmId& vm, bool wake);
+  void step(Host& host, const VmId& vm, Start& start);
+  void wait_for_room(Host& host, const VmId& vm, Start& start);
+  void order(const Host& host, const VmId& vm, Start& start);
+  void answered(Host& host, const VmId& vm, const std::optional<input::Failure>& failure);
+  void look_if_started(Host& host, const VmId& vm, const Start& start);
+  void refuse(Host& host, const VmId& vm, std::string why);
+  void say(const Host& host, const VmId& vm, Reason reason);
+
+  Stage& stage_;
+  Pool& pool_;
+  Vms& vms_;
+};
+
+/// Why this VM of the pool must not be stopped now. Empty: it may.
+std::string why_not_stop(const Pool& pool, const VmId& vm);
+/// The pool has a VM with this name or UUID, or may have one. Empty: it has none.
+std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
+
+}  // namespace actors

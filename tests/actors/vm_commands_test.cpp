@@ -1,0 +1,102 @@
+// nemuri create, start and stop, as the director carries them out.
+#include "actors/controller/explanation.h"
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+namespace {
+
+constexpr Kib kTwoGib{2 * 1024 * 1024};
+
+/// Each host has room for two VMs. `a` and `b` run on h1, and the other hosts sleep.
+World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
+  Settings settings{.policy = "pack", .rules = std::move(rules)};
+  settings.power.proof = Proof::off;
+  for (int n = 1; n <= hosts; ++n)
+    settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_ways = {"wol"}});
+  World world{settings};
+  for (auto& [name, host] : world.hosts)
+    host.memory = {5 * 1024 * 1024};
+  world.add("a", "h1", 50);
+  world.add("b", "h1", 50);
+  world.run(1min);
+  return world;
+}
+
+/// The host that was chosen, or why there is none.
+std::string create(World& world, const std::string& name, const std::string& on = "") {
+  const auto host = host_for(world.witness.pool(), {vm_id(name), name, kTwoGib}, {on});
+  if (!host.ok()) return host.error().detail;
+  world.give(input::CreateAsked{vm_id(name), host.value(), name, kTwoGib});
+  world.run(100ms);
+  return host.value().text;
+}
+
+void start_third_on_h1(World& world) {
+  world.add("c", "h1", 50);
+  world.shut_off("c");
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("c"), {"h1"}});
+}
+
+}  // namespace
+
+TEST_CASE("create: while a host wakes, its memory and the name are kept for the new VM") {
+  World world = small_hosts(2);
+  CHECK(create(world, "c") == "h2");
+  CHECK(create(world, "c") == "c exists already on h2");
+  CHECK(create(world, "d") == "h2");
+  CHECK(create(world, "e").starts_with("no host"));
+  world.run(20s);
+  CHECK(world.count("c", ReasonCode::start_done) == 1);
+  CHECK(world.count("d", ReasonCode::start_done) == 1);
+  world.witness.check_replays();
+}
+
+TEST_CASE("create: follows the rules") {
+  World world = small_hosts(3, {{.vms = {"c"}, .hosts = {"h3"}}});
+  CHECK(create(world, "c", "h2") == "a rule forbids h2 (c: only on h3)");
+  CHECK(create(world, "c") == "h3");
+}
+
+TEST_CASE("start: on a full host, another VM leaves first") {
+  World world = small_hosts(2);
+  start_third_on_h1(world);
+  REQUIRE(world.run_until([&] { return world.starts > 0; }, 1min));
+  CHECK(world.seen("h1").use.residents.size() == 1);
+  world.run(5min);
+  CHECK(world.count("c", ReasonCode::start_done) == 1);
+  CHECK(world.migrations.size() == 1);
+  world.witness.check_replays();
+}
+
+TEST_CASE("start: refused if no VM can leave the full host") {
+  World world = small_hosts(1);
+  start_third_on_h1(world);
+  world.run(1min);
+  CHECK(world.count("c", ReasonCode::not_started) == 1);
+  CHECK(world.most_starts == 0);
+}
+
+TEST_CASE("stop: a move that has not begun is called off, and the guest has time to shut down") {
+  World world = small_hosts(2);
+  world.give(input::MaintenanceAsked{{"h1"}, true});
+  REQUIRE(world.run_until([&] { return world.leaves("a") || world.leaves("b"); }));
+  const std::string vm = world.leaves("a") ? "a" : "b";
+  world.give(input::StopAsked{vm_id(vm)});
+  world.run(4min);
+  CHECK(world.stops.size() == 1);
+  CHECK(world.vm(vm).host == HostId{"h1"});
+  world.run(2min);
+  CHECK(world.vm(vm).host == HostId{"h2"});
+  world.witness.check_replays();
+}
+
+TEST_CASE("stop: a VM that migrates is not touched") {
+  World world = small_hosts(2);
+  world.give(input::MoveAsked{vm_id("a"), {"h2"}});
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::moving; }));
+  world.give(input::StopAsked{vm_id("a"), true});
+  world.run(1min);
+  CHECK(world.stops.empty());
+}
