@@ -372,17 +372,28 @@ energy:
   full: 250W
   asleep: 5W
 
-  # true: nemuri measures each host with the BMC in its `wake` (ipmi or redfish).
+  # true: nemuri measures each host with the BMC in its `wake` (ipmi or redfish), unless the host is in `meters`.
   bmc: true
 
-  # A program that reads your watt meters. It runs every meter_every [1s..1m], without a shell, and prints a line for
-  # each host, such as "srv1 53.5". docs/energy.md has examples. nemuri estimates the power of all other hosts.
-  meter: []
+  # How often nemuri reads BMCs and `meters`. [1s..1m]
   meter_every: 10s
 
   # Price of a kilowatt-hour, such as "0.30 EUR", and grams of CO2 [0..10000]. Empty and 0: `nemuri energy` leaves them out.
   price: ""
   co2: 0
+
+# Your watt meters: smart plugs, PDUs, UPSs. docs/energy.md has examples.
+#
+#   host or switch  name of the host that it measures, or any name for a network switch
+#   url or command  nemuri reads this URL, or runs this program (a list of arguments, without a shell). The program may
+#                   end, or print a line again and again. Meters with the same URL or program share one request.
+#   json            only with url: where the number is in the JSON, such as /meters/0/power
+#   metric          instead of json: the text before the number in its line, such as 'watts{outlet="2"}'.
+#                   Without json and metric, the last line must be only a number.
+#   unit            what the number 1 means [1mW..1kW]. Default: 1W
+#   accuracy        from the meter's data sheet; nemuri only shows it [0%..100%]. Default: 2%
+#   user, password_file, pin   only with url, if it needs them: as for redfish below
+meters: []
 
 web:
   # Address of the live page. Everybody who reaches it can read the state of the pool and the tail, but change
@@ -403,6 +414,8 @@ web:
 #                    none     the host does not answer any more (default)
 #                    s3       the BMC or AMT reports that it sleeps or is off
 #                    command  power_command prints "asleep"
+#                    watts    its entry in `meters` shows less than suspend.below
+#   suspend.below  more than the host uses asleep, and less than it uses awake [0W..100kW]. Default: 15W
 #   wake           how to wake it. nemuri tries the entries in this order. Two independent ones are better than one.
 #   power_command  program that prints `on`, `asleep` or `off`. Default: nemuri asks the first BMC or AMT in `wake`.
 #
@@ -468,6 +481,7 @@ hosts:
       - exec: [/usr/local/sbin/call-the-caretaker, server1]
     suspend:
       verify: command
+      below: 15W
     power_command: [/usr/local/sbin/power-state, server1]
 
   # A server with a Redfish BMC.

@@ -19,9 +19,10 @@ enum class SuspendProof {
   none,     ///< silence for `host.silent_after`
   command,  ///< also, power_command prints asleep
   s3,       ///< also, the BMC or AMT reports that the host sleeps or is off
+  watts,    ///< also, its watt meter shows less than `suspend.below`
 };
 constexpr auto names(SuspendProof) {
-  return std::array{"none"sv, "command"sv, "s3"sv};
+  return std::array{"none"sv, "command"sv, "s3"sv, "watts"sv};
 }
 
 struct HostPlan {

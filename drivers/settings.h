@@ -111,6 +111,7 @@ inline bool reads(const WaySettings& way) {
 struct HostPower {
   std::vector<WaySettings> wake;           ///< in the order they are tried
   std::vector<std::string> power_command;  ///< prints on, asleep or off; empty: ask a way
+  std::int64_t asleep_below_mw = 15'000;   ///< for `suspend.verify: watts`
 };
 
 struct WakeSettings {
@@ -125,16 +126,24 @@ struct AlertCommand {
   reactor::Duration limit{10'000};
 };
 
-/// The command that reads watt meters. It runs without a shell.
-struct MeterCommand {
-  std::vector<std::string> argv;  ///< empty: all hosts are estimated
-  reactor::Duration every{10'000};
+/// An entry of `meters`. It has either `host` or `network_switch`, and either `url` or `command`.
+struct MeterSettings {
+  std::string host{}, network_switch{};
+  std::string url{}, user{}, password_file{}, pin{};
+  std::vector<std::string> command{};
+  std::string json{}, metric{};  ///< where the number is; both empty: it is the whole line
+  std::int64_t unit_mw = 1'000;
+  std::int64_t accuracy_pct = 2;
+
+  const std::string& target() const { return host.empty() ? network_switch : host; }
+  friend bool operator==(const MeterSettings&, const MeterSettings&) = default;
 };
 
 /// What a host draws, if no meter says so, and what a kilowatt-hour costs.
 struct EnergySettings {
   std::int64_t idle_mw = 100'000, full_mw = 250'000, asleep_mw = 5'000;
-  MeterCommand meter;
+  std::vector<MeterSettings> meters;
+  reactor::Duration meter_every{10'000};
   bool bmc = true;         ///< read the watts from the BMCs, too
   std::string price;       ///< of a kWh: "0.30 EUR"; empty: not known
   std::int64_t co2_g = 0;  ///< of a kWh; 0: not known

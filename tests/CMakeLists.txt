@@ -92,8 +92,9 @@ set_tests_properties(sim_live PROPERTIES LABELS sim TIMEOUT 300
                      ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 nemuri_tests(report sim report)
 
-add_test(NAME nut COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/nut_test.py -v)
-set_tests_properties(nut PROPERTIES LABELS "meters;long" TIMEOUT 120)
+add_test(NAME meters COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/meters_test.py -v)
+set_tests_properties(meters PROPERTIES LABELS "meters;long" TIMEOUT 300
+                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 
 # The live page in a browser.
 add_test(NAME web_page COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/web/page_test.py -v)
@@ -176,6 +177,8 @@ foreach(pool_test ${pool_tests})
     set(labels lab)
   elseif(name MATCHES "^(faults|hands|resume|takeover|twice)$")
     set(labels fault long)
+  elseif(name STREQUAL watts)
+    set(labels lab meters long)
   elseif(name MATCHES "^(doctor|drill|operator)$")
     set(labels lab operator long)
   endif()

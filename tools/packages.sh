@@ -19,7 +19,7 @@ readonly TEST_PACKAGES=(
 )
 readonly PACKAGING_PACKAGES=(debhelper help2man)  # for tools/package
 LONG_TEST_PACKAGES=(
-  clang clang-tidy libclang-rt-14-dev python3-sushy prometheus nut-server nut-client
+  clang clang-tidy libclang-rt-14-dev python3-sushy prometheus prometheus-node-exporter nut-server nut-client
   "${PACKAGING_PACKAGES[@]}" lintian debootstrap systemd-container
 )
 command -v npm >/dev/null || LONG_TEST_PACKAGES+=(nodejs npm)  # Node.js of others brings its own

@@ -50,19 +50,20 @@ void Controller::put(Input input) {
   inbox_.push_back(std::move(input));
 }
 
-void Controller::end_turn() {
-  if (inbox_.empty()) return;
+bool Controller::end_turn() {
+  if (inbox_.empty()) return false;
   std::vector<Input> inputs = std::exchange(inbox_, {});
   const reactor::Instant now = loop_.now();
   const Turn turn = director_.turn(now, inputs);
   auto entry = journal_.turn(now, setup_.wall_clock(), std::move(inputs), turn);
-  if (!entry) return;
+  if (!entry) return true;
   for (const Change& change : entry->changes) {
     if (change.kind == ActorKind::migration && change.from != change.to) ++reached_[change.to];
     if (setup_.tail) setup_.tail(tail_line(*entry, change));
   }
   keep(*entry);
   keep_state_when_due(now);
+  return true;
 }
 
 void Controller::keep_state_when_due(reactor::Instant now) {

@@ -37,7 +37,8 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
 
   /// To be called each 100 ms, and at the end of each of the loop's turns.
   void tick() { put(input::Ticked{}); }
-  void end_turn();
+  /// False: there was no input, and so no turn.
+  bool end_turn();
   void settings_changed(Settings settings, std::string difference);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.
   void command(Input input);

@@ -8,7 +8,7 @@ using reactor::Instant;
 
 namespace {
 
-// [id, name, state, milli-cores, KiB, milli-cores that it waits for]
+// [id, name, state, milli-cores, KiB, milli-cores that it waits for, the host to which it moves]
 Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
   const Vm& vm = pool.vms.at(id);
   return {id.text(),
@@ -16,13 +16,17 @@ Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
           name_of(vm.actor.state()),
           host.load.latest(id).count,
           vm.max_memory.count,
-          host.load.cpu_wait(id).count};
+          host.load.cpu_wait(id).count,
+          vm.place.target.text};
 }
 
-std::string why(Instant now, const Pool& pool, const Host& host) {
+std::string why(Instant now, const Pool& pool, const EnergyBooks& books, const Host& host) {
   if (host.record.in_maintenance()) return "in maintenance";
   const auto reason = host.actor.left_awake(now, host.plan, pool.settings.power);
   if (reason) return to_text(*reason);
+  const auto meter = books.meters().find(host.plan.name.text);
+  if (meter != books.meters().end() && !meter->second.refused.empty())
+    return "its watt meter fails; see nemuri status --meters";
   const std::string duties = duties_of(host);
   return host.plan.may_sleep || duties.empty() ? "" : "never sleeps: " + duties;
 }
@@ -36,7 +40,8 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
            {"k", host.hello ? host.hello->memory.count : 0},
            {"v", Json::array()}};
   if (const auto power = books.power_of(host.plan.name)) out["w"] = *power;
-  if (std::string text = why(now, pool, host); !text.empty()) out["y"] = std::move(text);
+  if (!books.is_metered(host.plan.name)) out["e"] = true;
+  if (std::string text = why(now, pool, books, host); !text.empty()) out["y"] = std::move(text);
   for (const VmId& id : host.use.residents)
     out["v"].push_back(vm_view(pool, host, id));
   return out;
@@ -48,12 +53,13 @@ Json live_view(Instant now, const Director& director, const EnergyBooks& books,
                const ports::Joules& today) {
   const Pool& pool = director.pool();
   const EnergyBooks::Power& power = books.power();
-  Json out{{"pool", pool.settings.pool},
-           {"state", name_of(director.pool_state())},
-           {"dry_run", pool.settings.dry_run},
-           {"power", {power.now, power.all_awake, power.ideal}},
-           {"today", {today.total(), today.all_awake, today.ideal}},
-           {"hosts", Json::array()}};
+  Json out{
+      {"pool", pool.settings.pool},
+      {"state", name_of(director.pool_state())},
+      {"dry_run", pool.settings.dry_run},
+      {"power", {power.now, power.all_awake, power.ideal}},
+      {"today", {today.total(), today.all_awake, today.ideal, today.metered_ms, today.covered_ms}},
+      {"hosts", Json::array()}};
   if (director.blind())
     out["why"] = *director.why_blind();
   else if (director.why_held())
@@ -61,6 +67,18 @@ Json live_view(Instant now, const Director& director, const EnergyBooks& books,
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_view(now, pool, books, *host));
   return out;
+}
+
+Json meters_view(Instant now, const EnergyBooks& books) {
+  Json list = Json::array();
+  for (const auto& [name, gauge] : books.meters())
+    list.push_back({{"name", name},
+                    {"source", gauge.last.meter.source},
+                    {"accuracy_pct", gauge.last.meter.accuracy_pct},
+                    {"milliwatts", gauge.last.power.count},
+                    {"age_ms", (now - gauge.heard_at.value_or(now)).count()},
+                    {"refused", gauge.refused}});
+  return {{"type", "meters"}, {"meters", std::move(list)}};
 }
 
 }  // namespace actors

@@ -12,4 +12,7 @@ namespace actors {
 Json live_view(reactor::Instant now, const Director& director, const EnergyBooks& books,
                const ports::Joules& today);
 
+/// The last reading of each watt meter, for `nemuri status --meters`.
+Json meters_view(reactor::Instant now, const EnergyBooks& books);
+
 }  // namespace actors

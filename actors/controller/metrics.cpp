@@ -75,6 +75,10 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
   for_hosts([&](const Host& host) { return thousandths(pool.capacity(host).count); });
   text.metric("nemuri_host_vm_memory_bytes", "gauge", "Maximum memory of the VMs on the host.");
   for_hosts([](const Host& host) { return std::to_string(host.use.memory.count * kBytesPerKib); });
+  text.metric("nemuri_host_tickets", "gauge", "VMs that have an admission ticket of the host.");
+  for_hosts([](const Host& host) { return std::to_string(host.desk.tickets_out()); });
+  text.metric("nemuri_host_tickets_wanted", "gauge", "VMs that wait for such a ticket.");
+  for_hosts([](const Host& host) { return std::to_string(host.desk.waiting()); });
   text.metric("nemuri_host_wakes_total", "counter", "Attempts to wake the host.");
   for_hosts([](const Host& host) { return std::to_string(host.record.tried()); });
   text.metric("nemuri_host_wakes_failed_total", "counter", "Attempts that did not wake the host.");
@@ -86,7 +90,16 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
       text.line(label(*host), thousandths(took->count()));
 }
 
-void add_energy(Text& text, const ports::Joules& energy) {
+void add_energy(Text& text, const EnergyBooks& books) {
+  const ports::Joules energy = books.sum();
+  text.metric("nemuri_meter_up", "gauge",
+              "1 if the watt meter gives readings that nemuri can use.");
+  for (const auto& [name, gauge] : books.meters())
+    text.line(label("name", name), gauge.refused.empty() ? "1" : "0");
+  text.metric("nemuri_energy_seconds_total", "counter",
+              "Time for which energy was counted, summed over hosts and switches.");
+  text.line(label("source", "meter"), thousandths(energy.metered_ms));
+  text.line(label("source", "estimate"), thousandths(energy.covered_ms - energy.metered_ms));
   text.metric("nemuri_energy_joules_total", "counter", "Energy used since nemuri was started.");
   for (std::size_t i = 0; i < kCauses; ++i)
     text.line(label("cause", names(Cause{})[i]), std::to_string(energy.used[i]));
@@ -121,7 +134,8 @@ void add_alerts(Text& text, const Alerts& alerts) {
 
 }  // namespace
 
-std::string metrics_of(const Controller& controller, const EnergyBooks& books) {
+std::string metrics_of(const Controller& controller, const EnergyBooks& books,
+                       const TurnTimes& turns) {
   const Director& director = controller.director();
   const Pool& pool = director.pool();
   Text text;
@@ -134,10 +148,14 @@ std::string metrics_of(const Controller& controller, const EnergyBooks& books) {
   });
   text.metric("nemuri_vms", "gauge", "VMs by state.");
   count_states(text, VmState{}, [&](VmState state) { return pool.in_state(state).size(); });
+  text.metric("nemuri_turns_total", "counter", "Rounds in which nemuri took decisions.");
+  text.line("", std::to_string(turns.count));
+  text.metric("nemuri_turn_seconds_total", "counter", "Time that these rounds took.");
+  text.line("", thousandths(turns.nanoseconds / kMilli / kMilli));
   add_migrations(text, controller);
   add_alerts(text, director.alerts());
   add_hosts(text, pool, books);
-  add_energy(text, books.sum());
+  add_energy(text, books);
   return text.take();
 }
 

@@ -8,6 +8,12 @@
 
 namespace actors {
 
-std::string metrics_of(const Controller& controller, const EnergyBooks& books);
+/// The turns so far, and how long they took together.
+struct TurnTimes {
+  std::int64_t count = 0, nanoseconds = 0;
+};
+
+std::string metrics_of(const Controller& controller, const EnergyBooks& books,
+                       const TurnTimes& turns);
 
 }  // namespace actors

@@ -9,8 +9,8 @@ using reactor::Instant;
 
 namespace {
 
-constexpr Duration kLongestPause{5'000};    // between two calls of book()
-constexpr Duration kOldestReading{60'000};  // a meter may answer once a minute only
+constexpr Duration kLongestPause{5'000};              // between two calls of book()
+constexpr std::int64_t kMostOfOneHost = 100'000'000;  // milliwatts
 constexpr std::int64_t kMjPerJ = 1'000;
 constexpr std::int64_t kLearns =
     60;  // seconds until a change of the idle power counts by two thirds
@@ -32,6 +32,16 @@ std::optional<Cause> cause_of(HostState state) {
   return std::nullopt;
 }
 
+// Some PDUs report 0 W for all currents below 0.3 A.
+std::string why_refused(const ports::MeterReading& reading, Duration age, bool runs) {
+  const std::int64_t power = reading.power.count;
+  if (!reading.fault.empty()) return reading.fault;
+  if (age > std::max(reading.meter.every * 3, kLongestPause)) return "the last reading is too old";
+  if (power < 0 || power > kMostOfOneHost)
+    return std::to_string(power / 1'000) + " W is impossible";
+  return power == 0 && runs ? "0 W is impossible for a machine that runs" : "";
+}
+
 }  // namespace
 
 EnergyBooks::Book::Book() : used(kLongestPause), all_awake(kLongestPause), ideal(kLongestPause) {}
@@ -50,78 +60,117 @@ ports::Joules EnergyBooks::Book::sum() const {
   return out;
 }
 
+void EnergyBooks::configure(ports::PowerModel model) {
+  model_ = std::move(model);
+  meters_.clear();
+}
+
 void EnergyBooks::read(const ports::MeterReading& reading) {
-  const auto book = books_.find({reading.target.text});
-  if (book == books_.end()) return;
-  book->second.meter = reading.power.count;
-  book->second.heard = true;
+  Gauge& gauge = meters_[reading.target.text];
+  gauge.last = reading;
+  gauge.heard_at.reset();
+  if (!reading.fault.empty()) gauge.refused = reading.fault;
+}
+
+std::optional<std::int64_t> EnergyBooks::measured(Instant now, const std::string& target,
+                                                  bool runs) {
+  const auto found = meters_.find(target);
+  if (found == meters_.end()) return std::nullopt;
+  Gauge& gauge = found->second;
+  if (!gauge.heard_at) gauge.heard_at = now;
+  gauge.refused = why_refused(gauge.last, now - *gauge.heard_at, runs);
+  return gauge.refused.empty() ? std::optional{gauge.last.power.count} : std::nullopt;
 }
 
 std::optional<std::int64_t> EnergyBooks::power_of(const HostId& host) const {
-  const auto book = books_.find(host);
+  const auto book = books_.find(host.text);
   return book == books_.end() ? std::nullopt : book->second.milliwatts;
 }
 
 bool EnergyBooks::is_metered(const HostId& host) const {
-  const auto book = books_.find(host);
+  const auto book = books_.find(host.text);
   return book != books_.end() && book->second.is_metered;
 }
 
 // For the ideal, the first hosts take the whole load, and all others sleep.
 void EnergyBooks::book(Instant now, const Pool& pool) {
   power_ = {};
+  const auto used = [&](const Host& host) {
+    return is_awake(host) ? std::min(host.load.latest(), pool.capacity(host)).count : 0;
+  };
   std::int64_t load = 0;
   for (const Host* host : pool.in_order())
-    if (is_awake(*host)) load += host->load.latest().count;
+    load += used(*host);
   for (const Host* host : pool.in_order()) {
-    const std::int64_t capacity = pool.capacity(*host).count;
-    if (capacity <= 0) continue;  // it never said hello
+    const std::int64_t capacity = pool.capacity(*host).count;  // 0: it never said hello
     const std::int64_t ideal = std::min(load, capacity);
     load -= ideal;
-    book(now, {*host, capacity, is_awake(*host) ? host->load.latest().count : 0, ideal});
+    book(now, {*host, std::max(capacity, std::int64_t{1}), used(*host), ideal});
   }
+  for (const auto& [name, gauge] : meters_)
+    if (gauge.last.meter.of_switch) book_switch(now, name);
 }
 
-// Nothing is booked while the power is not known.
+void EnergyBooks::book_switch(Instant now, const std::string& name) {
+  const auto power = measured(now, name, true);
+  if (!power) return;
+  Book& book = books_[name];
+  book.is_metered = true;
+  enter(now, book, {*power, *power, *power}, {.state = Cause::network});
+}
+
+// Nothing is booked while the power is not known. A host that is silent or faulty saves nothing,
+// even if it is off: that is not nemuri's doing.
 void EnergyBooks::book(Instant now, const Second& second) {
-  Book& book = books_[second.host.plan.name];
-  if (std::exchange(book.heard, false)) book.heard_at = now;
-  const bool metered = book.is_metered = book.meter && now - book.heard_at <= kOldestReading;
-  book.milliwatts = metered ? book.meter : estimate(book, second);
+  const Host& host = second.host;
+  Book& book = books_[host.plan.name.text];
+  const auto meter = measured(now, host.plan.name.text, is_awake(host));
+  book.is_metered = meter.has_value();
+  book.milliwatts = meter ? meter : estimate(book, second);
   if (!book.milliwatts) return;
-  if (metered) learn(book, second);
-  const std::int64_t awake = is_awake(second.host) ? *book.milliwatts : idle(book);
-  const std::int64_t ideal =
-      second.ideal > 0 ? idle(book) + extra(second.ideal, second.capacity) : model_.asleep;
+  if (meter) learn(now, book, second);
+  const bool saves = cause_of(host.actor.state()).value_or(Cause::idle) != Cause::idle;
+  const std::int64_t ideal = second.ideal > 0
+                                 ? idle(book) + extra(book, second.ideal, second.capacity)
+                                 : std::min(model(book).asleep, *book.milliwatts);
   const Duration covered = book.used.energy().covered;
-  book.used.book(now, *book.milliwatts, doing(book, second));
-  book.all_awake.book(now, awake, {.state = Cause::network});
-  book.ideal.book(now, ideal, {.state = Cause::network});
-  const Duration more = book.used.energy().covered - covered;
-  if (metered) book.metered += more;
-  book.busy += more * second.used / second.capacity;
-  power_.now += *book.milliwatts;
-  power_.all_awake += awake;
-  power_.ideal += ideal;
+  enter(now, book, {*book.milliwatts, saves ? idle(book) : *book.milliwatts, ideal},
+        doing(book, second));
+  book.busy += (book.used.energy().covered - covered) * second.used / second.capacity;
 }
 
-std::int64_t EnergyBooks::extra(std::int64_t used, std::int64_t capacity) const {
-  return awake_power(model_, used, capacity) - model_.awake.front();
+void EnergyBooks::enter(Instant now, Book& book, const Power& power, const Doing& doing) {
+  const Duration covered = book.used.energy().covered;
+  book.used.book(now, power.now, doing);
+  book.all_awake.book(now, power.all_awake, {.state = Cause::network});
+  book.ideal.book(now, power.ideal, {.state = Cause::network});
+  if (book.is_metered) book.metered += book.used.energy().covered - covered;
+  power_.now += power.now;
+  power_.all_awake += power.all_awake;
+  power_.ideal += power.ideal;
+}
+
+// In thousandths of the capacity, because a host may claim any size.
+std::int64_t EnergyBooks::extra(const Book& book, std::int64_t used, std::int64_t capacity) const {
+  return awake_power(model(book), used * 1'000 / capacity, 1'000) - model(book).awake.front();
 }
 
 std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second& second) const {
   const auto cause = cause_of(second.host.actor.state());
   if (!cause) return std::nullopt;
-  if (*cause == Cause::sleep) return model_.asleep;
-  if (*cause == Cause::transition) return model_.transition;
-  return idle(book) + extra(second.used, second.capacity);
+  if (*cause == Cause::sleep) return model(book).asleep;
+  if (*cause == Cause::transition) return book.idle.value_or(model(book).transition);
+  return idle(book) + extra(book, second.used, second.capacity);
 }
 
-// A slow average, as the meter and the load are not read at the same moment.
-void EnergyBooks::learn(Book& book, const Second& second) const {
-  if (!is_awake(second.host)) return;
+// A slow average, as the meter and the load are not read at the same moment. Just after a wake, the
+// last reading may still be from the sleep.
+void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
+  const Duration every = meters_.at(second.host.plan.name.text).last.meter.every;
+  const bool woke = second.host.record.woke_at() >= now - every * 2;
+  if (!is_awake(second.host) || woke) return;
   const std::int64_t seen =
-      std::max(*book.meter - extra(second.used, second.capacity), std::int64_t{0});
+      std::max(*book.milliwatts - extra(book, second.used, second.capacity), std::int64_t{0});
   book.idle = book.idle ? *book.idle + (seen - *book.idle) / kLearns : seen;
 }
 
@@ -140,7 +189,7 @@ Doing EnergyBooks::doing(const Book& book, const Second& second) {
             .vms = shares_};
   if (host.use.moves > 0)
     out.migration_mw =
-        extra(second.used, second.capacity) - extra(second.used - own, second.capacity);
+        extra(book, second.used, second.capacity) - extra(book, second.used - own, second.capacity);
   else
     out.own = {own};
   return out;
@@ -159,7 +208,7 @@ std::vector<ports::EnergyEntry> EnergyBooks::close(Duration at) {
     ports::Joules sum = book.sum();
     const ports::Joules before = std::exchange(book.told, sum);
     sum -= before;
-    if (sum.covered_ms > 0) out.push_back({at, host.text, sum});
+    if (sum.covered_ms > 0) out.push_back({at, host, sum});
   }
   return out;
 }

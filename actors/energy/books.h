@@ -1,4 +1,4 @@
-// Counts the energy of each host, by cause.
+// Counts the energy of each host and network switch, by cause.
 //
 // Once a second, each host's power is what its meter said last, or else an estimate from its state
 // and load. For comparison, this also computes two other pools under the same load: one with all
@@ -20,7 +20,12 @@ class EnergyBooks final : public ports::MeterListener {
  public:
   explicit EnergyBooks(ports::PowerModel model) : model_(std::move(model)) {}
 
-  void configure(ports::PowerModel model) { model_ = std::move(model); }
+  /// Also forgets all meters, until they report again.
+  void configure(ports::PowerModel model);
+  /// This host has a model of its own from now on.
+  void calibrate(const HostId& host, ports::PowerModel model) {
+    books_[host.text].model = std::move(model);
+  }
   void read(const ports::MeterReading& reading) override;
 
   /// Call it once a second.
@@ -36,6 +41,15 @@ class EnergyBooks final : public ports::MeterListener {
   /// True if that is what its meter said, and no estimate.
   bool is_metered(const HostId& host) const;
 
+  /// A meter, when book() was called last.
+  struct Gauge {
+    ports::MeterReading last;
+    std::optional<reactor::Instant> heard_at{};  ///< none: since the last book()
+    std::string refused{};  ///< why the reading does not count; empty: it counts
+  };
+  /// By the name of the host or switch.
+  const std::map<std::string, Gauge>& meters() const { return meters_; }
+
   /// Of all hosts, since the beginning.
   ports::Joules sum() const;
 
@@ -50,10 +64,8 @@ class EnergyBooks final : public ports::MeterListener {
 
     Account used, all_awake, ideal;
     Duration metered{}, busy{};
-    ports::Joules told;                 ///< by close()
-    std::optional<std::int64_t> meter;  ///< what it said last, in milliwatts
-    bool heard = false;                 ///< since the last book()
-    reactor::Instant heard_at{};
+    ports::Joules told;  ///< by close()
+    std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said
     std::optional<std::int64_t> idle;  ///< learned from the meter
@@ -68,15 +80,25 @@ class EnergyBooks final : public ports::MeterListener {
   };
 
   void book(reactor::Instant now, const Second& second);
+  void book_switch(reactor::Instant now, const std::string& name);
+  void enter(reactor::Instant now, Book& book, const Power& power, const Doing& doing);
+  /// What the meter says, if that can be true. `runs`: the host or switch surely uses power.
+  std::optional<std::int64_t> measured(reactor::Instant now, const std::string& target, bool runs);
+  const ports::PowerModel& model(const Book& book) const {
+    return book.model ? *book.model : model_;
+  }
   /// What the load adds to the idle power.
-  std::int64_t extra(std::int64_t used, std::int64_t capacity) const;
+  std::int64_t extra(const Book& book, std::int64_t used, std::int64_t capacity) const;
   std::optional<std::int64_t> estimate(const Book& book, const Second& second) const;
-  void learn(Book& book, const Second& second) const;
-  std::int64_t idle(const Book& book) const { return book.idle.value_or(model_.awake.front()); }
+  void learn(reactor::Instant now, Book& book, const Second& second) const;
+  std::int64_t idle(const Book& book) const {
+    return book.idle.value_or(model(book).awake.front());
+  }
   Doing doing(const Book& book, const Second& second);
 
   ports::PowerModel model_;
-  std::map<HostId, Book> books_;
+  std::map<std::string, Book> books_;
+  std::map<std::string, Gauge> meters_;
   std::map<VmId, std::int64_t> vms_told_;  ///< joules, by close_vms()
   Power power_;
   std::vector<VmShare> shares_;

@@ -2,8 +2,7 @@
 // is measured too (paper §III-B.2: one reading a second, ±2 %).
 //
 // Readings come on the loop, never from inside watch(), and those of one target in the order of
-// their time. A meter that does not answer gives no readings. The gap stays visible, so that the
-// sum of the energy can say how much time was covered.
+// their time. A meter may also fall silent without a word.
 #pragma once
 
 #include "actors/ports/ids.h"
@@ -12,10 +11,19 @@
 
 namespace actors::ports {
 
+struct MeterFacts {
+  std::string source;  ///< "ipmi", "http" and so on
+  std::int64_t accuracy_pct = 0;
+  reactor::Duration every{1'000};  ///< between two readings
+  bool of_switch = false;          ///< false: of a host
+};
+
 struct MeterReading {
   MeteredId target;
-  reactor::Instant at;  ///< when it was taken
+  reactor::Instant at;  ///< when it arrived
   Milliwatts power;     ///< mean since the reading before, or at that moment, as the meter does
+  MeterFacts meter{};
+  std::string fault{};  ///< why there is no `power`; empty: there is
 };
 
 class MeterListener {

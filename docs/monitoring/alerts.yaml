@@ -45,7 +45,7 @@ groups:
             and on (instance, host) last_over_time(nemuri_host_power_watts{source="meter"}[1d])
         for: 15m
         annotations:
-          summary: The watt meter of host {{ $labels.host }} gives no figures any more. Check the command `energy.meter` of conf.yaml.
+          summary: The watt meter of host {{ $labels.host }} gives no figures any more. `nemuri status --meters` says why.
 
       # For the node exporter. Hosts that nemuri put to sleep are not down.
       - alert: HostDown

@@ -41,9 +41,10 @@ std::optional<Fault> strange_character(std::string_view text) {
 
 void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
   const Table table = settings_table(into);
-  reader.map(root, {table, "", "", {"hosts", "rules"}});
+  reader.map(root, {table, "", "", {"hosts", "rules", "meters"}});
   if (reader.places().contains("hosts")) read_hosts(reader, root["hosts"], into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], into.settings);
+  read_meters(reader, root["meters"], into);
   check_together(reader, into);
 }
 

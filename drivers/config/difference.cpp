@@ -62,6 +62,8 @@ std::vector<Change> difference(Loaded before, Loaded after) {
   Changes out;
   compare(settings_table(before), settings_table(after), "", out);
   compare_rules(before.settings.rules, after.settings.rules, out);
+  if (before.drivers.energy.meters != after.drivers.energy.meters)
+    out.push_back({"meters: changed"});  // without details, because a URL may contain a password
   compare_hosts(before, after, out);
   return out;
 }

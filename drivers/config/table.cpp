@@ -164,8 +164,7 @@ Table energy(DriverSettings& d) {
           {"energy.full", power(e.full_mw)},
           {"energy.asleep", power(e.asleep_mw)},
           {"energy.bmc", Flag{&e.bmc}},
-          {"energy.meter", Command{&e.meter.argv}},
-          {"energy.meter_every", time(e.meter.every, kSecond, kMinute)},
+          {"energy.meter_every", time(e.meter_every, kSecond, kMinute)},
           {"energy.price", Text{&e.price, bad_price}},
           {"energy.co2", count(e.co2_g, 0, 10'000)},
           {"web.listen", Text{&d.web_listen, bad_listen_address}, kRestart}};
@@ -208,6 +207,7 @@ Table host_table(actors::HostPlan& plan, HostPower& power) {
           {"labels", Names{&plan.labels}},
           {"libvirt_uri", Text{&plan.libvirt_uri, bad_libvirt_uri}},
           {"suspend.verify", choice_of(plan.verify)},
+          {"suspend.below", config::power(power.asleep_below_mw)},
           {"wake", Ways{&power.wake}},
           {"power_command", Command{&power.power_command}}};
 }

@@ -1,6 +1,6 @@
 // Keeps the energy of each minute for years: one file a day, STATE_DIR/energy/2026-12-17.csv. The
 // energy of VMs is in energy/vms/, by the hour.
-// So a new controller reads only the last day.
+// So a new controller reads only the last days.
 //
 // A line has about 50 bytes, so a host needs about 25 MB a year. Spreadsheets can read the files.
 // Old ones may be deleted at any time.

@@ -1,39 +1,56 @@
-#include "drivers/power/bmc_meter.h"
-
-#include <spdlog/spdlog.h>
-
+// Reads watts from the BMC that wakes a host.
+#include <algorithm>
 #include <utility>
+
+#include "drivers/power/meter_source.h"
 
 namespace drivers::power {
 
-using actors::HostId;
-using actors::Milliwatts;
-using reactor::Result;
+namespace {
 
-void BmcMeter::configure(Ways ways, reactor::Duration every) {
-  bmcs_.clear();
-  for (auto& [host, way] : ways)
-    bmcs_.emplace(host, Bmc{.way = std::move(way)});
-  timer_.start(reactor::Duration{0}, every);
-}
+class BmcSource final : public MeterSource {
+ public:
+  BmcSource(reactor::Loop& loop, std::string host, std::unique_ptr<Way> bmc,
+            reactor::Duration pause, Tell tell)
+      : loop_(loop),
+        host_(std::move(host)),
+        bmc_(std::move(bmc)),
+        first_pause_(pause),
+        tell_(std::move(tell)) {}
 
-void BmcMeter::ask() {
-  for (auto& known : bmcs_) {
-    Bmc& bmc = known.second;
-    if (bmc.busy || loop_.now() < bmc.not_before) continue;
-    bmc.busy = true;
-    bmc.way->measure(
-        [this, &known](const auto& reading) { take(known.first, known.second, reading); });
+  void ask() override {
+    if (loop_.now() < not_before_) return;
+    not_before_ = reactor::Instant::max();
+    bmc_->measure([this](const reactor::Result<Milliwatts>& reading) {
+      pause_ = reading.ok() ? reactor::Duration{} : pause_after(reading.error());
+      not_before_ = loop_.now() + pause_;
+      tell_(host_, reading);
+    });
   }
-}
 
-void BmcMeter::take(const HostId& host, Bmc& bmc, const Result<Milliwatts>& reading) {
-  bmc.busy = false;
-  const std::string fault = reading.ok() ? "" : reading.error().detail;
-  if (std::exchange(bmc.said, fault) != fault && !fault.empty())
-    spdlog::warn("host {}: its BMC tells no watts, so nemuri estimates them: {}", host.text, fault);
-  if (reading.ok()) return listener_->read({{host.text}, loop_.now(), reading.value()});
-  bmc.not_before = loop_.now() + after_fault_;
+ private:
+  // With a wrong password, many attempts could lock the account that also wakes the host.
+  reactor::Duration pause_after(const reactor::Error& fault) const {
+    constexpr reactor::Duration kLongest{600'000};
+    if (fault.code == reactor::Errc::refused) return kLongest;
+    return std::clamp(pause_ * 4, first_pause_, kLongest);
+  }
+
+  reactor::Loop& loop_;
+  const std::string host_;
+  const std::unique_ptr<Way> bmc_;
+  const reactor::Duration first_pause_;
+  const Tell tell_;
+  reactor::Duration pause_{};
+  reactor::Instant not_before_{};
+};
+
+}  // namespace
+
+std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
+                                        std::unique_ptr<Way> bmc, reactor::Duration pause,
+                                        MeterSource::Tell tell) {
+  return std::make_unique<BmcSource>(loop, std::move(host), std::move(bmc), pause, std::move(tell));
 }
 
 }  // namespace drivers::power

@@ -24,7 +24,8 @@ const char* name_of(HttpRequest::Method method) {
 
 /// For error texts: "POST https://10.0.1.11/redfish/v1/SessionService/Sessions".
 std::string describe(const HttpRequest& request) {
-  std::string url = request.url;
+  std::string url =
+      request.url.substr(0, request.url.find('?'));  // some plugs want a password there
   const std::size_t host = url.find("//");
   const std::size_t at = url.find('@');
   if (host != url.npos && at != url.npos) url.erase(host + 2, at - host - 1);
@@ -82,13 +83,15 @@ class Transfer {
 
   CURL* easy_ = curl_easy_init();
   std::string what_;  ///< describe(request)
+  std::size_t longest_;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> error_{};
   std::string body_;
   bool too_long_ = false;
 };
 
-Transfer::Transfer(const HttpRequest& request) : what_(describe(request)) {
+Transfer::Transfer(const HttpRequest& request)
+    : what_(describe(request)), longest_(request.longest_answer) {
   INVARIANT(easy_ != nullptr);
   set(CURLOPT_URL, request.url.c_str());
   set_method(request);
@@ -117,8 +120,9 @@ void Transfer::set_headers(const HttpRequest& request) {
 
 void Transfer::set_login(const HttpLogin& login) {
   if (login.kind == HttpLogin::Kind::none) return;
-  const bool digest = login.kind == HttpLogin::Kind::digest;
-  set(CURLOPT_HTTPAUTH, static_cast<long>(digest ? CURLAUTH_DIGEST : CURLAUTH_BASIC));
+  const auto basic = login.kind == HttpLogin::Kind::digest ? 0 : CURLAUTH_BASIC;
+  const auto digest = login.kind == HttpLogin::Kind::basic ? 0 : CURLAUTH_DIGEST;
+  set(CURLOPT_HTTPAUTH, static_cast<long>(basic | digest));
   set(CURLOPT_USERNAME, login.user.c_str());
   set(CURLOPT_PASSWORD, login.password.c_str());
 }
@@ -147,7 +151,7 @@ void Transfer::set_bounds(const HttpRequest& request) {
 
 std::size_t Transfer::on_body(char* text, std::size_t size, std::size_t count, void* self) {
   auto& transfer = *static_cast<Transfer*>(self);
-  transfer.too_long_ = transfer.body_.size() + size * count > kLongestAnswer;
+  transfer.too_long_ = transfer.body_.size() + size * count > transfer.longest_;
   if (transfer.too_long_) return 0;
   transfer.body_.append(text, size * count);
   return size * count;
@@ -173,8 +177,8 @@ Result<HttpAnswer> Transfer::result(CURLcode code) {
                       header("X-Auth-Token")};
   }
   if (too_long_)
-    return Error{Errc::malformed, what_ + ": the answer is longer than " +
-                                      std::to_string(kLongestAnswer) + " bytes"};
+    return Error{Errc::malformed,
+                 what_ + ": the answer is longer than " + std::to_string(longest_) + " bytes"};
   const char* said = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
   const std::string text = what_ + ": " + said + advice(code);
   if (!advice(code).empty()) return Error{Errc::refused, text};

@@ -21,8 +21,6 @@
 
 namespace drivers::power {
 
-inline constexpr std::size_t kLongestAnswer = 64UL * 1024;  ///< bytes of the body
-
 /// Which certificates to accept. Both empty: those that a CA of the system has signed.
 struct HttpTrust {
   /// PEM file. Only these CAs count, and the certificate must be for the name or address in the
@@ -34,7 +32,7 @@ struct HttpTrust {
 };
 
 struct HttpLogin {
-  enum class Kind { none, basic, digest };
+  enum class Kind { none, basic, digest, either };
   Kind kind = Kind::none;
   std::string user, password;
 };
@@ -48,6 +46,7 @@ struct HttpRequest {
   HttpLogin login;
   HttpTrust trust;
   reactor::Duration limit{5'000};  ///< for everything: name lookup, connection, login, answer
+  std::size_t longest_answer = 64UL * 1024;  ///< bytes of the body
 };
 
 struct HttpAnswer {
@@ -62,6 +61,8 @@ class HttpClient {
  public:
   /// After `stop` all requests end at once, with any error.
   explicit HttpClient(std::stop_token stop);
+  /// For a client that goes on in another thread.
+  void stop_by(std::stop_token stop) { stop_ = std::move(stop); }
 
   /// Errors: unreachable (no answer, and nothing of the body was sent), outcome_unknown (no answer,
   /// but some of the body was sent), refused (wrong certificate), malformed (not HTTP, or too

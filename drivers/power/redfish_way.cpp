@@ -64,10 +64,10 @@ Error fault_of_a_look(Error error) {
 /// the BMC has no free session, Basic authentication is used.
 class Talk {
  public:
-  Talk(const RedfishSettings& settings, const Stop& stop)
+  Talk(const RedfishSettings& settings, HttpClient& http, const Stop& stop)
       : settings_(settings),
         stop_(stop),
-        http_(stop),
+        http_(http),
         deadline_(steady_clock::now() + settings.limit - logout_limit()) {}
   ~Talk() { log_out(); }
   Talk(const Talk&) = delete;
@@ -92,7 +92,7 @@ class Talk {
 
   const RedfishSettings& settings_;
   const Stop& stop_;
-  HttpClient http_;
+  HttpClient& http_;
   steady_clock::time_point deadline_;  ///< only the logout may end later
   std::string token_, session_;        ///< token and path of the session
   HttpLogin login_;                    ///< for BMCs without a free session
@@ -196,7 +196,8 @@ Result<Unit> push(Talk& talk, const std::string& target, redfish::Request reques
 }
 
 Result<Unit> wake_host(const RedfishSettings& settings, const Stop& stop) {
-  Talk talk{settings, stop};
+  HttpClient http{stop};
+  Talk talk{settings, http, stop};
   if (const auto fault = talk.log_in()) return *fault;
   auto looked = talk.look();
   if (!looked.ok()) return looked.error();
@@ -211,7 +212,8 @@ Result<Unit> wake_host(const RedfishSettings& settings, const Stop& stop) {
 }
 
 Result<Power> read_power(const RedfishSettings& settings, const Stop& stop) {
-  Talk talk{settings, stop};
+  HttpClient http{stop};
+  Talk talk{settings, http, stop};
   if (const auto fault = talk.log_in()) return *fault;
   const auto system = talk.look();
   if (!system.ok()) return system.error();
@@ -221,15 +223,23 @@ Result<Power> read_power(const RedfishSettings& settings, const Stop& stop) {
 }
 
 // New BMCs have only the first resource, and old ones only the second.
-Result<Milliwatts> measure(const RedfishSettings& settings, const Stop& stop) {
-  Talk talk{settings, stop};
+Result<Milliwatts> measure(const RedfishSettings& settings, RedfishLink& link, const Stop& stop) {
+  link.http.stop_by(stop);
+  Talk talk{settings, link.http, stop};
   if (const auto fault = talk.log_in_without_session()) return *fault;
-  const auto system = talk.look();
-  if (!system.ok()) return system.error();
-  for (const char* resource : {"/EnvironmentMetrics", "/Power"}) {
-    const auto answer = talk.ask(Method::get, system.value().chassis + resource);
+  std::vector<std::string> resources{std::exchange(link.resource, {})};
+  if (resources[0].empty()) {
+    const auto system = talk.look();
+    if (!system.ok()) return system.error();
+    resources = {system.value().chassis + "/EnvironmentMetrics", system.value().chassis + "/Power"};
+  }
+  for (const std::string& resource : resources) {
+    const auto answer = talk.ask(Method::get, resource);
     if (!answer.ok()) return fault_of_a_look(answer.error());
-    if (const auto reading = redfish::read_reading(answer.value().body)) return *reading;
+    const auto reading = redfish::read_reading(answer.value().body);
+    if (!reading) continue;
+    link.resource = resource;
+    return *reading;
   }
   return Error{Errc::unreachable, "the BMC does not measure power now"};
 }
@@ -254,8 +264,9 @@ Result<Power> read_by(const RedfishSettings& settings, const Stop& stop) {
   return power.ok() ? power : named(settings, power.error());
 }
 
-Result<Milliwatts> measure_by(const RedfishSettings& settings, const Stop& stop) {
-  const auto reading = measure(settings, stop);
+Result<Milliwatts> measure_by(const RedfishSettings& settings, RedfishLink& link,
+                              const Stop& stop) {
+  const auto reading = measure(settings, link, stop);
   return reading.ok() ? reading : named(settings, reading.error());
 }
 

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <stop_token>
 #include <thread>
 #include <type_traits>
 #include <utility>
 
+#include "drivers/power/http_client.h"
 #include "drivers/power/way.h"
 #include "drivers/settings.h"
 #include "reactor/loop.h"
@@ -19,11 +21,18 @@ namespace drivers::power {
 /// once, because the loop waits for its thread.
 using Stop = std::stop_token;
 
+/// Kept from one power reading to the next, because a TLS handshake costs much more than a reading.
+struct RedfishLink {
+  HttpClient http{{}};
+  std::string resource;  ///< had the last reading; empty: not known
+};
+
 // These return within the time limit of the settings. Errors: as Way says.
 reactor::Result<reactor::Unit> wake_by(const WolSettings& settings, const Stop& stop);
 reactor::Result<reactor::Unit> wake_by(const RedfishSettings& settings, const Stop& stop);
 reactor::Result<Power> read_by(const RedfishSettings& settings, const Stop& stop);
-reactor::Result<Milliwatts> measure_by(const RedfishSettings& settings, const Stop& stop);
+reactor::Result<Milliwatts> measure_by(const RedfishSettings& settings, RedfishLink& link,
+                                       const Stop& stop);
 reactor::Result<reactor::Unit> wake_by(const AmtSettings& settings, const Stop& stop);
 reactor::Result<Power> read_by(const AmtSettings& settings, const Stop& stop);
 
@@ -52,30 +61,30 @@ class ThreadWay final : public Way {
  public:
   ThreadWay(reactor::Loop& loop, Settings settings) : settings_(std::move(settings)), call_(loop) {}
 
-  void wake(Done<reactor::Unit> done) override { run<reactor::Unit>(woken_, wake_by, done); }
+  void wake(Done<reactor::Unit> done) override {
+    run(woken_, done, [this](const Stop& stop) { return wake_by(settings_, stop); });
+  }
   bool reads() const override { return Settings::kReads; }
   void read(Done<Power> done) override {
     if constexpr (Settings::kReads)
-      run<Power>(power_, read_by, done);
+      run(power_, done, [this](const Stop& stop) { return read_by(settings_, stop); });
     else
       Way::read(done);
   }
   bool measures() const override { return std::is_same_v<Settings, RedfishSettings>; }
   void measure(Done<Milliwatts> done) override {
+    if (!link_) link_.emplace();
     if constexpr (std::is_same_v<Settings, RedfishSettings>)
-      run<Milliwatts>(reading_, measure_by, done);
+      run(reading_, done, [this](const Stop& stop) { return measure_by(settings_, *link_, stop); });
     else
       Way::measure(done);
   }
 
  private:
-  template <class T>
-  using Function = reactor::Result<T> (*)(const Settings&, const Stop&);
-
-  template <class T>
-  void run(reactor::Result<T>& result, Function<T> function, Done<T> done) {
+  template <class T, class Function>
+  void run(reactor::Result<T>& result, Done<T> done, Function function) {
     result = no_thread();
-    call_.run([this, &result, function](const Stop& stop) { result = function(settings_, stop); },
+    call_.run([&result, function](const Stop& stop) { result = function(stop); },
               [&result, done = std::move(done)] { done(result); });
   }
   static reactor::Error no_thread() {
@@ -86,6 +95,7 @@ class ThreadWay final : public Way {
   reactor::Result<reactor::Unit> woken_ = no_thread();
   reactor::Result<Power> power_ = no_thread();
   reactor::Result<Milliwatts> reading_ = no_thread();
+  std::optional<RedfishLink> link_;
   ThreadCall call_;  ///< last member: its thread uses the others
 };
 

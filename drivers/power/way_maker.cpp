@@ -55,13 +55,4 @@ PoolWays WayMaker::make(const WakeSettings& settings) {
   return out;
 }
 
-std::map<actors::HostId, std::unique_ptr<Way>> WayMaker::meters(const WakeSettings& settings) {
-  std::map<actors::HostId, std::unique_ptr<Way>> out;
-  for (const auto& [name, host] : settings.hosts)
-    for (const WaySettings& way : host.wake)
-      if (auto made = make(way, settings.exec_limit); made->measures())
-        out.try_emplace(name, std::move(made));
-  return out;
-}
-
 }  // namespace drivers::power

@@ -16,11 +16,9 @@ class WayMaker {
   explicit WayMaker(reactor::Loop& loop) : loop_(loop) {}
 
   PoolWays make(const WakeSettings& settings);
-  /// For each host, the first of its ways that measures.
-  std::map<actors::HostId, std::unique_ptr<Way>> meters(const WakeSettings& settings);
+  std::unique_ptr<Way> make(const WaySettings& way, reactor::Duration exec_limit);
 
  private:
-  std::unique_ptr<Way> make(const WaySettings& way, reactor::Duration exec_limit);
   HostWays make(const HostPower& host, reactor::Duration exec_limit);
 
   reactor::Loop& loop_;

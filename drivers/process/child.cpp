@@ -78,6 +78,7 @@ class Children::Run {
   int spawn(const Command& command);
   void listen(uv_pipe_t& pipe);
   void on_read(uv_stream_t* from, ssize_t size, const char* text);
+  void pass_lines();
   void on_deadline();
   void on_exit(std::int64_t status, int signal);
   void close_all();
@@ -85,6 +86,7 @@ class Children::Run {
 
   Children* parent_;  ///< null: abandoned
   Done done_;
+  std::function<void(std::string_view)> on_lines_;
   ChildResult result_;
   uv_process_t process_{};
   uv_pipe_t out_{}, err_{};
@@ -118,9 +120,10 @@ void Children::Run::start(const Command& command) {
     close_all();
     return;
   }
+  const auto limit = static_cast<std::uint64_t>(command.limit.count());
   uv_timer_start(
-      &deadline_, [](uv_timer_t* timer) { of(timer).on_deadline(); },
-      static_cast<std::uint64_t>(command.limit.count()), 0);
+      &deadline_, [](uv_timer_t* timer) { of(timer).on_deadline(); }, limit, limit);
+  on_lines_ = command.on_lines;
   listen(out_);
   listen(err_);
 }
@@ -162,11 +165,19 @@ void Children::Run::on_read(uv_stream_t* from, ssize_t size, const char* text) {
   if (size >= 0) {
     std::string& kept = from == stream(&out_) ? result_.out : result_.err;
     kept.append(text, std::min(static_cast<std::size_t>(size), kMostOutput - kept.size()));
-    return;
+    return pass_lines();
   }
   uv_read_stop(from);
   --open_streams_;
   if (exited_ && open_streams_ == 0) close_all();
+}
+
+void Children::Run::pass_lines() {
+  const std::size_t end = result_.out.rfind('\n');
+  if (!on_lines_ || parent_ == nullptr || end == std::string::npos) return;
+  on_lines_(std::string_view{result_.out}.substr(0, end));
+  result_.out.erase(0, end + 1);
+  uv_timer_again(&deadline_);
 }
 
 void Children::Run::on_deadline() {

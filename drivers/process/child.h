@@ -32,6 +32,9 @@ struct Command {
   std::vector<std::string> argv;  ///< not empty
   reactor::Duration limit{};
   std::string input{};  ///< empty: /dev/null
+  /// If set, it gets the complete lines of the output as they come, and each time `limit` begins
+  /// again. ChildResult::out is then only a last line without its end.
+  std::function<void(std::string_view)> on_lines{};
 };
 
 /// "/sbin/x: exit status 3: no such host": what happened, for people.

@@ -25,14 +25,15 @@ void SimMeter::read_again() {
   for (std::size_t host = 0; host < energy_uj_.size(); ++host) {
     const Host& there = world_.counted(host);
     const std::int64_t spent = there.energy_uj - std::exchange(energy_uj_[host], there.energy_uj);
-    read(there.model.plan.name.text, spent / kMeterInterval.count());
+    read(there.model.plan.name.text, spent / kMeterInterval.count(), false);
   }
   for (const SwitchModel& each : switches_)
-    read(each.name, each.milliwatts);
+    read(each.name, each.milliwatts, true);
 }
 
-void SimMeter::read(const std::string& target, std::int64_t milliwatts) {
-  listener_->read({{target}, loop_.now(), {milliwatts}});
+void SimMeter::read(const std::string& target, std::int64_t milliwatts, bool of_switch) {
+  listener_->read(
+      {{target}, loop_.now(), {milliwatts}, {"simulated", 0, kMeterInterval, of_switch}});
 }
 
 }  // namespace drivers::sim

@@ -15,7 +15,7 @@ class SimMeter final : public actors::ports::Meter {
 
  private:
   void read_again();
-  void read(const std::string& target, std::int64_t milliwatts);
+  void read(const std::string& target, std::int64_t milliwatts, bool of_switch);
 
   reactor::Scheduler& loop_;
   World& world_;

@@ -1,10 +1,9 @@
-// The files of minutes, and what the operator's meter command prints.
+// The files of minutes.
 #include <doctest/doctest.h>
 
 #include <fstream>
 #include <limits>
 
-#include "drivers/energy/exec_meter.h"
 #include "drivers/energy/minute_files.h"
 #include "tests/running_loop.h"
 
@@ -30,13 +29,6 @@ std::int64_t sum_since(const MinuteFiles& files, Duration from) {
   files.read(from, [&](const EnergyEntry& one) { out += one.joules.total(); });
   return out;
 }
-
-struct Readings final : actors::ports::MeterListener {
-  void read(const actors::ports::MeterReading& reading) override {
-    said.push_back(reading.target.text + " " + std::to_string(reading.power.count));
-  }
-  std::vector<std::string> said;
-};
 
 TEST_CASE("energy files: what was written is read again, across days, from any minute on") {
   const TempFolder folder;
@@ -76,25 +68,6 @@ TEST_CASE("energy files: a line of an older version has one column less") {
       << "1767225660,a,0,8,0,0,0,0,16,8,60000,60000\n";
   CHECK(files.read(kNewYear, [](const EnergyEntry&) {}) == 0);
   CHECK(sum_since(files, kNewYear) == 12);
-}
-
-TEST_CASE("energy meter: a host and its watts; everything else is no reading") {
-  CHECK(parse_reading("srv1 53.5") == std::pair{std::string{"srv1"}, std::int64_t{53'500}});
-  CHECK(parse_reading("srv1\t 0\r")->second == 0);
-  for (const char* bad : {"", "srv1", " 5", "srv1 -5", "srv1 5 W", "srv1 1e9", "srv1 nan", "srv1 "})
-    CHECK_FALSE(parse_reading(bad));
-}
-
-TEST_CASE("energy meter: the command runs again and again, and one bad line spoils no other") {
-  RunningLoop loop;
-  Readings readings;
-  ExecMeter meter{loop.loop,
-                  {{"/bin/sh", "-c", "echo a 1.5; echo Sensor broken; echo b 2"}, Duration{50}}};
-  meter.watch(readings);
-  REQUIRE(loop.until([&] { return readings.said.size() >= 4; }));
-  CHECK(readings.said[0] == "a 1500");
-  CHECK(readings.said[1] == "b 2000");
-  CHECK(readings.said[2] == "a 1500");
 }
 
 }  // namespace

@@ -12,8 +12,8 @@
 #include "actors/controller/replay.h"
 #include "actors/host/host_record.h"
 #include "drivers/config/config.h"
-#include "drivers/energy/exec_meter.h"
 #include "drivers/local/line_client.h"
+#include "drivers/power/meter_source.h"
 #include "drivers/power/redfish.h"
 #include "drivers/power/wsman.h"
 #include "drivers/redis/wire.h"
@@ -148,7 +148,12 @@ void xml(Text text) {
 const std::map<Text, void (*)(Text)> kTargets{
     {"config", [](Text text) { drivers::config::read(text); }},
     {"journal", journal},
-    {"meter", [](Text text) { drivers::energy::parse_reading(text); }},
+    {"meter",
+     [](Text text) {
+       drivers::power::reading_in(text, {});
+       drivers::power::reading_in(text, {.metric = "srv1"});
+       drivers::power::reading_in(text, {.json = "/w/0"});
+     }},
     {"power", power},
     {"redis", redis},
     {"scenario", [](Text text) { drivers::sim::read_scenario(text); }},

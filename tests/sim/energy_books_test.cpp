@@ -104,6 +104,42 @@ TEST_CASE("energy books: nothing is booked for a time in which nobody looked") {
     CHECK(minute.joules.covered_ms == 2'000);
 }
 
+TEST_CASE("energy books: random gaps and impossible readings never count as measured") {
+  Simulation run{std::get<Scenario>(read_scenario(kSteps))};
+  EnergyBooks books{actors::ports::PowerModel{}};
+  reactor::Random dice{7};
+  std::int64_t good_until = 0, measured = 0;
+  for (std::int64_t second = 10; second <= 1'800; ++second) {
+    const Instant now{Duration{second * 1'000}};
+    run.run_until(now);
+    if (second > 10 && dice.chance(200)) {
+      const std::int64_t bad =
+          std::array{-1L, 0L, 200'000'000L}[static_cast<std::size_t>(second % 3)];
+      const bool good = dice.chance(700);
+      books.read({{"h0"}, now, {good ? 60'000 : bad}});
+      good_until = good ? second + 5 : 0;
+    }
+    books.book(now, run.director().pool());
+    REQUIRE(books.is_metered({"h0"}) == (second <= good_until));
+    measured += second <= good_until ? 1'000 : 0;
+  }
+  CHECK(books.sum().metered_ms == measured);
+}
+
+TEST_CASE("energy books: a switch saves nothing, and a sleeping host saves by its own model") {
+  Simulation run{std::get<Scenario>(read_scenario(kSteps))};
+  EnergyBooks books{actors::ports::PowerModel{}};
+  books.calibrate({"h1"}, {{300'000, 400'000}, 10'000, 300'000});
+  for (std::int64_t second = 200; second <= 210; ++second) {
+    const Instant now{Duration{second * 1'000}};
+    run.run_until(now);
+    books.read({{"lan"}, now, {20'000}, {.source = "http", .of_switch = true}});
+    books.book(now, run.director().pool());
+  }
+  CHECK(books.sum().used[static_cast<std::size_t>(actors::Cause::network)] == 200);
+  CHECK(books.power().all_awake - books.power().now == 290'000);
+}
+
 // Table II of the paper is the power of the simulated hosts: 53 W idle, 100 W busy, 7 W asleep.
 TEST_CASE("power fit: finds the power of a host again from what its meter said") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
@@ -128,6 +164,9 @@ TEST_CASE("power fit: finds the power of a host again from what its meter said")
   CHECK(line->idle == doctest::Approx(53).epsilon(0.02));
   CHECK(line->full == doctest::Approx(100).epsilon(0.02));
   CHECK(line->error < 2);
+  const actors::ports::PowerModel guess{{100'000, 250'000}, 5'000, 100'000};
+  CHECK(within(fits["h0"].model(guess).awake.back(), 100'000, 2));
+  CHECK(within(fits["h1"].model(guess).asleep, 7'000, 2));
   CHECK_FALSE(fits["h1"].line());  // it slept
   CHECK(fits["h1"].minutes() < 10);
 }

@@ -30,6 +30,8 @@ class Web(RunningPool):
         until(lambda: browser.run(places) != before, "a VM has moved to another host")
         until(lambda: browser.run("return document.querySelectorAll('#lines li').length") > 0, "lines")
         self.assertRegex(browser.run("return document.getElementById('power').textContent"), r"\d+ W")
+        browser.run("document.querySelector('.vm').click()")
+        until(lambda: "runs here" in browser.run("return document.body.innerText"), "a click explains the VM")
         self.assertEqual(browser.console(), [])
 
     def test_only_this_machine_is_answered_and_nothing_can_be_changed(self):

@@ -61,7 +61,7 @@ std::int64_t share(std::int64_t part, std::int64_t whole) {
 
 std::string kwh(std::int64_t joules) {
   const double all = static_cast<double>(joules) / kJoulesPerKwh;
-  return all < 1 ? fmt::format("{:.1f} Wh", all * 1'000) : fmt::format("{:.2f} kWh", all);
+  return std::abs(all) < 1 ? fmt::format("{:.1f} Wh", all * 1'000) : fmt::format("{:.2f} kWh", all);
 }
 
 // "0.30 EUR" a kWh -> "1.98 EUR"
@@ -86,10 +86,8 @@ void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
   line("all hosts awake", all.all_awake, "");
   line("used", all.total(), "");
   line("saved", saved, fmt::format("  {} %", share(saved, all.all_awake)));
-  fmt::print("\nnemuri saved {} % of what could be saved under this load.\n", share(saved, most));
-  const std::int64_t metered = share(all.metered_ms, all.covered_ms);
-  fmt::print("Measured by watt meters: {} % of the time. Estimated: {} %.\n", metered,
-             kPercent - metered);
+  fmt::print("\nnemuri saved {} % of what could be saved under this load.\n",
+             std::min(share(saved, most), kPercent));
 }
 
 void print_causes(const Joules& all, const drivers::EnergySettings& settings) {
@@ -99,10 +97,11 @@ void print_causes(const Joules& all, const drivers::EnergySettings& settings) {
 }
 
 void print_hosts(const std::map<std::string, Joules>& hosts) {
-  fmt::print("{:<20}{:>14}{:>16}{:>8}\n", "HOST", "USED", "IF AWAKE", "SAVED");
+  fmt::print("{:<20}{:>14}{:>16}{:>8}{:>10}\n", "HOST", "USED", "IF AWAKE", "SAVED", "MEASURED");
   for (const auto& [host, joules] : hosts)
-    fmt::print("{:<20}{:>14}{:>16}{:>6} %\n", host, kwh(joules.total()), kwh(joules.all_awake),
-               share(joules.all_awake - joules.total(), joules.all_awake));
+    fmt::print("{:<20}{:>14}{:>16}{:>6} %{:>8} %\n", host, kwh(joules.total()),
+               kwh(joules.all_awake), share(joules.all_awake - joules.total(), joules.all_awake),
+               share(joules.metered_ms, joules.covered_ms));
 }
 
 // What a VM adds to the idle power of its hosts; the most expensive first.
@@ -130,21 +129,34 @@ Json to_json(const Joules& joules) {
   return out;
 }
 
-void print_json(const Use& use) {
+void print_json(const Use& use, const Use& vms) {
   Json out = to_json(use.pool);
   for (const auto& [host, joules] : use.hosts)
     out["hosts"][host] = to_json(joules);
+  for (const auto& [vm, joules] : vms.hosts)
+    out["vms_j"][vm] = joules.total();
   fmt::print("{}\n", out.dump());
 }
 
 void print_csv(const std::map<std::string, Joules>& hosts) {
-  fmt::print("host,all_awake_j,ideal_j,used_j");
+  fmt::print("name,covered_s,metered_s,all_awake_j,ideal_j,used_j");
   for (const std::string_view cause : names(actors::Cause{}))
     fmt::print(",{}_j", cause);
   for (const auto& [host, joules] : hosts)
-    fmt::print("\n{},{},{},{},{}", host, joules.all_awake, joules.ideal, joules.total(),
-               fmt::join(joules.used, ","));
+    fmt::print("\n{},{},{},{},{},{},{}", host, joules.covered_ms / 1'000, joules.metered_ms / 1'000,
+               joules.all_awake, joules.ideal, joules.total(), fmt::join(joules.used, ","));
   fmt::print("\n");
+}
+
+void print_table(const std::string& by, const Use& use, const Use& vms,
+                 const drivers::EnergySettings& settings) {
+  if (by == "pool") print_pool(use.pool, settings);
+  if (by == "host") print_hosts(use.hosts);
+  if (by == "vm") print_vms(vms.hosts, settings);
+  if (by == "cause") print_causes(use.pool, settings);
+  const std::int64_t metered = share(use.pool.metered_ms, use.pool.covered_ms);
+  fmt::print("Measured by watt meters: {} % of the time. Estimated: {} %.\n", metered,
+             kPercent - metered);
 }
 
 int no_figures(const char* command, const std::string& folder) {
@@ -161,20 +173,18 @@ int run(const EnergyOptions& options) {
   if (use.pool.covered_ms == 0) return no_figures("energy", folder);
   if (use.damaged > 0)
     fmt::print(stderr, "nemuri energy: damaged lines skipped in {}: {}\n", folder, use.damaged);
+  const bool by_vm = options.by == "vm";
+  const Use vms =
+      by_vm ? read_use(folder + "/vms", since + (wall_clock() - since) % std::chrono::hours{1})
+            : Use{};
+  if (by_vm && vms.hosts.empty())
+    return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
   if (options.json)
-    print_json(use);
+    print_json(use, vms);
   else if (options.csv)
-    print_csv(use.hosts);
-  else if (options.by == "host")
-    print_hosts(use.hosts);
-  else if (options.by == "vm") {
-    const auto vms = read_use(folder + "/vms", since).hosts;
-    if (vms.empty()) return fail("energy", "no figures of VMs yet; they are written each hour");
-    print_vms(vms, config->drivers.energy);
-  } else if (options.by == "cause")
-    print_causes(use.pool, config->drivers.energy);
+    print_csv(by_vm ? vms.hosts : use.hosts);
   else
-    print_pool(use.pool, config->drivers.energy);
+    print_table(options.by, use, vms, config->drivers.energy);
   return 0;
 }
 
@@ -262,7 +272,8 @@ void add_energy(CLI::App& app, int& exit_code) {
   CLI::Option* json =
       command->add_flag("--json", options->json, "Print everything as JSON, in joules");
   command
-      ->add_flag("--csv", options->csv, "Print a row for each host, in joules, for a spreadsheet")
+      ->add_flag("--csv", options->csv,
+                 "Print a row for each host or VM, in joules, for a spreadsheet")
       ->excludes(json);
   command->callback([options, &exit_code] { exit_code = run(*options); });
 }

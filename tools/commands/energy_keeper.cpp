@@ -14,6 +14,7 @@ using reactor::Duration;
 namespace {
 
 constexpr Duration kSecond{1'000}, kMinute{60'000}, kHour{3'600'000}, kBetweenPoints{10'000};
+constexpr Duration kRecalled = 4 * 24 * kHour;  // a host may sleep for a long weekend
 constexpr std::size_t kMostPoints = 360;
 
 /// When the current minute or hour began.
@@ -39,11 +40,16 @@ EnergyKeeper::EnergyKeeper(reactor::Loop& loop, const drivers::DriverSettings& s
       files_(settings.state_dir + "/energy"),
       files_of_vms_(settings.state_dir + "/energy/vms"),
       books_(settings.energy.model()),
+      assumed_(settings.energy.model()),
       minute_(start_of(kMinute)),
       hour_(start_of(kHour)),
       midnight_(midnight_before(minute_)),
       timer_(loop, [this] { second(); }) {
-  files_.read(midnight_, [this](const auto& minute) { earlier_ += minute.joules; });
+  files_.read(minute_ - kRecalled, [this](const auto& minute) {
+    if (minute.at >= midnight_) earlier_ += minute.joules;
+    fits_[minute.name].add(minute.joules);
+  });
+  calibrate();
   meter.watch(books_);
   timer_.start(kSecond, kSecond);
 }
@@ -51,6 +57,17 @@ EnergyKeeper::EnergyKeeper(reactor::Loop& loop, const drivers::DriverSettings& s
 EnergyKeeper::~EnergyKeeper() {
   close_minute();
   close_hour();
+}
+
+void EnergyKeeper::configure(const drivers::EnergySettings& settings) {
+  assumed_ = settings.model();
+  books_.configure(assumed_);
+  calibrate();
+}
+
+void EnergyKeeper::calibrate() {
+  for (const auto& [host, fit] : fits_)
+    books_.calibrate({host}, fit.model(assumed_));
 }
 
 actors::ports::Joules EnergyKeeper::today() const {
@@ -75,6 +92,9 @@ void EnergyKeeper::close_minute() {
   const auto minutes = books_.close(minute_);
   minute_ = start_of(kMinute);
   say_if_new(files_.append(minutes));
+  for (const auto& minute : minutes)
+    fits_[minute.name].add(minute.joules);
+  calibrate();
   if (const Duration midnight = midnight_before(minute_);
       std::exchange(midnight_, midnight) != midnight) {
     earlier_ = {};

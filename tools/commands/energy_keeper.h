@@ -1,4 +1,5 @@
-// Books the energy of a running pool: each second in memory, each minute in files.
+// Books the energy of a running pool: each second in memory, each minute in files. The measured
+// minutes of each host also give its power model.
 #pragma once
 
 #include <deque>
@@ -8,6 +9,7 @@
 #include "drivers/energy/minute_files.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
+#include "tools/commands/power_fit.h"
 
 namespace commands {
 
@@ -22,7 +24,7 @@ class EnergyKeeper {
   EnergyKeeper(const EnergyKeeper&) = delete;
   EnergyKeeper& operator=(const EnergyKeeper&) = delete;
 
-  void configure(const drivers::EnergySettings& settings) { books_.configure(settings.model()); }
+  void configure(const drivers::EnergySettings& settings);
 
   const actors::EnergyBooks& books() const { return books_; }
   /// Energy since midnight, including the time before this controller started.
@@ -37,6 +39,7 @@ class EnergyKeeper {
  private:
   void second();
   void close_minute();
+  void calibrate();
   void close_hour();
   void say_if_new(const reactor::Result<reactor::Unit>& written);
 
@@ -44,6 +47,8 @@ class EnergyKeeper {
   Pool pool_;
   drivers::energy::MinuteFiles files_, files_of_vms_;
   actors::EnergyBooks books_;
+  actors::ports::PowerModel assumed_;
+  std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Duration minute_, hour_, midnight_;
   actors::ports::Joules earlier_;      ///< today, by earlier controllers
   actors::ports::Joules at_midnight_;  ///< what was in the books then

@@ -2,8 +2,8 @@
 
 #include <spdlog/spdlog.h>
 
+#include "actors/controller/explanation.h"
 #include "actors/controller/live_view.h"
-#include "actors/controller/metrics.h"
 #include "actors/ports/json.h"
 #include "drivers/web/embedded.h"
 #include "tools/commands/line_text.h"
@@ -51,8 +51,15 @@ std::optional<Page> LivePage::answer(const std::string& path) {
   if (path == "/history") return Page{"application/json", history()};
   if (path == "/metrics")
     return Page{"text/plain; version=0.0.4; charset=utf-8",
-                actors::metrics_of(controller_, energy_.books())};
-  return std::nullopt;
+                actors::metrics_of(controller_, energy_.books(), turns_)};
+  constexpr std::string_view kExplain = "/explain/";
+  return path.starts_with(kExplain) ? explain(path.substr(kExplain.size())) : std::nullopt;
+}
+
+std::optional<Page> LivePage::explain(const std::string& name) const {
+  const auto found = actors::explanation_of(loop_.now(), controller_.director(), name);
+  if (!found.ok()) return std::nullopt;
+  return Page{"application/json", to_line(found.value())};
 }
 
 // What a page needs at its start: the pool, the last hour's power and the last lines of the tail.

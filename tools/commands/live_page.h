@@ -4,7 +4,7 @@
 #include <deque>
 #include <string>
 
-#include "actors/controller/controller.h"
+#include "actors/controller/metrics.h"
 #include "drivers/web/http_server.h"
 #include "tools/commands/energy_keeper.h"
 
@@ -19,9 +19,14 @@ class LivePage {
   void open();
   /// A line of the tail.
   void publish(const std::string& line);
+  void count_turn(std::chrono::nanoseconds took) {
+    ++turns_.count;
+    turns_.nanoseconds += took.count();
+  }
 
  private:
   std::optional<drivers::web::Page> answer(const std::string& path);
+  std::optional<drivers::web::Page> explain(const std::string& name) const;
   const std::string& history();
   std::string view() const;
 
@@ -29,6 +34,7 @@ class LivePage {
   const std::string listen_;
   const actors::Controller& controller_;
   const EnergyKeeper& energy_;
+  actors::TurnTimes turns_;
   std::deque<std::string> lines_;  ///< the last ones, for who comes later
   std::string history_;            ///< built at most once a second, however many ask for it
   reactor::Instant history_at_{};

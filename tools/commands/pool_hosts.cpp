@@ -1,8 +1,7 @@
 #include "tools/commands/pool_hosts.h"
 
-#include "drivers/energy/exec_meter.h"
 #include "drivers/libvirt/hypervisor.h"
-#include "drivers/power/bmc_meter.h"
+#include "drivers/power/meters.h"
 #include "drivers/power/way_maker.h"
 #include "drivers/sim/models.h"
 #include "drivers/sim_live/redis_agents.h"
@@ -12,45 +11,42 @@
 namespace commands {
 
 using drivers::config::Loaded;
-using drivers::power::BmcMeter;
 
 namespace {
 
-class RealHosts final : public PoolHosts, actors::ports::Meter {
+class RealHosts final : public PoolHosts {
  public:
   RealHosts(reactor::Loop& loop, const Loaded& config, actors::ports::HypervisorListener& domains)
       : ways_(loop),
-        wake_(loop, ways_.make(config.drivers.wake), config.drivers.wake.operations),
-        hypervisor_(loop, config.drivers.libvirt, domains),
-        meter_(loop, config.drivers.energy.meter),
-        bmcs_(loop) {
-    configure_meters(config.drivers);
+        meters_(loop, ways_),
+        wake_(loop, make_ways(config), config.drivers.wake.operations),
+        hypervisor_(loop, config.drivers.libvirt, domains) {
+    meters_.configure(config.drivers);
   }
 
   actors::ports::Hypervisor& hypervisor() override { return hypervisor_; }
   actors::ports::HostWake& wake() override { return wake_; }
-  actors::ports::Meter& meter() override { return *this; }
+  actors::ports::Meter& meter() override { return meters_; }
   void configure(const Loaded& config) override {
-    configure_meters(config.drivers);
-    wake_.configure(ways_.make(config.drivers.wake), config.drivers.wake.operations);
+    meters_.configure(config.drivers);
+    wake_.configure(make_ways(config), config.drivers.wake.operations);
   }
 
  private:
-  void watch(actors::ports::MeterListener& listener) override {
-    meter_.watch(listener);
-    bmcs_.watch(listener);
-  }
-  void configure_meters(const drivers::DriverSettings& drivers) {
-    meter_.configure(drivers.energy.meter);
-    bmcs_.configure(drivers.energy.bmc ? ways_.meters(drivers.wake) : BmcMeter::Ways{},
-                    drivers.energy.meter.every);
+  drivers::power::PoolWays make_ways(const Loaded& config) {
+    const drivers::WakeSettings& wake = config.drivers.wake;
+    drivers::power::PoolWays out = ways_.make(wake);
+    for (const actors::HostPlan& host : config.settings.hosts)
+      if (host.verify == actors::SuspendProof::watts)
+        out.at(host.name).reader =
+            meters_.state_reader(host.name, {wake.hosts.at(host.name).asleep_below_mw});
+    return out;
   }
 
   drivers::power::WayMaker ways_;
+  drivers::power::Meters meters_;
   drivers::power::Waker wake_;
   drivers::libvirt::Hypervisor hypervisor_;
-  drivers::energy::ExecMeter meter_;
-  BmcMeter bmcs_;
 };
 
 /// Their agents use the real Redis.

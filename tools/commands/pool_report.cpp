@@ -56,7 +56,9 @@ void PoolReport::add(const EnergyEntry& minute) {
   Slot& slot = slots_[std::min(static_cast<std::size_t>(place), slots_.size() - 1)];
   slot.hosts[minute.name] += minute.joules;
   hosts_[minute.name] += minute.joules;
-  if (minute.joules.total() > joules_of(minute.joules, Cause::sleep)) ++slot.minutes_on;
+  if (minute.joules.total() >
+      joules_of(minute.joules, Cause::sleep) + joules_of(minute.joules, Cause::network))
+    ++slot.minutes_on;
 }
 
 report::Recording PoolReport::shown(const std::vector<report::Host>& hosts) const {
@@ -101,6 +103,7 @@ report::Report PoolReport::made(std::string pool) const {
     out.pool.hosts.push_back({.name = name, .role = ""});
     all += joules;
   }
+  out.measured_pct = all.covered_ms > 0 ? all.metered_ms * kHundredths / all.covered_ms : 0;
   out.modes = {mode("none", all.all_awake, all), mode("ideal", all.ideal, all),
                mode("nemuri", all.total(), all)};
   out.modes[0].shown = baseline(&Joules::all_awake);

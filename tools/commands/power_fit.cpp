@@ -55,4 +55,16 @@ std::optional<PowerLine> PowerFit::line() const {
   return out;
 }
 
+actors::ports::PowerModel PowerFit::model(actors::ports::PowerModel assumed) const {
+  const auto milli = [](double watts) { return std::lround(std::clamp(watts, 0.0, 1e5) * 1'000); };
+  if (asleep_ > 0) assumed.asleep = milli(asleep_power_ / asleep_);
+  if (awake_ == 0) return assumed;
+  const auto fit = line();
+  const double slope =
+      fit ? std::max(fit->full - fit->idle, 0.0)
+          : static_cast<double>(assumed.awake.back() - assumed.awake.front()) / 1'000;
+  const double idle = (power_ - slope * load_) / awake_;
+  return {{milli(idle), milli(idle + slope)}, assumed.asleep, milli(idle)};
+}
+
 }  // namespace commands

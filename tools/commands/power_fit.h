@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "actors/ports/energy.h"
+#include "actors/ports/power_model.h"
 
 namespace commands {
 
@@ -22,6 +23,8 @@ class PowerFit {
 
   /// None: too few minutes, or the load was always nearly the same.
   std::optional<PowerLine> line() const;
+  /// `assumed`, corrected by all that the minutes show, even if they are too few for a line.
+  actors::ports::PowerModel model(actors::ports::PowerModel assumed) const;
   std::int64_t minutes() const { return static_cast<std::int64_t>(awake_); }
 
  private:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/controller/explanation.h"
+#include "actors/controller/live_view.h"
 #include "actors/controller/status.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
@@ -68,8 +69,8 @@ bool lasts_longer(const std::string& known, const std::string& wanted) {
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   std::string pause_file)
-    : loop_(loop), controller_(controller), pause_file_(std::move(pause_file)) {
+                   const actors::EnergyBooks& books, std::string pause_file)
+    : loop_(loop), controller_(controller), books_(books), pause_file_(std::move(pause_file)) {
   continue_pause();
 }
 
@@ -84,11 +85,12 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (may_act) controller_.end_turn();
   const actors::Director& director = controller_.director();
   if (request.op == "status") return actors::status_of(loop_.now(), director);
+  if (request.op == "meters") return actors::meters_view(loop_.now(), books_);
   if (request.op == "explain")
     return actors::explanation_of(loop_.now(), director, request.name.value_or(""));
   if (!may_act)
     return Error{Errc::refused,
-                 "op must be tail, status or explain; commands have a socket of their own"};
+                 "op must be tail, status, meters or explain; commands have a socket of their own"};
   if (request.op == "pause") return pause(request);
   if (request.op == "want") return want(request);
   const auto acts = {

@@ -4,13 +4,15 @@
 #include <string>
 
 #include "actors/controller/controller.h"
+#include "actors/energy/books.h"
 
 namespace commands {
 
 class Requests {
  public:
   /// `pause_file` keeps a pause for the next controller.
-  Requests(const reactor::Scheduler& loop, actors::Controller& controller, std::string pause_file);
+  Requests(const reactor::Scheduler& loop, actors::Controller& controller,
+           const actors::EnergyBooks& books, std::string pause_file);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
@@ -33,6 +35,7 @@ class Requests {
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
+  const actors::EnergyBooks& books_;
   std::string pause_file_;
 };
 

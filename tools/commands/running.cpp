@@ -62,11 +62,14 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
       energy_(loop, config_.drivers, hosts_.meter(),
               [this]() -> const actors::Pool& { return controller_.director().pool(); }),
       page_(loop, config_.drivers.web_listen, controller_, energy_),
-      requests_(loop, controller_, config_.drivers.state_dir + "/pause") {
+      requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   loop_.on_tick([this] { controller_.tick(); });
   loop_.on_tick([this] { leave_when_done(); });
-  loop_.on_turn_end([this] { controller_.end_turn(); });
+  loop_.on_turn_end([this] {
+    const std::uint64_t began = uv_hrtime();
+    if (controller_.end_turn()) page_.count_turn(std::chrono::nanoseconds{uv_hrtime() - began});
+  });
   loop_.on_signal(SIGHUP, [this] { read_config_again(); });
   for (const int signal : {SIGTERM, SIGINT})
     loop_.on_signal(signal, [this] { wind_down(); });

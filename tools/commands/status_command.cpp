@@ -19,7 +19,7 @@ namespace {
 
 struct StatusOptions {
   std::string socket, name;
-  bool json = false, power = false;
+  bool json = false, power = false, meters = false;
 };
 
 std::string cores(const Json& in, const char* key) {
@@ -149,6 +149,22 @@ void print_alerts(const Json& status) {
                shown_name(alert), alert.value("alert", ""), alert.value("text", ""));
 }
 
+void print_meters(const Json& status) {
+  const Json& meters = status["meters"];
+  if (meters.empty())
+    return fmt::print("There are no watt meters, so nemuri estimates all power.\n");
+  const std::size_t wide = column(meters, 14);
+  fmt::print("{:<{}}{:<11}{:>8}  {}\n", "METER OF", wide, "SOURCE", "AGE", "READING");
+  for (const Json& meter : meters) {
+    const std::string refused = meter.value("refused", "");
+    const std::string power = fmt::format("{:.1f} W +-{} %", meter.value("milliwatts", 0.0) / 1'000,
+                                          meter.value("accuracy_pct", 0));
+    fmt::print("{:<{}}{:<11}{:>8}  {}\n", shown_name(meter), wide, meter.value("source", ""),
+               age_text(meter.value("age_ms", std::int64_t{0})),
+               refused.empty() ? power : "none: " + refused);
+  }
+}
+
 void print(const Json& status) {
   fmt::print("pool {}: {}{}{}\n\n", status.value("pool", ""), status.value("state", ""),
              status.contains("why") ? ": " + reason_text(status) : "",
@@ -161,10 +177,10 @@ void print(const Json& status) {
 }
 
 int status(const StatusOptions& options) {
-  const auto status = ask(options.socket, {{"op", "status"}});
+  const auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
   if (!status.ok()) return fail("status", status.error().detail);
   if (options.json) return std::puts(status.value().dump().c_str()) < 0 ? kFailed : 0;
-  options.power ? print_power(status.value()) : print(status.value());
+  (options.meters ? print_meters : options.power ? print_power : print)(status.value());
   return 0;
 }
 
@@ -203,6 +219,8 @@ void add_status(CLI::App& app, int& exit_code) {
   command->footer("Example: nemuri status --json | python3 -m json.tool");
   command->add_option("--socket", options->socket, "Socket of `nemuri run`");
   command->add_flag("--power", options->power, "Show how reliably and how fast each host wakes");
+  command->add_flag("--meters", options->meters,
+                    "Show what each watt meter reads, or why it fails");
   command->add_flag("--json", options->json, "Print one line of JSON");
   command->callback([options, &exit_code] { exit_code = status(*options); });
 }

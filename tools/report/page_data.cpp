@@ -195,9 +195,10 @@ void time_axis(Json& out, const Report& report) {
 
 Json page_data(const Report& report) {
   const Naming naming = choose_names(report);
-  Json out{{"scenario", report.scenario}, {"version", report.version},
-           {"command", report.command},   {"seed", report.seed},
-           {"begin", report.begin_s},     {"reference", report.reference}};
+  Json out{{"scenario", report.scenario},    {"version", report.version},
+           {"command", report.command},      {"seed", report.seed},
+           {"begin", report.begin_s},        {"reference", report.reference},
+           {"measured", report.measured_pct}};
   time_axis(out, report);
   name_pool(out, report.pool, naming);
   const Pictures pictures{report.pool, naming};

@@ -90,10 +90,11 @@ struct Mode {
 
 struct Report {
   std::string scenario, version;
-  std::string command;       ///< makes this whole report again
-  std::int64_t seed = 0;     ///< of the runs shown
-  std::int64_t begin_s = 0;  ///< of a real pool, since 1970; 0: it was simulated
-  std::string reference;     ///< where the modes' references come from: "the paper's Table IV"
+  std::string command;            ///< makes this whole report again
+  std::int64_t seed = 0;          ///< of the runs shown
+  std::int64_t begin_s = 0;       ///< of a real pool, since 1970; 0: it was simulated
+  std::int64_t measured_pct = 0;  ///< of a real pool: share of its time with watt meters
+  std::string reference;          ///< where the modes' references come from: "the paper's Table IV"
   Pool pool;
   std::vector<Mode> modes;  ///< in the order of the table
 };

@@ -32,15 +32,21 @@ const clock = (ms) => new Date(ms).toLocaleTimeString([], { hour12: false });
 
 function showFigures(pool) {
   const asleep = pool.hosts.filter((host) => host.s === "asleep").length;
-  const moving = pool.hosts.flatMap((host) => host.v).filter((vm) => vm[2] === "moving").length;
-  const [now, all] = pool.power, [used, awake] = pool.today;
+  const moving = pool.hosts.flatMap((host) => host.v).filter((vm) => vm[2] === "moving");
+  const estimated = pool.hosts.filter((host) => host.e && host.w !== undefined).length;
+  const [now, all] = pool.power, [used, awake, ideal, measured, covered] = pool.today;
   say("pool", `pool ${pool.pool}`);
   say("asleep", `${asleep} of ${pool.hosts.length}`);
-  say("moving", moving ? `${count(moving, "VM")} ${moving === 1 ? "is" : "are"} moving` : "no VM is moving");
+  const moves = moving.length > 3 ? `${moving.length} VMs are moving` : moving.map((vm) => `${vm[1]} is moving to ${vm[6]}`).join(", ");
+  say("moving", moves || "no VM is moving");
+  find("moving").className = moves ? "now" : "";
   say("power", watts(now));
   say("awake", `${watts(all)} if all hosts were awake`);
+  say("estimated", estimated ? `estimated (~) for ${count(estimated, "host")}` : "");
   say("saved", kwh(Math.max(awake - used, 0)));
   say("share", `${percent(Math.max(awake - used, 0), awake)} less than with all hosts awake`);
+  say("possible", `${percent(Math.max(awake - used, 0), awake - Math.min(ideal, used))} of what could be saved`);
+  say("measured", `measured ${percent(measured, covered)} of the time`);
   const acts = pool.dry_run ? "dry run: shows its decisions, but does not act" : "running";
   say("state", pool.why ? `nothing is moved now: ${pool.why}` : acts);
   find("state").className = pool.why ? "bad" : "";
@@ -54,6 +60,7 @@ function hostBox(name) {
   make(title, "span").textContent = name;
   const known = { box, state: make(title, "small"), power: make(title, "small"),
                   load: make(make(box, "div", "load"), "i"), vms: make(box, "div", "vms"), why: make(box, "p", "why") };
+  explainOnClick(box, name);
   hosts.set(name, known);
   return known;
 }
@@ -62,8 +69,8 @@ function showHost(host) {
   const known = hosts.get(host.n) || hostBox(host.n);
   known.box.className = `host ${host.s}`;
   known.state.textContent = `${host.s} ${age(host.f)}`;
-  known.power.textContent = host.w === undefined ? "" : watts(host.w);
-  known.load.style.width = `${host.m ? Math.min(100, (100 * host.c) / host.m) : 0}%`;
+  known.power.textContent = host.w === undefined ? "" : (host.e ? "~" : "") + watts(host.w);
+  known.load.style.width = `${host.m && host.s === "awake" ? Math.min(100, (100 * host.c) / host.m) : 0}%`;
   known.why.textContent = known.why.title = host.y || "";
   for (const vm of host.v) showVm(known, host, vm);
 }
@@ -74,6 +81,7 @@ function showVm(host, { n, k }, [id, name, state, load, memory, wait]) {
   if (!vm) {
     vm = document.createElement("div");
     make(vm, "span");
+    explainOnClick(vm, id);
     vms.set(id, vm);
   }
   if (vm.parentNode !== host.vms) host.vms.appendChild(vm);
@@ -106,6 +114,28 @@ function show(pool) {
   const names = new Set(pool.hosts.map((host) => host.n));
   for (const [name, host] of hosts) if (!names.has(name)) { host.box.remove(); hosts.delete(name); }
   addPoint(Date.now(), pool.power);
+}
+
+// ---- what `nemuri explain` prints
+
+function explainOnClick(box, name) {
+  box.tabIndex = 0;
+  box.onclick = box.onkeydown = (event) => {
+    if (event.key && event.key !== "Enter") return;
+    event.stopPropagation();
+    explain(name).catch(() => {}); // the VM or the controller has just ended
+  };
+}
+
+async function explain(name) {
+  const answer = await (await fetch(`explain/${name}`)).json();
+  say("explained", `${answer.name}: ${answer.state} for ${age(answer.for_ms)}`);
+  find("reasons").replaceChildren();
+  for (const line of answer.lines) {
+    make(find("reasons"), "dt").textContent = line.about;
+    make(find("reasons"), "dd").textContent = line.why + (line.clears_in_ms > 0 ? ` (${age(line.clears_in_ms)} to go)` : "");
+  }
+  find("explanation").showModal();
 }
 
 // ---- power in the last hour

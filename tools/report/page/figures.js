@@ -48,7 +48,8 @@ function drawFigures() {
     ...figureColumns.map((column) => figureCell(mode, column))));
   put('figures', heads(['', ...figureColumns.map((column) => column.title)]), element('tbody', {}, ...rows));
   const notes = ['Saved: of the energy of none. Avoidable overhead: what ideal saves.'];
-  if (data.begin) notes.unshift('none: all hosts stay awake. ideal: only as many hosts are awake as the CPU load needs.');
+  if (data.begin) notes.unshift('none: all hosts stay awake. ideal: only as many hosts are awake as the CPU load needs.',
+    `Watt meters measured ${data.measured} % of the time. The rest is estimated.`);
   else notes.push('Lost CPU: what VMs asked for and did not get. SLATAH: of the time of awake hosts, while VMs on one lacked CPU. ' +
     'PDM: of the CPU asked for, what VMs lacked while they migrated.');
   if (several) notes.unshift('Medians of all seeds; below each, 10 \u2026 90 % of the seeds.');

@@ -1,0 +1,93 @@
+// The section `meters` of conf.yaml.
+#include <algorithm>
+
+#include "drivers/config/hosts.h"
+#include "drivers/config/way_rules.h"
+
+namespace drivers::config {
+
+namespace {
+
+constexpr const char* kMeters = "meters";
+
+TextFault bad_meter_url(const std::string& text) {
+  const std::size_t path = text.find('/', std::size("https://"));
+  if (!bad_web_address(text.substr(0, path)) && text.find(' ') == text.npos) return {};
+  return "expected http://HOST/PATH or https://HOST/PATH, without a user and without blanks";
+}
+
+TextFault bad_pointer(const std::string& text) {
+  if (text.starts_with('/')) return {};
+  return "'" + text + "' is no JSON pointer; expected one such as /meters/0/power";
+}
+
+Table meter_table(MeterSettings& meter) {
+  return {{"host", Text{&meter.host, bad_name}},
+          {"switch", Text{&meter.network_switch, bad_name}},
+          {"url", Text{&meter.url, bad_meter_url}},
+          {"user", Text{&meter.user, bad_web_user}},
+          {"password_file", Text{&meter.password_file, bad_secret}},
+          {"pin", Text{&meter.pin, bad_pin}},
+          {"command", Command{&meter.command}},
+          {"json", Text{&meter.json, bad_pointer}},
+          {"metric", Text{&meter.metric, [](const std::string&) { return TextFault{}; }}},
+          {"unit", Number{&meter.unit_mw, Measure::milliwatts, 1, 1'000'000}},
+          {"accuracy", Number{&meter.accuracy_pct, Measure::percent, 0, 100}}};
+}
+
+bool has_meter(const Loaded& in, const std::string& target) {
+  return std::ranges::count(in.drivers.energy.meters, target, &MeterSettings::target) > 0;
+}
+
+TextFault bad_meter(const MeterSettings& meter, const Loaded& in) {
+  const std::string& name = meter.target();
+  const bool is_host = in.drivers.wake.hosts.contains({name});
+  if (meter.host.empty() == meter.network_switch.empty()) return "needs either `host` or `switch`";
+  if (is_host == meter.host.empty())
+    return "'" + name + (is_host ? "' is a host, not a switch" : "' is no host; see `hosts:`");
+  if (has_meter(in, name)) return "'" + name + "' has a meter already; keep one";
+  if (meter.url.empty() == meter.command.empty()) return "needs either `url` or `command`";
+  if (!meter.json.empty() && !meter.metric.empty()) return "has `json` and `metric`; keep one";
+  if (meter.url.empty() && !(meter.json + meter.user).empty())
+    return "`json` and `user` need a `url`";
+  if (!meter.pin.empty() && !meter.url.starts_with("https:"))
+    return "`pin` needs a `url` with https";
+  if (meter.user.empty() != meter.password_file.empty())
+    return "needs both `user` and `password_file`, or neither";
+  return {};
+}
+
+void read_meter(Reader& reader, const YAML::Node& node, Loaded& into) {
+  if (!node.IsMap())
+    return reader.fault(node.Mark(), kMeters,
+                        "has an entry that is not a meter; expected `host:`, ...");
+  const std::string label = "meters[" + std::to_string(into.drivers.energy.meters.size() + 1) + "]";
+  MeterSettings meter;
+  const Table table = meter_table(meter);
+  reader.map(node, {table, label + ".", "", {}});
+  const auto faulty = [&](const Setting& setting) {
+    return reader.faulty(label + "." + setting.key);
+  };
+  if (auto why = bad_meter(meter, into); why && std::ranges::none_of(table, faulty))
+    reader.fault(node.Mark(), label, *std::move(why));
+  into.drivers.energy.meters.push_back(meter);
+}
+
+}  // namespace
+
+void read_meters(Reader& reader, const YAML::Node& node, Loaded& into) {
+  if (node && !node.IsSequence())
+    return reader.fault(reader.place(kMeters), kMeters,
+                        "is not a list; expected `- host: ...` for each meter");
+  for (const YAML::Node& entry : node)
+    read_meter(reader, entry, into);
+  for (const actors::HostPlan& host : into.settings.hosts) {
+    const std::string key = "hosts." + host.name.text + ".suspend.verify";
+    if (host.verify == actors::SuspendProof::watts && !has_meter(into, host.name.text))
+      reader.fault(
+          reader.place(key), key,
+          "'watts' needs an entry for this host in `meters`; with a BMC, write `verify: s3`");
+  }
+}
+
+}  // namespace drivers::config

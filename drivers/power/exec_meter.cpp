@@ -1,0 +1,51 @@
+// Reads watts from the lines that a command prints. If the command ends, it is run again.
+#include <utility>
+
+#include "drivers/power/meter_source.h"
+#include "drivers/process/child.h"
+
+namespace drivers::power {
+
+namespace {
+
+class ExecSource final : public MeterSource {
+ public:
+  ExecSource(reactor::Loop& loop, std::vector<MeterSettings> meters, reactor::Duration limit,
+             Tell tell)
+      : meters_(std::move(meters)), limit_(limit), tell_(std::move(tell)), children_(loop) {}
+
+  void ask() override {
+    if (children_.running() > 0) return;
+    children_.run({.argv = meters_[0].command,
+                   .limit = limit_,
+                   .on_lines = [this](std::string_view lines) { take(lines); }},
+                  [this](const process::ChildResult& result) { ended(result); });
+  }
+
+ private:
+  void take(std::string_view lines) {
+    for (const MeterSettings& meter : meters_)
+      if (const auto reading = reading_in(lines, meter)) tell_(meter.target(), *reading);
+  }
+
+  void ended(const process::ChildResult& result) {
+    if (result.good()) return take(result.out);
+    for (const MeterSettings& meter : meters_)
+      tell_(meter.target(),
+            reactor::Error{reactor::Errc::unreachable, describe(meter.command, result)});
+  }
+
+  const std::vector<MeterSettings> meters_;
+  const reactor::Duration limit_;
+  const Tell tell_;
+  process::Children children_;
+};
+
+}  // namespace
+
+std::unique_ptr<MeterSource> exec_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
+                                         reactor::Duration limit, MeterSource::Tell tell) {
+  return std::make_unique<ExecSource>(loop, std::move(meters), limit, std::move(tell));
+}
+
+}  // namespace drivers::power

@@ -1,0 +1,39 @@
+// Where readings of watts come from: a BMC, a URL or a command.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "drivers/power/way.h"
+#include "drivers/settings.h"
+#include "reactor/loop.h"
+
+namespace drivers::power {
+
+class MeterSource {
+ public:
+  /// Gets the readings of hosts and switches, on the loop.
+  using Tell = std::function<void(const std::string& target, const reactor::Result<Milliwatts>&)>;
+
+  virtual ~MeterSource() = default;
+  /// Asks for new readings, unless the last request still runs.
+  virtual void ask() = 0;
+};
+
+/// After a fault, the BMC is left alone for `pause`, and then for longer and longer.
+std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
+                                        std::unique_ptr<Way> bmc, reactor::Duration pause,
+                                        MeterSource::Tell tell);
+/// All these meters have the same URL. `limit` is for one request.
+std::unique_ptr<MeterSource> http_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
+                                         reactor::Duration limit, MeterSource::Tell tell);
+/// All these meters have the same command. It is killed if it prints no line for `limit`.
+std::unique_ptr<MeterSource> exec_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
+                                         reactor::Duration limit, MeterSource::Tell tell);
+
+/// The last reading of this meter in the text. It may be negative. None: the text has nothing for
+/// this meter. Errors: malformed (no number).
+std::optional<reactor::Result<Milliwatts>> reading_in(std::string_view text,
+                                                      const MeterSettings& meter);
+
+}  // namespace drivers::power
