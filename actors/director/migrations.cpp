@@ -284,6 +284,9 @@ void Migrations::finish(const Migration& migration, Reason why) {
     came(migration);
   } else if (migration.phase() == Phase::stayed || migration.taken_to()) {
     vms_.tell(plan.vm, Stayed{std::move(why)});
+  } else if (migration.ended_on_target()) {
+    pool_.vms.at(plan.vm).migrated_away = false;
+    vms_.tell(plan.vm, Vanished{std::move(why), plan.target});
   } else {
     vms_.tell(plan.vm, Vanished{std::move(why)});
   }
@@ -365,7 +368,10 @@ void Migrations::take(const input::Searched& event) {
     if (answer.look && host && is_left_over(*host, *answer.look)) continue;
     if (answer.look && !is_gone(answer.look->state) && !found.found_on)
       found.found_on = answer.host;
-    if (answer.look && is_meant(answer.look->ending)) {
+    if (!answer.look || !is_meant(answer.look->ending)) continue;
+    if (host && host->record.last_end(answer.look->vm) == kOldDefinition) {
+      found.old_end = true;
+    } else {
       found.ended_on = answer.host;
       found.ending = answer.look->ending;
     }

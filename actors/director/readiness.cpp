@@ -83,12 +83,13 @@ void Readiness::take(const input::Linked& event) {
   find_old_definitions(*host);
 }
 
-// Of VMs that run elsewhere.
+// Of VMs that run elsewhere. A VM that migrates to this host may have arrived and ended already.
 void Readiness::find_old_definitions(Host& host) {
   const std::map<VmId, std::string> defined = host.record.shut_off();
   for (const auto& [id, name] : defined) {
     const auto vm = pool_.vms.find(id);
-    const bool elsewhere = vm != pool_.vms.end() && vm->second.actor.host() != host.plan.name;
+    const bool elsewhere = vm != pool_.vms.end() && vm->second.actor.host() != host.plan.name &&
+                           (!pool_.migration_of(id) || vm->second.actor.target() != host.plan.name);
     if (elsewhere && host.record.ran_elsewhere(id) && host.record_read)
       stage_.keep_record(host.plan.name);
   }

@@ -58,10 +58,12 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   if (vm.state() != from || vm.target() != target) left_state(id, from, target);
   const bool gone = vm.state() == VmState::gone;
   if (vm.host() != host || gone) changed_place(id, host);
-  if (vm.host() != host || (gone && !found->second.migrated_away)) note_run(id);
+  const bool arrived = vm.host() != host && vm.state() != VmState::moving;
+  if (arrived || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;
+  if (const Host* last = pool_.find(vm.host()); last && last->record_read)
+    stage_.keep_record(vm.host());
   pool_.forget(id);
-  if (const Host* last = pool_.find(host); last && last->record_read) stage_.keep_record(host);
 }
 
 // What other hosts have of the VM is old now: its definition, and its saved memory.

@@ -62,6 +62,7 @@ struct Searched {
   std::optional<HostId> ended_on;  ///< somebody moved the VM there and ended it
   ports::Ending ending = ports::Ending::unknown;
   std::optional<HostId> silent;  ///< did not answer, so it may run the VM
+  bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
 struct Counted {
   ports::MigrationStats stats;

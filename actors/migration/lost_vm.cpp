@@ -31,6 +31,7 @@ bool Migration::searched(Turn& turn) {
 
 void Migration::take(const Searched& event, Turn& turn) {
   nowhere_else_ = !event.found_on && !event.silent;
+  may_be_meant_ = may_be_meant_ || event.old_end;
   if (event.found_on) return taken(*event.found_on, turn);
   if (event.ended_on) return end(*event.ended_on, event.ending, turn);
   if (!event.silent) return source_ && target_ ? judge(turn) : doubt(turn.now);
@@ -50,6 +51,8 @@ void Migration::lose(Turn& turn) {
   if (has_switched(*source_) && is_gone(*target_)) endings_.target_was_the_vm();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
   if (phase_ != clearing && !searched(turn)) return;
+  if (ended_on_target()) endings_.target_was_the_vm();
+  if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
   if (has_switched(*source_) && is_gone(*target_) &&
       phase_ != clearing)  // it may lose the next one, too
     turn.out.effects.push_back(MigrationEffect::shun_target);
@@ -69,7 +72,7 @@ void Migration::lose(Turn& turn) {
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;
-  if (endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
+  if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
   if (owner_paused_) return "not started again, as its owner had paused it";
   return std::nullopt;
 }
@@ -112,7 +115,7 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   const Ending how = endings_.at_source();
   const bool meant = how == Ending::saved || how == Ending::shut_down;
   if (is_gone(source) && meant) return end(plan_.source, how, turn);
-  if (clearing_.may_be_meant(source, how)) {
+  if (may_be_meant_ || clearing_.may_be_meant(source, how)) {
     detail_ = kMayBeMeant;
     return lose(turn);
   }

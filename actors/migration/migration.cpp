@@ -266,7 +266,7 @@ void Migration::judge(Turn& turn) {
   const bool under_way = phase_ != clearing && (!call_ended_ || source_job_);
   const bool by_hand = anew_ == End::target && phase_ != clearing;  // its owner started it there
   if (runs_here(target) && is_gone(source) && !by_hand) return arrive(turn);
-  if (runs_here(source) && is_gone(target) && !under_way) return stay(turn);
+  if (is_whole_at_source() && is_gone(target) && !under_way) return stay(turn);
   if (phase_ == clearing) return clear(source, target, turn);
   if (anew_ && runs_here(*anew_ == End::source ? source : target) && !at_both(source, target))
     return taken(*anew_ == End::source ? plan_.source : plan_.target, turn);
@@ -285,6 +285,12 @@ void Migration::judge(Turn& turn) {
   if (adopted_ && phase_ == copying && source_job_) switch_adopted(turn);
   if (is_apart(phase_))
     take_step(recovery_.looked(turn.now, turn.settings, {source, target, source_job_}), turn);
+}
+
+// If libvirtd dies during a migration, a VM that its owner paused keeps the state of the migration.
+bool Migration::is_whole_at_source() const {
+  const bool paused = source_ == DomainState::paused_migrating && !left_ && !resumed_at_;
+  return runs_here(*source_) || (paused && phase_ != clearing);
 }
 
 // The controller that began this migration can no longer switch it, and a postcopy is very slow

@@ -101,6 +101,11 @@ class Migration {
   }
   /// For a lost VM: perhaps its owner ended or paused it.
   bool may_be_meant() const { return may_be_meant_; }
+  /// For a VM that runs nowhere: it had arrived, because libvirt has moved its definition.
+  bool ended_on_target() const {
+    return source_ == ports::DomainState::absent && target_ == ports::DomainState::shut_off &&
+           (phase_ != Phase::ended || reason_.about == plan_.target.text);
+  }
   /// Somebody else moved the VM there meanwhile.
   const std::optional<HostId>& taken_to() const { return taken_to_; }
   /// What the host had of the VM at the last look: libvirt's number of the domain. 0: nothing.
@@ -180,6 +185,7 @@ class Migration {
   void remove_rest(Turn& turn);
   void end(const HostId& host, ports::Ending how, Turn& turn);
   void end(const Endings::Meant& meant, Turn& turn);
+  bool is_whole_at_source() const;
   bool goes_on_copying() const;
   void mark(const DefinitionKept& event, Turn& turn);
   void clear(ports::DomainState source, ports::DomainState target, Turn& turn);

@@ -84,7 +84,10 @@ VmActor::Next VmActor::step(Turn& turn) {
 }
 
 VmActor::Next VmActor::on_anywhere(Turn& turn) {
-  if (const auto* vanished = turn.get<Vanished>()) return Step{gone, vanished->why};
+  if (const auto* vanished = turn.get<Vanished>()) {
+    host_ = vanished->last_on.value_or(host_);
+    return Step{gone, vanished->why};
+  }
   if (const auto* event = turn.get<Placed>()) return placed(turn, *event);
   if (const auto* found = turn.get<FoundMoving>(); found && at_rest()) return found_moving(*found);
   if (turn.get<ToldToStop>() && at_rest()) return told_to_stop(turn);

@@ -71,6 +71,7 @@ struct Broke {  ///< in postcopy
 };
 struct Vanished {
   Reason why;
+  std::optional<HostId> last_on{};  ///< none: on the host where it was known
 };
 using VmEvent =
     std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused, ToldToStop,

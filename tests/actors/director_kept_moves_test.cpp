@@ -66,6 +66,16 @@ class Life {
       meet(host);
   }
 
+  /// The last controller knew that the VM was destroyed on kOther before it ran elsewhere.
+  void recall_old_definition() {
+    there[kOther] = shut_off;
+    endings[kOther] = ports::Ending::destroyed;
+    HostRecord record;
+    record.looked(look(kOther));
+    record.ran_elsewhere(kVm);
+    turn({input::RecordRead{kOther, record, {}}});
+  }
+
   void run(Duration time) {
     for (const Instant end = now_ + time; now_ < end; now_ += 100ms)
       turn({input::Ticked{}});
@@ -88,7 +98,8 @@ class Life {
   void check_replays() { witness_.check_replays(); }
 
   std::map<HostId, DomainState> there;  ///< the VM, as looks find it
-  bool destroyed_at_source = false;
+  std::map<HostId, ports::Ending> endings;
+  bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::map<AlertKind, int> alerts;
   int reads = 0, drops = 0, destroyed = 0, starts = 0;
@@ -135,9 +146,8 @@ class Life {
     return {.vm = kVm,
             .run = ports::is_gone(state) ? 0 : 1,
             .state = state,
-            .ending = destroyed_at_source && host == kSource ? ports::Ending::destroyed
-                                                             : ports::Ending::unknown,
-            .job = ports::is_part(state) ? ports::Job::migration : ports::Job::none,
+            .ending = endings.contains(host) ? endings.at(host) : ports::Ending::unknown,
+            .job = jobs && ports::is_part(state) ? ports::Job::migration : ports::Job::none,
             .name = "a",
             .vcpus = 2,
             .max_memory = {1 << 20}};
@@ -246,7 +256,7 @@ TEST_CASE("director: killed between destroy and start: started, in each order of
 TEST_CASE("director: killed as it started the VM, which somebody then destroyed: left alone") {
   Life life;
   life.there = {{kSource, shut_off}};
-  life.destroyed_at_source = true;
+  life.endings[kSource] = ports::Ending::destroyed;
   life.read(KeptStage::starting);
   life.meet_all();
   life.run(1min);
@@ -497,4 +507,44 @@ TEST_CASE(
              input::News{{kTarget, kVm, ports::News::resumed_postcopy}}});
   life.run(20min);
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
+}
+
+TEST_CASE("director: paused by its owner, then libvirtd died: it has stayed, and stays paused") {
+  Life life;
+  life.there = {{kSource, paused_migrating}};
+  life.jobs = false;
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(10s);
+  CHECK(life.record() == nullptr);
+  CHECK(life.seen().vms.at(kVm).in_hands == ReasonCode::paused_by_owner);
+  CHECK(life.destroyed + life.starts == 0);
+}
+
+TEST_CASE("director: an old definition on a third host does not hide that the VM is lost") {
+  Life life;
+  life.there = {{kSource, paused_postcopy_failed}};
+  life.recall_old_definition();
+  life.meet_all();
+  ports::KeptMove move = move_of(KeptStage::moving);
+  move.target_boot = "an earlier boot";
+  life.read(std::vector{move});
+  life.run(80s);
+  CHECK(life.alerts[AlertKind::lost] == 1);
+  CHECK(life.starts == 0);  // libvirt does not say when it was destroyed there
+}
+
+TEST_CASE("director: killed, then saved on its target: not lost, and it ran last there") {
+  Life life;
+  life.there = {{kTarget, shut_off}};
+  life.endings[kTarget] = ports::Ending::saved;
+  life.recall_old_definition();
+  life.meet_all();
+  life.read(KeptStage::moving);
+  life.run(80s);
+  CHECK(life.alerts.empty());
+  const HostRecord& target = life.seen().hosts.at(kTarget).record;
+  CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
+  CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).record.last_end(kVm));
+  life.check_replays();
 }
