@@ -17,7 +17,9 @@ class HttpSource final : public MeterSource {
  public:
   HttpSource(reactor::Loop& loop, std::vector<MeterSettings> meters, reactor::Duration limit,
              Tell tell)
-      : meters_(std::move(meters)), limit_(limit), tell_(std::move(tell)), call_(loop) {}
+      : meters_(std::move(meters)), limit_(limit), tell_(std::move(tell)), call_(loop) {
+    call_.keep_thread();
+  }
 
   void ask() override {
     if (std::exchange(busy_, true)) return;

@@ -1,7 +1,5 @@
 #include "drivers/power/thread_way.h"
 
-#include <condition_variable>
-#include <mutex>
 #include <system_error>
 
 namespace drivers::power {
@@ -21,19 +19,32 @@ void ThreadCall::run(std::function<void(const Stop&)> function, reactor::Work do
   INVARIANT(uv_async_init(loop_.uv(), ended, end) == 0);
   ended->data = this;
   ended_.reset(ended);
+  {
+    const std::lock_guard lock{mutex_};
+    next_ = std::move(function);
+  }
+  if (thread_.joinable()) return changed_.notify_one();
   try {
-    thread_ = std::jthread{[function = std::move(function), ended](const Stop& stop) {
-      function(stop);
-      uv_async_send(ended);
-    }};
+    thread_ = std::jthread{[this](const Stop& stop) { serve(stop); }};
   } catch (const std::system_error&) {
     uv_async_send(ended);
   }
 }
 
+void ThreadCall::serve(const Stop& stop) {
+  std::unique_lock lock{mutex_};
+  while (changed_.wait(lock, stop, [this] { return next_ != nullptr; })) {
+    std::exchange(next_, nullptr)(stop);
+    uv_async_send(ended_.get());
+  }
+}
+
 void ThreadCall::end() {
-  thread_ = {};  // joins it
-  ended_.reset();
+  if (!keeps_) thread_ = {};  // joins it
+  {
+    const std::lock_guard lock{mutex_};  // the thread has let go of the handle
+    ended_.reset();
+  }
   std::exchange(done_, nullptr)();
 }
 

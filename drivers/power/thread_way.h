@@ -2,7 +2,9 @@
 // holds up neither the loop nor calls to other hosts. Waker limits how many calls run at a time.
 #pragma once
 
+#include <condition_variable>
 #include <functional>
+#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <thread>
@@ -46,11 +48,18 @@ class ThreadCall {
 
   /// If the machine has no thread left, only `done` runs. Neither runs from inside this call.
   void run(std::function<void(const Stop&)> function, reactor::Work done);
+  /// From now on the thread waits for the next function. This is cheaper for frequent calls.
+  void keep_thread() { keeps_ = true; }
 
  private:
+  void serve(const Stop& stop);
   void end();
 
   reactor::Loop& loop_;
+  bool keeps_ = false;
+  std::mutex mutex_;
+  std::condition_variable_any changed_;
+  std::function<void(const Stop&)> next_;  ///< under mutex_
   reactor::Work done_;
   reactor::Owned<uv_async_t> ended_;
   std::jthread thread_;  ///< last member, so that it stops before the others go
@@ -74,6 +83,7 @@ class ThreadWay final : public Way {
   bool measures() const override { return std::is_same_v<Settings, RedfishSettings>; }
   void measure(Done<Milliwatts> done) override {
     if (!link_) link_.emplace();
+    call_.keep_thread();
     if constexpr (std::is_same_v<Settings, RedfishSettings>)
       run(reading_, done, [this](const Stop& stop) { return measure_by(settings_, *link_, stop); });
     else
