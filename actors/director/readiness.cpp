@@ -37,6 +37,7 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (!host.plan.may_sleep) return "it is never put to sleep (may_sleep, power.never_sleep)";
   if (host.record.in_maintenance()) return "it is in maintenance";
   if (const auto doubt = why_in_doubt(pool, host.plan.name)) return to_text(*doubt);
+  if (host.use.moves > 0) return "needed by a migration";
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = host_needed, .values = {vms}});
   const HostState state = host.actor.state();

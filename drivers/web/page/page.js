@@ -151,7 +151,7 @@ function drawChart() {
     labels: ["time", "if all hosts were awake", "used"], colors: [color("--soft"), color("--move")],
     includeZero: true, drawGrid: false, fillGraph: true, strokeWidth: 1.5, legend: "never", interactionModel: {},
     highlightCircleSize: 0, axisLineColor: color("--line"),
-    axes: { y: { axisLabelWidth: 48, axisLabelFormatter: (w) => `${Math.round(w)} W`, pixelsPerLabel: 30 } },
+    axes: { y: { axisLabelWidth: 60, axisLabelFormatter: (w) => (w < 1000 ? `${w} W` : `${w / 1000} kW`), pixelsPerLabel: 20 } },
   });
 }
 
