@@ -142,6 +142,7 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
 struct Defined {
   const Host* last = nullptr;     ///< it ran last there: the others may have old definitions
   const Host* perhaps = nullptr;  ///< or there: nobody knows
+  bool named = false;             ///< its name is enough for `nemuri start`
 };
 
 std::map<VmId, Defined> shut_off(const Pool& pool) {
@@ -155,16 +156,14 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
       if (end > last) known = {&host};
       if (end == last) known.perhaps = &host;
     }
+  std::map<std::string_view, int> times;
+  for (const auto& [vm, known] : out)
+    ++times[known.last->record.shut_off().at(vm)];
+  for (auto& [vm, known] : out) {
+    const std::string& name = known.last->record.shut_off().at(vm);
+    known.named = times[name] == 1 && !name.starts_with('-');
+  }
   return out;
-}
-
-/// What `nemuri start` understands: the name, or the UUID if several VMs have it.
-std::string unique_name(const Pool& pool, const VmId& vm, const std::string& name) {
-  if (name.starts_with('-')) return vm.text();  // would be an option
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [other, its_name] : host.record.shut_off())
-      if (other != vm && its_name == name) return vm.text();
-  return name;
 }
 
 Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
@@ -191,7 +190,7 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   else if (const std::string memory = why_not_without_memory(host, vm); !memory.empty())
     out["why_not"] = memory;
   else
-    out["start"] = "nemuri start " + shell_word(unique_name(pool, vm, name));
+    out["start"] = "nemuri start " + shell_word(defined.named ? name : vm.text());
   return out;
 }
 

@@ -86,8 +86,7 @@ void Readiness::take(const input::Linked& event) {
 
 // Of VMs that run elsewhere. A VM that migrates to this host may have arrived and ended already.
 void Readiness::find_old_definitions(Host& host) {
-  const std::map<VmId, std::string> defined = host.record.shut_off();
-  for (const auto& [id, name] : defined) {
+  for (const auto& [id, name] : host.record.shut_off()) {
     const auto vm = pool_.vms.find(id);
     const bool elsewhere = vm != pool_.vms.end() && vm->second.actor.host() != host.plan.name &&
                            (!pool_.migration_of(id) || vm->second.actor.target() != host.plan.name);

@@ -300,9 +300,14 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   if (!other || other == &host || !other->linked || pool_.migration_of(look.vm)) return false;
   const auto here = host.passing.find(look.vm);
   if (here == host.passing.end() || here->second.state != DomainState::running) {
-    other->passing[look.vm].state = DomainState::running;
-    stage_.touch_use(*other);
-    return false;
+    // A domain with another name must not take over the record of the VM.
+    const bool differs = look.name != known->second.name;
+    if (differs) stage_.ask(effect::LookAt{other->plan.name, look.vm});
+    if (differs) host.look_again = stage_.now + pool_.settings.migration.look_again;
+    Host& second = differs ? host : *other;
+    second.passing[look.vm].state = DomainState::running;
+    stage_.touch_use(second);
+    return differs;
   }
   const bool arrived = look.state == DomainState::running_migrated;
   const Ends ends =

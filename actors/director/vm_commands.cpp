@@ -124,7 +124,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.record.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
   if (host.actor.state() != HostState::awake || !host.linked)
     return refuse(host, vm, "the host does not answer");
-  if (const auto other = may_run_on(pool_, vm)) {
+  if (const auto other = may_run_on(pool_, vm, start.is_new)) {
     if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_not_start(pool_, vm, *other));
     return;
   }

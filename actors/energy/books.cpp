@@ -37,8 +37,8 @@ std::string why_refused(const ports::MeterReading& reading, Duration age, bool r
   const std::int64_t power = reading.power.count;
   if (!reading.fault.empty()) return reading.fault;
   if (age > std::max(reading.meter.every * 3, kLongestPause)) return "the last reading is too old";
-  if (power < 0 || power > kMostOfOneHost)
-    return std::to_string(power / 1'000) + " W is impossible";
+  if (power < 0) return "a negative power is impossible";
+  if (power > kMostOfOneHost) return std::to_string(power / 1'000) + " W is impossible";
   return power == 0 && runs ? "0 W is impossible for a machine that runs" : "";
 }
 
@@ -215,15 +215,15 @@ std::vector<ports::EnergyEntry> EnergyBooks::close(Duration at) {
 
 std::vector<ports::EnergyEntry> EnergyBooks::close_vms(Duration at, const Pool& pool) {
   std::map<VmId, std::int64_t> mj;
-  for (const auto& [host, book] : books_)
+  for (auto& [host, book] : books_) {
     for (const Account::VmEnergy& vm : book.used.vms())
       mj[vm.vm] += vm.mj;
+    book.used.forget_vms();
+  }
   std::vector<ports::EnergyEntry> out;
   for (const auto& [vm, energy] : mj) {
-    const std::int64_t sum = energy / kMjPerJ, before = std::exchange(vms_told_[vm], sum);
-    if (sum == before) continue;
     out.push_back({at, pool.name_of_vm(vm), {}});
-    out.back().joules.used[static_cast<std::size_t>(Cause::vms)] = sum - before;
+    out.back().joules.used[static_cast<std::size_t>(Cause::vms)] = energy / kMjPerJ;
   }
   return out;
 }

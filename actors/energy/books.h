@@ -99,7 +99,6 @@ class EnergyBooks final : public ports::MeterListener {
   ports::PowerModel model_;
   std::map<std::string, Book> books_;
   std::map<std::string, Gauge> meters_;
-  std::map<VmId, std::int64_t> vms_told_;  ///< joules, by close_vms()
   Power power_;
   std::vector<VmShare> shares_;
 };

@@ -58,6 +58,8 @@ class Account {
   };
   /// What was booked to each VM here, ascending by VM; together energy().of(Cause::vms).
   const std::vector<VmEnergy>& vms() const { return vms_; }
+  /// Begins these sums again, so that VMs of the past take no memory.
+  void forget_vms() { vms_.clear(); }
 
  private:
   std::int64_t integrate(Duration time, std::int64_t milliwatts);

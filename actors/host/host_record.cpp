@@ -72,6 +72,11 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   note_memory(domain.vm, domain.ending, domain.has_memory);
 }
 
+const HostRecord::Names& HostRecord::shut_off() const {
+  static const Names kNone;
+  return shut_off_ ? *shut_off_ : kNone;
+}
+
 void HostRecord::forget(const VmId& vm) {
   if (shut_off_) shut_off_->erase(vm);
   if (ends_) ends_->erase(vm);

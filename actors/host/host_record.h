@@ -74,7 +74,7 @@ class HostRecord {
   void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
   /// VMs that are defined there and do not run, with their names.
-  std::map<VmId, std::string> shut_off() const { return shut_off_.value_or(Names{}); }
+  const std::map<VmId, std::string>& shut_off() const;
 
   /// Compares hosts on which a VM is shut off: it ran last on the host with the highest number.
   std::int64_t last_end(const VmId& vm) const;

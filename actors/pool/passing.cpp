@@ -104,7 +104,7 @@ bool is_left_over(const Host& host, const ports::DomainLook& look) {
   return here != host.passing.end() && here->second.left_over && here->second.run == look.run;
 }
 
-std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm) {
+std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
   using enum HostState;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())
     return known->second.actor.host();
@@ -113,7 +113,8 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts) {
     const HostState state = host.actor.state();
     const bool may_run = state == awake || state == silent || state == faulty;
-    if (state == silent && host.record.in_maintenance() && !lists(host, vm)) continue;
+    const bool trusted = host.record.in_maintenance() || (is_new && host.hello);
+    if (state == silent && trusted && !lists(host, vm)) continue;
     if (host.passing.contains(vm) || (may_run && !host.linked)) return id;
   }
   return std::nullopt;
@@ -162,15 +163,15 @@ std::string why_not_without_memory(const Host& host, const VmId& vm) {
   const auto saved = host.record.saved_memory(vm);
   if (!saved) return {};
   const std::string& name = host.plan.name.text;
-  std::map<VmId, std::string> names = host.record.shut_off();
-  const std::string word = shell_word(names[vm]);
+  const std::string word =
+      host.record.is_shut_off(vm) ? shell_word(host.record.shut_off().at(vm)) : vm.text();
   if (saved == SavedMemory::in_file)
     return "somebody saved it to a file, which holds its memory; on " + name +
            ", type `virsh restore FILE`, or `virsh start " + word + "` to boot it without the file";
   if (saved == SavedMemory::outdated)
     return name +
            " has old saved memory of it, from before its last run, which can destroy its disks; "
-           "on " +
+           "if you know of that run (see nemuri tail), then on " +
            name + ", type `virsh managedsave-remove " + word + "`, then `nemuri start " + word +
            "`";
   return {};

@@ -8,13 +8,23 @@ namespace {
 
 using Changes = std::vector<Change>;
 
+// Everybody may read the tail, and the arguments of a command may contain a password.
+bool may_be_secret(const Setting& setting) {
+  return std::holds_alternative<Command>(setting.slot) ||
+         std::holds_alternative<Ways>(setting.slot);
+}
+
 void compare(const Table& before, const Table& after, const std::string& label, Changes& out) {
   for (std::size_t i = 0; i < before.size(); ++i) {
     const std::string old_value = show(before[i]);
     const std::string new_value = show(after[i]);
     if (old_value == new_value) continue;
     std::string text = label;
-    text.append(before[i].key).append(": ").append(old_value).append(" -> ").append(new_value);
+    text.append(before[i].key).append(": ");
+    if (may_be_secret(before[i]))
+      text.append("changed");
+    else
+      text.append(old_value).append(" -> ").append(new_value);
     out.push_back({std::move(text), before[i].takes == Takes::restart});
   }
 }

@@ -60,7 +60,9 @@ std::string header() {
 
 std::string line_of(const EnergyEntry& minute) {
   std::string name = minute.name;
-  std::ranges::replace(name, ',', ' ');  // VMs may have such names
+  std::ranges::replace_if(
+      name, [](char c) { return c == ',' || c == ';' || c == '"'; }, '_');
+  if (name.find_first_of("=+-@ ") == 0) name.insert(0, 1, '_');  // a formula for spreadsheets
   std::string out = std::to_string(minute.at.count() / kMsPerSecond) + ',' + name;
   columns(minute.joules,
           [&](const std::string&, std::int64_t value) { out += ',' + std::to_string(value); });

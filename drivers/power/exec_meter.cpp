@@ -1,6 +1,7 @@
 // Reads watts from the lines that a command prints. If the command ends, it is run again.
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/process/child.h"
 
@@ -31,8 +32,8 @@ class ExecSource final : public MeterSource {
   void ended(const process::ChildResult& result) {
     if (result.good()) return take(result.out);
     for (const MeterSettings& meter : meters_)
-      tell_(meter.target(),
-            reactor::Error{reactor::Errc::unreachable, describe(meter.command, result)});
+      tell_(meter.target(), reactor::Error{reactor::Errc::unreachable,
+                                           actors::in_quotes(describe(meter.command, result))});
   }
 
   const std::vector<MeterSettings> meters_;

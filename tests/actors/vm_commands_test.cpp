@@ -100,3 +100,27 @@ TEST_CASE("stop: a VM that migrates is not touched") {
   world.run(1min);
   CHECK(world.stops.empty());
 }
+
+TEST_CASE("create: a silent host does not prevent it, unless it had such a VM") {
+  World world = small_hosts(3);
+  world.host("h1").reachable = false;
+  world.give(input::Unlinked{{"h1"}, "gone"});
+  REQUIRE(world.run_until([&] { return world.state("h1") == HostState::silent; }));
+  CHECK(create(world, "a") == "a exists already on h1");
+  CHECK(create(world, "c") == "h2");
+  world.run(20s);
+  CHECK(world.count("c", ReasonCode::start_done) == 1);
+}
+
+TEST_CASE("stop: another domain with the UUID of a VM does not take its place") {
+  World world = small_hosts(2);
+  const input::LookDone junk{
+      {"h2"},
+      vm_id("a"),
+      {{.vm = vm_id("a"), .state = ports::DomainState::running, .name = "junk"}}};
+  world.give(junk);
+  world.give(junk);
+  world.run(100ms);
+  CHECK(find_vm(world.witness.pool(), "a").ok());
+  CHECK(why_not_stop(world.witness.pool(), vm_id("a")).starts_with("it runs on h1 and on h2"));
+}

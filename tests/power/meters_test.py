@@ -100,7 +100,7 @@ class Meters(unittest.TestCase):
         until(lambda: os.write(self.line, b"125\r\n") and self.shows("lan", " 12.5 W"), "the serial line is read")
         self.expect("lan", "none: ")
         self.write(PLUG, '{"apower": -3}')
-        self.expect("srv1", "-3 W is impossible")
+        self.expect("srv1", "negative power is impossible")
         self.plug_server.terminate()
         self.expect("srv1", "GetStatus: .*connect")  # without the query, which may be secret
         controller.terminate()
