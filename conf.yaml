@@ -462,7 +462,7 @@ hosts:
   # A server with an IPMI BMC. The Wake-on-LAN packet is tried first.
   - name: server1
     role: server
-    may_sleep: true  # even if it serves other machines
+    may_sleep: true  # do not copy this line: with it, a host sleeps even while others use its NFS or Ceph
     labels: [rack1]
     libvirt_uri: qemu+ssh://root@server1.example/system
     wake:

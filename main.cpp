@@ -11,7 +11,7 @@ int main(int argc, char** argv) try {
   app.require_subcommand(1);
   app.footer(
       "You can also write:\n"
-      "    nemuri vm list|create|place|start|migrate|stop|destroy\n"
+      "    nemuri vm list|create|place|start|migrate|stop|destroy (= stop --now)\n"
       "    nemuri host list|add|maintenance|ready|sleep|wake\n\n"
       "Exit codes: 0 success, 1 failure, 2 wrong usage or configuration.");
   int exit_code = 0;

@@ -56,7 +56,7 @@ Use read_use(const std::string& folder, reactor::Duration since) {
 }
 
 std::int64_t share(std::int64_t part, std::int64_t whole) {
-  return whole > 0 ? part * kPercent / whole : 0;
+  return whole > 0 ? (part * kPercent + whole / 2) / whole : 0;
 }
 
 std::string kwh(std::int64_t joules) {

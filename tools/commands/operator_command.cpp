@@ -153,7 +153,8 @@ void add_pause(CLI::App& app, int& exit_code) {
 
 void add_sleep(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<HostOptions>();
-  CLI::App* command = app.add_subcommand("sleep", "Puts an empty host to sleep that you used");
+  CLI::App* command =
+      app.add_subcommand("sleep", "Puts an empty host to sleep now, even if you have just used it");
   command->footer(
       "Example: nemuri sleep srv2\n"
       "Without this command, the host stays awake for power.after_hand after you used it.");

@@ -121,7 +121,7 @@ void add_start(CLI::App& app, int& exit_code) {
       app, "start", "Starts a VM that is shut off",
       "Example: nemuri start web1\n"
       "nemuri starts the VM on the host where it ran last, and wakes this host if it sleeps.\n"
-      "It starts no VM that may run already.",
+      "It refuses if the VM might be running, for example while a host does not answer.",
       *options);
   command->callback([options, &exit_code] {
     exit_code = follow("start", *options, {{"name", options->vm}}, has_started);

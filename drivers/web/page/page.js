@@ -43,10 +43,12 @@ function showFigures(pool) {
   say("power", watts(now));
   say("awake", `${watts(all)} if all hosts were awake`);
   say("estimated", estimated ? `estimated (~) for ${count(estimated, "host")}` : "");
+  const switches = pool.hosts.reduce((rest, host) => rest - (host.w || 0), now);
+  say("switches", switches > 0 ? `includes ${watts(switches)} of switches` : "");
   say("saved", kwh(Math.max(awake - used, 0)));
   say("share", `${percent(Math.max(awake - used, 0), awake)} less than with all hosts awake`);
-  say("possible", `${percent(Math.max(awake - used, 0), awake - Math.min(ideal, used))} of what could be saved`);
-  say("measured", `measured ${percent(measured, covered)} of the time`);
+  say("possible", `${percent(Math.max(awake - used, 0), awake - Math.min(ideal, used))} of the best possible`);
+  say("measured", measured ? `Meters covered ${percent(measured, covered)} of the time` : "All figures are estimated");
   const acts = pool.dry_run ? "dry run: shows its decisions, but does not act" : "running";
   say("state", pool.why ? `nothing is moved now: ${pool.why}` : acts);
   find("state").className = pool.why ? "bad" : "";
@@ -60,6 +62,7 @@ function hostBox(name) {
   make(title, "span").textContent = name;
   const known = { box, state: make(title, "small"), power: make(title, "small"),
                   load: make(make(box, "div", "load"), "i"), vms: make(box, "div", "vms"), why: make(box, "p", "why") };
+  known.load.parentNode.title = "CPU in use";
   explainOnClick(box, name);
   hosts.set(name, known);
   return known;
