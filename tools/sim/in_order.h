@@ -20,6 +20,7 @@ std::vector<Result> in_order(std::size_t count, int at_once,
       results[i] = work(i);
   };
   std::vector<std::jthread> threads;
+  threads.reserve(static_cast<std::size_t>(at_once));
   for (int i = 0; i < at_once; ++i)
     threads.emplace_back(worker);
   threads.clear();  // joins them
