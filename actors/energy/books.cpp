@@ -12,8 +12,6 @@ namespace {
 constexpr Duration kLongestPause{5'000};              // between two calls of book()
 constexpr std::int64_t kMostOfOneHost = 100'000'000;  // milliwatts
 constexpr std::int64_t kMjPerJ = 1'000;
-constexpr std::int64_t kLearns =
-    60;  // seconds until a change of the idle power counts by two thirds
 
 bool is_awake(const Host& host) {
   return host.actor.state() == HostState::awake;
@@ -150,9 +148,11 @@ void EnergyBooks::enter(Instant now, Book& book, const Power& power, const Doing
   power_.ideal += power.ideal;
 }
 
-// In thousandths of the capacity, because a host may claim any size.
+// The model gives only the shape: a host that uses half as much when idle also does so when busy.
 std::int64_t EnergyBooks::extra(const Book& book, std::int64_t used, std::int64_t capacity) const {
-  return awake_power(model(book), used * 1'000 / capacity, 1'000) - model(book).awake.front();
+  const std::int64_t base = model(book).awake.front();
+  const std::int64_t more = awake_power(model(book), used * 1'000 / capacity, 1'000) - base;
+  return base > 0 ? more * idle(book) / base : more;
 }
 
 std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second& second) const {
@@ -163,15 +163,21 @@ std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second
   return idle(book) + extra(book, second.used, second.capacity);
 }
 
-// A slow average, as the meter and the load are not read at the same moment. Just after a wake, the
-// last reading may still be from the sleep.
+// An average over about a minute. Readings under load count little, because they depend on the
+// model. Just after a wake, the last reading may still be from the sleep.
 void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
+  constexpr std::int64_t kIdleWeight = 1'000, kHalfWeightAt = 50;  // thousandths of the capacity
   const Duration every = meters_.at(second.host.plan.name.text).last.meter.every;
   const bool woke = second.host.record.woke_at() >= now - every * 2;
-  if (!is_awake(second.host) || woke) return;
+  const std::int64_t load = second.used * 1'000 / second.capacity;
+  const std::int64_t expected = awake_power(model(book), load, 1'000);
+  if (!is_awake(second.host) || woke || *book.milliwatts <= model(book).asleep || expected <= 0)
+    return;
   const std::int64_t seen =
-      std::max(*book.milliwatts - extra(book, second.used, second.capacity), std::int64_t{0});
-  book.idle = book.idle ? *book.idle + (seen - *book.idle) / kLearns : seen;
+      std::min(*book.milliwatts * model(book).awake.front() / expected, *book.milliwatts);
+  const std::int64_t weight = kIdleWeight / (1 + load * load / (kHalfWeightAt * kHalfWeightAt));
+  book.weight = std::min(book.weight + weight, 60 * kIdleWeight);
+  book.idle = idle(book) + (seen - idle(book)) * weight / book.weight;
 }
 
 // While VMs migrate, the CPU that the host itself uses counts as theirs.

@@ -69,6 +69,7 @@ class EnergyBooks final : public ports::MeterListener {
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said
     std::optional<std::int64_t> idle;  ///< learned from the meter
+    std::int64_t weight = 0;           ///< of the readings in `idle`
 
     ports::Joules sum() const;
   };

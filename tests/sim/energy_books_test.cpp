@@ -140,6 +140,18 @@ TEST_CASE("energy books: a switch saves nothing, and a sleeping host saves by it
   CHECK(books.power().all_awake - books.power().now == 290'000);
 }
 
+TEST_CASE("energy books: with a model that is far off, the meter still shows what sleep saves") {
+  Simulation run{std::get<Scenario>(read_scenario(kDay))};
+  const actors::ports::PowerModel guess{{400'000, 1'000'000}, 5'000, 400'000};
+  EnergyBooks books{guess};
+  run.models().meter().watch(books);
+  for (Instant now{Duration{1'000}}; now <= Instant{Duration{300'000}}; now += Duration{1'000}) {
+    run.run_until(now);
+    books.book(now, run.director().pool());
+  }
+  CHECK(within(books.power().all_awake - books.power().now, 2 * (53'000 - 7'000), 15));
+}
+
 // Table II of the paper is the power of the simulated hosts: 53 W idle, 100 W busy, 7 W asleep.
 TEST_CASE("power fit: finds the power of a host again from what its meter said") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};

@@ -11,6 +11,7 @@
 
 #include "actors/ports/json.h"
 #include "drivers/energy/minute_files.h"
+#include "tools/commands/line_text.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
 #include "tools/commands/pool_report.h"
@@ -116,6 +117,7 @@ void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySe
   for (const auto& [joules, vm] : most)
     fmt::print("{:<32}{:>14} {:>4} %{}\n", vm, kwh(joules), share(joules, all),
                cost(joules, settings));
+  fmt::print("The current hour is added when it ends.\n");
 }
 
 Json to_json(const Joules& joules) {
@@ -155,8 +157,10 @@ void print_table(const std::string& by, const Use& use, const Use& vms,
   if (by == "vm") print_vms(vms.hosts, settings);
   if (by == "cause") print_causes(use.pool, settings);
   const std::int64_t metered = share(use.pool.metered_ms, use.pool.covered_ms);
-  fmt::print("Measured by watt meters: {} % of the time. Estimated: {} %.\n", metered,
-             kPercent - metered);
+  fmt::print(
+      "Recorded: {} for each host. Of this time, watt meters measured {} %, and {} % is "
+      "estimated.\n",
+      age_text(use.pool.covered_ms / std::ssize(use.hosts)), metered, kPercent - metered);
 }
 
 int no_figures(const char* command, const std::string& folder) {
@@ -215,9 +219,9 @@ int calibrate(const EnergyOptions& options) {
   const auto line = fit.line();
   if (!line)
     return fail("calibrate",
-                fmt::format("{}: its watt meter measured {} minutes while it was awake. Needed: 10 "
-                            "minutes, with and without load. Let all its cores work for 5 minutes, "
-                            "then try again",
+                fmt::format("{}: found {} whole minutes in which it was awake and measured. "
+                            "Needed: 10, with and without load. Check nemuri status --meters, let "
+                            "all its cores work for 5 minutes, and try again as root",
                             options.host, fit.minutes()));
   fmt::print("{}: idle {:.1f} W, with all cores busy {:.1f} W", options.host, line->idle,
              line->full);

@@ -19,8 +19,11 @@ constexpr double kLeastSpread = 0.05;  // standard deviation of the load
 // A host that is awake always uses some CPU. If there is none, the host slept, or an older version
 // wrote this minute.
 void PowerFit::add(const Joules& minute) {
-  if (minute.metered_ms < kWholeMinute) return;
+  if (minute.metered_ms == 0 || minute.covered_ms == 0) return;
   const auto ms = static_cast<double>(minute.covered_ms);
+  if (minute.used[static_cast<std::size_t>(Cause::sleep)] == minute.total())
+    last_idle_ = static_cast<double>(minute.all_awake) * 1'000 / ms;
+  if (minute.metered_ms < kWholeMinute) return;
   const double power = static_cast<double>(minute.total()) * 1'000 / ms;
   const std::int64_t asleep = minute.used[static_cast<std::size_t>(Cause::sleep)];
   if (minute.busy_ms == 0 && asleep == minute.total()) {
@@ -58,13 +61,13 @@ std::optional<PowerLine> PowerFit::line() const {
 actors::ports::PowerModel PowerFit::model(actors::ports::PowerModel assumed) const {
   const auto milli = [](double watts) { return std::lround(std::clamp(watts, 0.0, 1e5) * 1'000); };
   if (asleep_ > 0) assumed.asleep = milli(asleep_power_ / asleep_);
-  if (awake_ == 0) return assumed;
-  const auto fit = line();
-  const double slope =
-      fit ? std::max(fit->full - fit->idle, 0.0)
-          : static_cast<double>(assumed.awake.back() - assumed.awake.front()) / 1'000;
-  const double idle = (power_ - slope * load_) / awake_;
-  return {{milli(idle), milli(idle + slope)}, assumed.asleep, milli(idle)};
+  if (const auto fit = line())
+    return {{milli(fit->idle), milli(std::max(fit->idle, fit->full))},
+            assumed.asleep,
+            milli(fit->idle)};
+  const std::int64_t idle = milli(last_idle_), base = assumed.awake.front();
+  if (idle == 0 || base == 0) return assumed;
+  return {{idle, assumed.awake.back() * idle / base}, assumed.asleep, idle};
 }
 
 }  // namespace commands

@@ -30,6 +30,7 @@ class PowerFit {
  private:
   double awake_ = 0, load_ = 0, load2_ = 0, power_ = 0, power2_ = 0, both_ = 0;  ///< sums
   double asleep_ = 0, asleep_power_ = 0;
+  double last_idle_ = 0;  ///< what the books took for its idle power when it last slept
 };
 
 }  // namespace commands
