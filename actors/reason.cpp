@@ -195,10 +195,7 @@ constexpr auto kRows = std::to_array<Row>({
      {"makes_no_room",
       "a VM cannot start on {about} yet, because {detail} has no place on another host"}},
     {start_done, {"start_done", "was started on {about}"}},
-    {stop_asked,
-     {"stop_asked",
-      "was told to stop, and is not moved meanwhile; if its guest does not react, use nemuri stop "
-      "--now"}},
+    {stop_asked, {"stop_asked", "was told to stop, and is not moved meanwhile"}},
     {not_stopped, {"not_stopped", "may still run on {about}: {detail}"}},
     {runs_on_both,
      {"runs_on_both",

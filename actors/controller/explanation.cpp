@@ -68,7 +68,9 @@ class Explanation {
       return no("its host " + actor.host().text + " does not answer; check the host and its agent");
     if (wanted.text.empty()) {
       const Host* best = rooms_.place(id, Partners::stay);
-      return best ? Result{Destination{id, best->plan.name}} : no("no other host has room");
+      return best ? Result{Destination{id, best->plan.name}}
+                  : no("no other host can take it now; see nemuri explain " +
+                       as_name(pool_.name_of_vm(id)));
     }
     const auto host = pool_.hosts.find(wanted);
     if (host == pool_.hosts.end()) return no("no host '" + wanted.text + "' in the pool");
@@ -101,6 +103,10 @@ class Explanation {
       return say("now", plain(host.record.in_maintenance()
                                   ? "is in maintenance, and does not answer"
                                   : "does not answer; check the host, its libvirtd and its agent"));
+    if (host.actor.state() == HostState::faulty && host.plan.verify == SuspendProof::watts)
+      return say(
+          "now",
+          plain("did not sleep or wake, or its watt meter is wrong; see nemuri status --meters"));
     const auto& power = pool_.settings.power;
     if (const std::string why = why_awake(pool_, director_.pool_state(), host); !why.empty())
       return say("now", plain(why + (host.use.residents.empty() ? "" : "; these are here:")));
@@ -116,8 +122,8 @@ class Explanation {
     const auto host = pool_.hosts.find(vm.host());
     if (host != pool_.hosts.end() && host->second.actor.state() == HostState::silent)
       return plain("its host " + vm.host().text + " does not answer");
-    if (const auto why = vm.waits(now_)) return wait_of(now_, *why);
     if (!vm.target().text.empty()) return plain("moves to " + vm.target().text);
+    if (const auto why = vm.waits(now_)) return wait_of(now_, *why);
     if (const auto why = vm.fixed(now_)) return wait_of(now_, *why);
     return std::nullopt;
   }
@@ -209,6 +215,8 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
   const auto named = pool.hosts.find(host);
   if (named == pool.hosts.end() || !wait_for(named->second))
     return no(host.text + " is not in the pool, or cannot be used now");
+  if (named->second.hello && pool.least_memory(vm.memory) > named->second.terms.desk.most.memory)
+    return no(host.text + " has too little memory for this VM, even without other VMs");
   if (const auto rule = rules.forbids(vm, named->second))
     return no("a rule forbids " + host.text + " (" + *rule + ")");
   return host;

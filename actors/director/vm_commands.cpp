@@ -75,10 +75,10 @@ void VmCommands::take(const input::StartAsked& event) {
   want(event.host, event.vm, {.name = pool_.name_of_vm(event.vm)});
 }
 
-void VmCommands::want(const HostId& on, const VmId& vm, Start start) {
+void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   Host* host = pool_.find(on);
   if (!host) return;
-  host->to_start.try_emplace(vm, std::move(start));
+  host->to_start.try_emplace(vm, start);
   stage_.touch_use(*host);
   say(*host, vm, {.code = ReasonCode::start_asked});
   ask_hosts(*host, vm, true);
@@ -147,7 +147,7 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
   if (stage_.now >= start.until || pool_.least_memory(start.memory) > host.terms.desk.most.memory)
     return refuse(host, vm,
                   "the host has too little free memory, and nemuri cannot make room; stop another "
-                  "VM there, or use virsh to start it all the same");
+                  "VM there");
   if (first) say(host, vm, {.code = ReasonCode::start_needs_room});
 }
 

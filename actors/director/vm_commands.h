@@ -23,7 +23,7 @@ class VmCommands {
   void go_on(Host& host);
 
  private:
-  void want(const HostId& on, const VmId& vm, Start start);
+  void want(const HostId& on, const VmId& vm, const Start& start);
   /// `wake`: also those that sleep.
   void ask_hosts(const Host& starts, const VmId& vm, bool wake);
   void step(Host& host, const VmId& vm, Start& start);

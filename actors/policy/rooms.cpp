@@ -90,7 +90,10 @@ const Host* Rooms::best(const Load& need, const May& may_go_to) const {
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
-  return best(need(vm), [&](const Host& host) {
+  Load all;
+  for (const VmId& each : rules_->group_of(vm, planned_))
+    all = all + need(each);
+  return best(all, [&](const Host& host) {
     return !why_not(*pool_, *rules_, host, vm, partners, planned_);
   });
 }

@@ -97,6 +97,15 @@ std::optional<std::string> Rulebook::forbids(const ports::VmNeeds& vm, const Hos
   return std::nullopt;
 }
 
+std::set<VmId> Rulebook::group_of(const VmId& vm, const Planned& planned) const {
+  std::set<VmId> out{vm};
+  for (const Entry& entry : entries_)
+    if (entry.rule->together && entry.has(vm))
+      for (const VmId& other : entry.vms)
+        if (where(other, planned) == where(vm, planned)) out.insert(other);
+  return out;
+}
+
 bool Rulebook::has_partners(const VmId& vm) const {
   return std::ranges::any_of(entries_, [&](const Entry& entry) {
     return entry.rule->together && entry.vms.size() > 1 && entry.has(vm);

@@ -28,6 +28,8 @@ class Rulebook {
                                      const Planned& planned = {}) const;
   /// The same for a VM that does not exist yet.
   std::optional<std::string> forbids(const ports::VmNeeds& vm, const Host& to) const;
+  /// The VM itself, and those on its host that a rule keeps together with it.
+  std::set<VmId> group_of(const VmId& vm, const Planned& planned) const;
   /// A rule keeps the VM together with others.
   bool has_partners(const VmId& vm) const;
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the

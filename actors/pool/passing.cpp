@@ -112,7 +112,9 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) 
     return kept->second.move.target;
   for (const auto& [id, host] : pool.hosts) {
     const HostState state = host.actor.state();
-    const bool may_run = state == awake || state == silent || state == faulty;
+    const bool went_down = host.hello && host.hello->state == ports::AgentState::down;
+    const bool lacks_it = went_down && !host.record.is_shut_off(vm);
+    const bool may_run = state == awake || state == silent || (state == faulty && !lacks_it);
     const bool trusted = host.record.in_maintenance() || (is_new && host.hello);
     if (state == silent && trusted && !lists(host, vm)) continue;
     if (host.passing.contains(vm) || (may_run && !host.linked)) return id;

@@ -222,6 +222,8 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   const bool whole = !is_part(seen->state) || is_restored(*seen);
   if (act == DomainAct::destroy) return whole ? "all of the VM is there" : "";
   if (!whole || seen->job == Job::migration) return "the VM migrates";
+  if (act == DomainAct::shut_down && seen->state == DomainState::paused)
+    return "the VM is paused, so its guest cannot react";
   if (virDomainIsPersistent(domain) != 0) return {};
   return "libvirt has no permanent definition of it, and would forget it; save one on its host "
          "with `virsh dumpxml`, and type `virsh define`";
@@ -258,6 +260,7 @@ Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act) {
     return Error{Errc::refused, tried + " on this host: not done, because " + why};
   if (domain.get() != nullptr && call(conn, domain.get(), act) == 0) return Unit{};
   const Fault fault = last_fault();
+  if (stops(act) && domain.get() != nullptr && virDomainIsActive(domain.get()) == 0) return Unit{};
   if (!alive(conn) && domain.get() == nullptr)
     return failed(Errc::unreachable, tried, fault, kRelinks);
   const bool unknown = !alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT;

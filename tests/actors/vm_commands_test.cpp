@@ -124,3 +124,25 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
   CHECK(find_vm(world.witness.pool(), "a").ok());
   CHECK(why_not_stop(world.witness.pool(), vm_id("a")).starts_with("it runs on h1 and on h2"));
 }
+
+TEST_CASE("maintenance: VMs that belong together go to a host with room for all of them") {
+  World world = small_hosts(3, {{.vms = {"a", "b"}, .together = true}});
+  REQUIRE(create(world, "c") == "h2");
+  world.run(1min);
+  world.give(input::MaintenanceAsked{{"h1"}, true});
+  world.run(1min);
+  CHECK(world.vm("a").host == HostId{"h3"});
+  CHECK(world.vm("b").host == HostId{"h3"});
+}
+
+TEST_CASE("start: a faulty host that said goodbye and never had the VM does not prevent it") {
+  World world = small_hosts(2);
+  world.host("h2").wakes = false;
+  world.give(input::MoveAsked{vm_id("b"), {"h2"}});
+  REQUIRE(world.run_until([&] { return world.state("h2") == HostState::faulty; }));
+  world.shut_off("a");
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("a"), {"h1"}});
+  world.run(10s);
+  CHECK(world.count("a", ReasonCode::start_done) == 1);
+}

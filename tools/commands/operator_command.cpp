@@ -61,7 +61,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
     const bool rests = state == "awake" || state == "asleep";
-    const bool used = host.value("needed_by", 0) > host.value("vms", 0);
+    const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
     if (std::ranges::count(hosts, name) > 0 && (!rests || used))
       out.push_back(rests ? name + " may still have a part of a VM; see nemuri status"
                           : fmt::format("{} is {}", name, state));
@@ -75,6 +75,8 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
     if (std::ranges::count(hosts, name) == 0 || state == "asleep") continue;
+    if (state == "faulty")
+      return Error{Errc::refused, name + " is faulty; see nemuri explain " + name};
     if (host.value("needed_by", 0) > 0)
       return Error{Errc::refused, name + " is needed again, so it does not sleep"};
     out.push_back(fmt::format("{} is {}", name, state));

@@ -130,12 +130,12 @@ void add_start(CLI::App& app, int& exit_code) {
 
 void add_stop(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<VmOptions>();
-  CLI::App* command =
-      add_for_vm(app, "stop", "Shuts a VM down",
-                 "Examples: nemuri stop web1\n"
-                 "          nemuri stop --now web1\n"
-                 "The command waits until the VM is off. Ctrl-C ends only the waiting.",
-                 *options);
+  CLI::App* command = add_for_vm(app, "stop", "Shuts a VM down",
+                                 "Examples: nemuri stop web1\n"
+                                 "          nemuri stop --now web1\n"
+                                 "The command waits until the VM is off. If the guest does not "
+                                 "react, press Ctrl-C and use --now.",
+                                 *options);
   command->add_flag("--now", options->now, "Do not ask the guest: like pulling the power cord");
   command->callback([options, &exit_code] {
     exit_code =
