@@ -41,7 +41,17 @@ void Director::settle() {
   guard_.weigh_silence();
   tell_people();
   for (const HostId& id : std::exchange(stage_.changed_records, {}))
-    if (const Host* host = stage_.pool.find(id)) stage_.ask(effect::KeepRecord{id, host->record});
+    if (Host* host = stage_.pool.find(id)) keep_record(*host);
+}
+
+// A long record is written less often. Otherwise a host with thousands of definitions could flood
+// Redis and the journal.
+void Director::keep_record(Host& host) {
+  constexpr Duration kForHundredVms{1'000};
+  host.record_changed = stage_.now < host.keep_record_at;
+  if (host.record_changed) return stage_.agenda.look_again(host, host.keep_record_at);
+  host.keep_record_at = stage_.now + kForHundredVms * (std::ssize(host.record.shut_off()) / 100);
+  stage_.ask(effect::KeepRecord{host.plan.name, host.record});
 }
 
 void Director::tick() {
@@ -57,6 +67,7 @@ void Director::feed_hosts() {
     hosts_.feed(*host);
     commands_.go_on(*host);
     if (ticked_) tick(*host);
+    if (host->record_changed) stage_.keep_record(host->plan.name);
     note_due(*host);
   }
 }

@@ -117,6 +117,7 @@ class Director {
   void tick(Host& host);
   void note_due(Host& host);
   void tell_people();
+  void keep_record(Host& host);
 
   // Each part uses only the parts above it.
   Stage stage_;

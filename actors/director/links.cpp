@@ -91,12 +91,12 @@ void Links::refuse(Host& host, Host& twin) {
   host.said = why;
 }
 
-// Two agents of one boot run on one machine.
+// Two agents of one boot run on one machine. A host keeps its boot while it sleeps.
 Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
   const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
     const Host& other = entry.second;
-    return &other != &host && !other.link_uri.empty() && other.hello &&
-           other.hello->boot == hello.boot;
+    const bool in_use = !other.link_uri.empty() || (other.order && !other.machine.empty());
+    return &other != &host && in_use && other.hello && other.hello->boot == hello.boot;
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;
 }

@@ -122,7 +122,9 @@ struct Host {
   reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
   std::optional<OrderId> suspend_order;
   HostRecord record;
-  std::map<VmId, Start> to_start;  ///< by an operator
+  bool record_changed = false;        ///< since it was written to Redis
+  reactor::Instant keep_record_at{};  ///< it is not written before this time
+  std::map<VmId, Start> to_start;     ///< by an operator
   /// A VM was lost on its way here. Until then, the host gets no others.
   std::optional<reactor::Instant> shunned_until{};
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
@@ -148,6 +150,7 @@ struct Host {
     archive("passing", self.passing)("look_again", self.look_again);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
     archive("suspend_order", self.suspend_order)("record", self.record);
+    archive("record_changed", self.record_changed)("keep_record_at", self.keep_record_at);
     archive("to_start", self.to_start);
     archive("shunned_until", self.shunned_until)("slept_boot", self.slept_boot);
     archive("drill_not_before", self.drill_not_before);

@@ -453,3 +453,34 @@ TEST_CASE("hands: a move of ours is no sign of a person") {
   REQUIRE(world.run_until([&] { return world.parked("a"); }, 2min));
   CHECK(world.run_until([&] { return asleep(world); }, 1min));
 }
+
+TEST_CASE("hands: the record of a host with many definitions is written late, but completely") {
+  World world = quiet_world(1);
+  const auto define = [&](std::uint64_t n) {
+    world.give(input::LookDone{
+        {"wh1"}, VmId{1, n}, {{.vm = VmId{1, n}, .state = ports::DomainState::shut_off}}});
+  };
+  for (std::uint64_t n = 0; n < 500; ++n)
+    define(n);
+  world.run(100ms);
+  define(500);
+  world.run(4s);
+  CHECK(world.kept_records.at({"wh1"}).shut_off().size() == 500);
+  world.run(2s);
+  CHECK(world.kept_records.at({"wh1"}).shut_off().size() == 501);
+  world.witness.check_replays();
+}
+
+TEST_CASE("hands: a host claims the boot of one that sleeps: the sleeping one keeps it") {
+  World world = world_of_people();
+  world.give(input::HostWanted{{"s1"}});
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
+  world.give(input::Linked{{"s1"}, {}, "its machine"});
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  ports::HostHello claim = *world.seen("wh1").hello;
+  claim.boot = world.seen("s1").hello->boot;
+  world.give(input::Hello{{"wh1"}, claim});
+  world.run(100ms);
+  CHECK(world.count("wh1", ReasonCode::same_machine) == 1);
+}
