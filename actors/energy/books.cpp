@@ -128,9 +128,10 @@ void EnergyBooks::book(Instant now, const Second& second) {
   if (!book.milliwatts) return;
   if (meter) learn(now, book, second);
   const bool saves = cause_of(host.actor.state()).value_or(Cause::idle) != Cause::idle;
-  const std::int64_t ideal = second.ideal > 0
-                                 ? idle(book) + extra(book, second.ideal, second.capacity)
-                                 : std::min(model(book).asleep, *book.milliwatts);
+  const std::int64_t base = is_awake(host) ? std::min(idle(book), *book.milliwatts) : idle(book);
+  const std::int64_t work = is_awake(host) ? *book.milliwatts - base : 0;  // the same on any host
+  const std::int64_t ideal =
+      work + (second.ideal > 0 ? base : std::min(model(book).asleep, *book.milliwatts));
   const Duration covered = book.used.energy().covered;
   enter(now, book, {*book.milliwatts, saves ? idle(book) : *book.milliwatts, ideal},
         doing(book, second));

@@ -151,14 +151,14 @@ class Controller(unittest.TestCase):
             out.write("names of the columns\n" + f"{now},web 1,36000,0,0,0,0,0,0,0,0,0\n"
                       f"{now},db,108000,0,0,0,0,0,0,0,0,0\n")
         self.assertRegex(nemuri("energy", "--config", self.config, "--by", "vm").stdout,
-                         r"^db +30.0 Wh +75 %.*\nweb 1 +10.0 Wh +25 %.*\n$")
+                         r"^db +30.0 Wh +75 %.*\nweb 1 +10.0 Wh +25 %.*\nThe current hour.*\n.* 100 % is estimated.\n$")
         shown = nemuri("energy", "--config", self.config).stdout
         self.assertRegex(shown, r"all hosts awake +3.00 kWh  0.90 EUR  1.20 kg CO2\n")
         self.assertRegex(shown, r"saved +990.0 Wh  0.30 EUR  0.40 kg CO2  33 %\n")
         self.assertEqual(nemuri("energy", "--config", self.config, "--csv").stdout.splitlines(), [
-            "host,all_awake_j,ideal_j,used_j,vms_j,idle_j,sleep_j,transition_j,migration_j,network_j",
-            "s1,3600000,36000,36000,0,0,36000,0,0,0",
-            "wh1,7200000,7200000,7200000,3600000,3600000,0,0,0,0"])
+            "name,covered_s,metered_s,all_awake_j,ideal_j,used_j,vms_j,idle_j,sleep_j,transition_j,migration_j,network_j",
+            "s1,60,0,3600000,36000,36000,0,0,36000,0,0,0",
+            "wh1,60,0,7200000,7200000,7200000,3600000,3600000,0,0,0,0"])
 
     def test_people_are_told_by_their_own_command(self):
         got = f"{self.folder}/alerts"

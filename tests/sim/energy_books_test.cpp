@@ -150,6 +150,7 @@ TEST_CASE("energy books: with a model that is far off, the meter still shows wha
     books.book(now, run.director().pool());
   }
   CHECK(within(books.power().all_awake - books.power().now, 2 * (53'000 - 7'000), 15));
+  CHECK(within(books.power().ideal, books.power().now, 8));  // one host is the least
 }
 
 // Table II of the paper is the power of the simulated hosts: 53 W idle, 100 W busy, 7 W asleep.
