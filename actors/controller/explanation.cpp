@@ -157,6 +157,8 @@ class Explanation {
     if (auto why = obstacle(host, vm, Partners::follow)) return *std::move(why);
     if (!rooms_.of(host).fits(rooms_.need(vm)))
       return plain("has room now, but not when its VMs use as much as usual");
+    if (const auto rule = rules_.forbids(vm, host, Partners::stay))
+      return plain("has room for it, but it does not move alone (" + *rule + ")");
     const bool awake = host.actor.state() == HostState::awake;
     return plain(awake ? "has room"
                        : "has room, and is " + std::string{name_of(host.actor.state())});

@@ -162,9 +162,12 @@ void VmCommands::take(const input::ActDone& event) {
   if (!host) return;
   if (event.act == DomainAct::start && host->to_start.contains(event.vm))
     answered(*host, event.vm, event.failure);
-  if (ports::stops(event.act) && event.failure)
-    say(*host, event.vm,
-        {.code = ReasonCode::not_stopped, .detail = in_quotes(event.failure->detail)});
+  if (!ports::stops(event.act) || !event.failure) return;
+  const Reason why{.code = ReasonCode::not_stopped,
+                   .about = event.host.text,
+                   .detail = in_quotes(event.failure->detail)};
+  say(*host, event.vm, why);
+  if (event.failure->code != reactor::Errc::outcome_unknown) vms_.tell(event.vm, Refused{why});
 }
 
 void VmCommands::answered(Host& host, const VmId& vm,

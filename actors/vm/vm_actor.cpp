@@ -56,6 +56,7 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
 // Remembers these events in every state, so that none is lost when the state changes.
 void VmActor::note(const Turn& turn) {
   if (const auto* terms = turn.get<StayTerms>()) terms_ = *terms;
+  if (const auto* no = turn.get<Refused>(); no && no->why.code == not_stopped) stop_until_ = {};
   if (const auto* measure = turn.get<Measure>()) {
     average_ = measure->average;
     vcpus_ = measure->vcpus;

@@ -92,6 +92,17 @@ TEST_CASE("stop: a move that has not begun is called off, and the guest has time
   world.witness.check_replays();
 }
 
+TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
+  World world = small_hosts(2);
+  world.give(input::StopAsked{vm_id("a")});
+  world.give(input::ActDone{
+      {"h1"}, vm_id("a"), ports::DomainAct::shut_down, {{reactor::Errc::refused, "no"}}});
+  world.give(input::MaintenanceAsked{{"h1"}, true});
+  world.run(1min);
+  CHECK(world.count("a", ReasonCode::not_stopped) == 1);
+  CHECK(world.vm("a").host == HostId{"h2"});
+}
+
 TEST_CASE("stop: a VM that migrates is not touched") {
   World world = small_hosts(2);
   world.give(input::MoveAsked{vm_id("a"), {"h2"}});
