@@ -57,8 +57,9 @@ class Browser:
         return self._call('POST', '/execute/sync', {'script': script, 'args': list(arguments)})
 
     def console(self):
-        """What the page has said since the last time."""
-        return [entry['message'] for entry in self._call('POST', '/se/log', {'type': 'browser'})]
+        """What the page has said since the last time. Without a network, Chromium's own start page complains, too."""
+        said = [entry['message'] for entry in self._call('POST', '/se/log', {'type': 'browser'})]
+        return [text for text in said if not text.startswith('chrome://')]
 
     def mouse(self, *steps):
         """Each step: (x, y) in the window to move there, 'down', or 'up'."""
