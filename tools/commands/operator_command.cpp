@@ -76,7 +76,7 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
     if (std::ranges::count(hosts, name) == 0 || state == "asleep") continue;
     if (state == "faulty")
-      return Error{Errc::refused, name + " is faulty; see nemuri explain " + name};
+      return Error{Errc::refused, fmt::format("{0} is faulty; see nemuri explain {0}", name)};
     if (host.value("needed_by", 0) > 0)
       return Error{Errc::refused, name + " is needed again, so it does not sleep"};
     out.push_back(fmt::format("{} is {}", name, state));
