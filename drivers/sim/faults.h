@@ -15,8 +15,10 @@ class Faults {
  public:
   Faults(const reactor::Scheduler& loop, std::vector<Fault> faults)
       : loop_(loop), faults_(std::move(faults)) {
-    for (const Fault& fault : faults_)
+    for (const Fault& fault : faults_) {
       of_kind_[fault.kind].push_back(&fault);
+      all_over_ = std::max(all_over_, fault.until);
+    }
   }
   Faults(const Faults&) = delete;
   Faults& operator=(const Faults&) = delete;
@@ -33,9 +35,10 @@ class Faults {
 
  private:
   const Fault* in_force(FaultKind kind, const actors::HostId& host) const {
+    const Duration t = loop_.now().time_since_epoch();
+    if (t >= all_over_) return nullptr;
     const auto kept = of_kind_.find(kind);
     if (kept == of_kind_.end()) return nullptr;
-    const Duration t = loop_.now().time_since_epoch();
     const auto found = std::ranges::find_if(kept->second, [&](const Fault* fault) {
       return fault->at <= t && t < fault->until && fault->host == host;
     });
@@ -45,6 +48,7 @@ class Faults {
   const reactor::Scheduler& loop_;
   std::vector<Fault> faults_;
   std::map<FaultKind, std::vector<const Fault*>> of_kind_;
+  Duration all_over_{};
 };
 
 }  // namespace drivers::sim

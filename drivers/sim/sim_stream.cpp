@@ -206,8 +206,8 @@ void SimStream::deliver() {
   for (; delivered_ < stats_.size(); ++delivered_) {
     auto& [id, sample] = stats_[delivered_];
     actors::ports::StatsBatch& batch = batches[sample.host];
-    if (batch.samples.empty()) batch.first = to_id(id);
     batch.last = to_id(id);
+    if (batch.samples.empty()) batch.first = batch.last;
     batch.samples.push_back(kept ? sample : std::move(sample));
   }
   trim();
