@@ -39,7 +39,7 @@ void RedisLook::ask() {
 
 void RedisLook::heard_hello(const HostId& host, const Result<Value>& reply) {
   const auto hello = reply.ok() ? drivers::redis::decode_hello(reply.value()) : reply.error();
-  if (hello.ok()) said_.hellos.emplace(host, hello.value());
+  if (hello.ok() && hello.value().host == host) said_.hellos.emplace(host, hello.value());
   answered();
 }
 
