@@ -238,6 +238,10 @@ power:
   reserve_hosts: 0
   reserve_window: 1h
 
+  # Enough hosts stay awake to take the VMs of this many failed hosts. nemuri assumes that the fullest hosts fail, and
+  # counts only memory. It does not restart these VMs itself. [0..100]
+  spare: 0
+
   # Hosts that never sleep: names, or labels of hosts. Example: [nfs, db1]
   never_sleep: []
 

@@ -91,7 +91,8 @@ constexpr auto kRows = std::to_array<Row>({
       "awake"}},
     {drill_impossible, {"drill_impossible", "no sleep test possible now: {detail}"}},
     {reserve_wanted,
-     {"reserve_wanted", "woken as a reserve (power.reserve_hosts); no VM needs it yet"}},
+     {"reserve_wanted",
+      "woken as a reserve (power.reserve_hosts, power.spare); no VM needs it yet"}},
     {came_up_anew,
      {"came_up_anew",
       "the host booted instead of resuming: it was reset or lost power while asleep, and its "

@@ -106,9 +106,10 @@ struct PowerSettings {
   Duration drill_sleep{10'000};            ///< asleep in a drill, before it is woken
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
   Duration reserve_window{3'600'000};      ///< auto: the busiest stretch of it counts
-  std::vector<std::string> never_sleep;    ///< hosts by their names, or by a label of theirs
-  bool rotate = false;                     ///< hosts sleep about equally often
-  Duration dead_man{12LL * 3'600'000};     ///< its own clock wakes a host after this; 0: off
+  std::int64_t spare = 0;  ///< awake hosts have room for the VMs of so many failed ones
+  std::vector<std::string> never_sleep;  ///< hosts by their names, or by a label of theirs
+  bool rotate = false;                   ///< hosts sleep about equally often
+  Duration dead_man{12LL * 3'600'000};   ///< its own clock wakes a host after this; 0: off
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms", self.silent_after);
@@ -120,7 +121,7 @@ struct PowerSettings {
     archive("proof", self.proof)("proof_max_age_ms", self.proof_max_age);
     archive("drill_sleep_ms", self.drill_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
-    archive("never_sleep", self.never_sleep);
+    archive("never_sleep", self.never_sleep)("spare", self.spare);
     archive("dead_man_ms", self.dead_man);
   }
 };

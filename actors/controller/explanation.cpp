@@ -109,13 +109,20 @@ class Explanation {
           plain("did not sleep or wake, or its watt meter is wrong; see nemuri status --meters"));
     const auto& power = pool_.settings.power;
     if (const std::string why = why_awake(pool_, director_.pool_state(), host); !why.empty())
-      return say("now", plain(why + (host.use.residents.empty() ? "" : "; these are here:")));
+      return say("now", plain(why + about_residents(host)));
     if (const auto why = host.actor.left_awake(now_, host.plan, power))
       return say("now", wait_of(now_, *why));
-    if (host.reserve) return say("now", plain("stays awake as a reserve (power.reserve_hosts)"));
+    if (host.reserve)
+      return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));
     if (!host.record.proven(now_, power))
       return say("now", plain("may sleep after a test has shown that it wakes (power.proof)"));
     say("now", plain("is empty, and goes to sleep soon"));
+  }
+
+  std::string about_residents(const Host& host) const {
+    if (host.use.residents.empty()) return {};
+    if (pool_.settings.power.spare == 0) return "; these are here:";
+    return "; they leave only if enough memory stays awake for power.spare:";
   }
 
   std::optional<Json> why_fixed(const VmActor& vm) const {

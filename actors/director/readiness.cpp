@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/policy/places.h"
+#include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
 
 namespace actors {
@@ -24,6 +25,16 @@ Duration longest_wake(const Pool& pool) {
   for (const Host* host : pool.in_order())
     longest = std::max(longest, host->record.percentile(95).value_or(Duration{}));
   return longest > Duration{} ? longest : pool.settings.power.wake_each;
+}
+
+/// How many empty hosts `power.spare` needs.
+std::int64_t spare_hosts(const Pool& pool) {
+  if (pool.settings.power.spare == 0) return 0;
+  const auto in_use = [](const Host* host) {
+    return Pool::needed_by(*host) > 0 && wait_for(*host);
+  };
+  return Rooms{pool, Rulebook{pool}}.hosts_needed() -
+         std::ranges::count_if(pool.in_order(), in_use);
 }
 
 }  // namespace
@@ -148,14 +159,17 @@ Needed Readiness::needs_of(Host& host) {
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
 bool Readiness::weighed(const Host& host) const {
-  const auto& reserve = pool_.settings.power.reserve;
-  return (reserve && *reserve == 0) || host.actor.since() < stage_.now;
+  const PowerSettings& power = pool_.settings.power;
+  return (power.reserve == 0 && power.spare == 0) || host.actor.since() < stage_.now;
 }
 
 void Readiness::choose_reserve() {
   const PowerSettings& power = pool_.settings.power;
-  const std::int64_t wanted =
-      power.reserve ? *power.reserve : reserve_.wanted(stage_.now, longest_wake(pool_), power);
+  if (power.reserve && stage_.agenda.hosts().empty())
+    return;  // only `auto` changes with time alone
+  const std::int64_t wanted = std::max(
+      spare_hosts(pool_),
+      power.reserve ? *power.reserve : reserve_.wanted(stage_.now, longest_wake(pool_), power));
   if (wanted == 0 && !reserved_) return;
   reserved_ = wanted > 0;
   const std::set<const Host*> chosen = best_empty(wanted);
@@ -167,13 +181,14 @@ void Readiness::choose_reserve() {
 std::set<const Host*> Readiness::best_empty(std::int64_t most) const {
   if (most == 0) return {};
   const bool rotate = pool_.settings.power.rotate;
-  std::vector<std::pair<std::tuple<int, std::int64_t, std::int64_t, std::size_t>, const Host*>>
-      ranked;
+  using Rank = std::tuple<int, bool, std::int64_t, std::int64_t, std::size_t>;
+  std::vector<std::pair<Rank, const Host*>> ranked;
+  ranked.reserve(pool_.in_order().size());
   for (const Host* host : pool_.in_order())
     if (const auto place = reserve_rank(*host); place && host->terms.spare)
-      ranked.push_back(
-          {{*place, host->record.grade(), rotate ? -host->record.sleeps() : 0, *host->order},
-           host});
+      ranked.emplace_back(Rank{*place, host->plan.may_sleep, host->record.grade(),
+                               rotate ? -host->record.sleeps() : 0, *host->order},
+                          host);
   std::ranges::sort(ranked);  // each rank has another place in conf.yaml
   if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));
   std::set<const Host*> out;

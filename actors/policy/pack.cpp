@@ -152,18 +152,22 @@ class Packer {
            });
   }
 
-  // Moves all VMs of the host, or none.
+  // Moves all VMs of the host, or none. None if the host would then stay awake for power.spare.
   bool empty(const Host& host) {
     const Rooms before = rooms_;
     const std::ptrdiff_t proposed = std::ssize(proposals_);
+    const bool no_spare = pool_.settings.power.spare == 0;
+    if (move_all(host) && (no_spare || rooms_.hosts_needed() < before.hosts_needed())) return true;
+    rooms_ = before;
+    proposals_.erase(proposals_.begin() + proposed, proposals_.end());
+    return false;
+  }
+
+  bool move_all(const Host& host) {
     const Reason why{.code = ReasonCode::host_drained, .about = host.plan.name.text};
     for (const VmId& vm : largest_first(host)) {
       const Host* to = rooms_.place(vm, Partners::follow);
-      if (!to || !rooms_.of(*to).is_in_use()) {
-        rooms_ = before;
-        proposals_.erase(proposals_.begin() + proposed, proposals_.end());
-        return false;
-      }
+      if (!to || !rooms_.of(*to).is_in_use()) return false;
       move(vm, host, *to, Motive::drain, why);
     }
     return true;

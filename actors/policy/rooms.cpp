@@ -20,6 +20,18 @@ Load minus(const Load& a, const Load& b) {
           {std::max(a.memory.count - b.memory.count, std::int64_t{0})}};
 }
 
+// How many empty hosts the VMs need in addition to the `free` memory of other hosts.
+std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_empty_host) {
+  const std::int64_t before = std::ssize(free);
+  std::ranges::sort(vms, std::ranges::greater{});
+  for (const Kib vm : vms) {
+    auto gap = std::ranges::find_if(free, [&](Kib left) { return vm <= left; });
+    if (gap == free.end()) gap = free.insert(gap, of_empty_host);
+    gap->count -= vm.count;
+  }
+  return std::ssize(free) - before;
+}
+
 }  // namespace
 
 bool Room::is_in_use() const {
@@ -108,6 +120,37 @@ const Host* Rooms::place(const ports::VmNeeds& vm) const {
   const Kib memory = pool_->least_memory(vm.memory);
   const Host* with_core = best({Mcores{1'000}, memory}, may_go_to);
   return with_core ? with_core : best({{}, memory}, may_go_to);
+}
+
+// Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.
+std::int64_t Rooms::hosts_needed() const {
+  std::vector<Room> used;
+  std::set<Kib> empty;
+  for (const Room& room : rooms_) {
+    if (!wait_for(*room.host) || !room.host->hello) continue;
+    if (room.vms > 0) used.push_back(room);
+    if (room.vms == 0) empty.insert(room.most.memory);
+  }
+  if (empty.empty()) return std::ssize(used);
+  std::ranges::stable_sort(used, std::ranges::greater{},
+                           [](const Room& room) { return room.used.memory; });
+  std::set<HostId> failed;
+  std::vector<Kib> free;
+  for (const Room& room : used) {
+    if (std::ssize(failed) < pool_->settings.power.spare)
+      failed.insert(room.host->plan.name);
+    else
+      free.push_back(minus(room.most, room.used).memory);
+  }
+  const std::int64_t left = std::ssize(free) + more_hosts_for(vms_on(failed), free, *empty.begin());
+  return left == 0 ? 0 : left + pool_->settings.power.spare;
+}
+
+std::vector<Kib> Rooms::vms_on(const std::set<HostId>& hosts) const {
+  std::vector<Kib> out;
+  for (const auto& [id, vm] : pool_->vms)
+    if (hosts.contains(rules_->where(id, planned_))) out.push_back(pool_->memory_of(id));
+  return out;
 }
 
 std::array<std::int64_t, 6> Rooms::cost_of(const Room& room, const Load& need) const {

@@ -39,10 +39,13 @@ class Rooms {
   const Host* place(const VmId& vm, Partners partners) const;
   /// The same for a VM that does not exist yet.
   const Host* place(const ports::VmNeeds& vm) const;
+  /// How many usable hosts must be awake: those with VMs, and empty ones for `power.spare`.
+  std::int64_t hosts_needed() const;
 
  private:
   template <class May>
   const Host* best(const Load& need, const May& may_go_to) const;
+  std::vector<Kib> vms_on(const std::set<HostId>& hosts) const;
   void note_leaving();
   std::array<std::int64_t, 6> cost_of(const Room& room, const Load& need) const;
 

@@ -42,8 +42,7 @@ Rulebook::Rulebook(const Pool& pool) : pool_(pool) {
   }
 }
 
-// A VM that is moving counts as arrived.
-HostId Rulebook::where(const VmId& vm, const Planned& planned) const {
+const HostId& Rulebook::where(const VmId& vm, const Planned& planned) const {
   if (const auto moved = planned.find(vm); moved != planned.end()) return moved->second;
   const Place& place = pool_.vms.at(vm).place;
   return place.target.text.empty() ? place.host : place.target;
@@ -63,7 +62,7 @@ bool Rulebook::leaves_partners(const VmId& vm, const HostId& to, Partners partne
                                const Entry& entry, const Planned& planned) const {
   const HostId& here = pool_.vms.at(vm).actor.host();
   for (const VmId& other : entry.vms) {
-    const HostId there = where(other, planned);
+    const HostId& there = where(other, planned);
     if (other != vm && (partners == Partners::stay || there != here)) return there != to;
   }
   return false;

@@ -35,6 +35,8 @@ class Rulebook {
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the
   /// first ones may stay. None: it may stay.
   std::optional<std::string> broken_by(const VmId& vm, const Planned& planned = {}) const;
+  /// The host of a VM. One that is moving counts as arrived.
+  const HostId& where(const VmId& vm, const Planned& planned = {}) const;
 
  private:
   struct Entry {
@@ -45,7 +47,6 @@ class Rulebook {
     bool has(const VmId& vm) const;
   };
 
-  HostId where(const VmId& vm, const Planned& planned = {}) const;
   std::int64_t others_on(const HostId& host, const VmId& vm, const Entry& entry,
                          const Planned& planned) const;
   bool leaves_partners(const VmId& vm, const HostId& to, Partners partners, const Entry& entry,

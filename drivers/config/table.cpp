@@ -106,6 +106,7 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
           {"power.drill_sleep", time(p.drill_sleep, kSecond, kHour)},
           {"power.reserve_hosts", NumberOrAuto{&p.reserve, 0, 10'000}},
           {"power.reserve_window", time(p.reserve_window, kMinute, kDay)},
+          {"power.spare", count(p.spare, 0, 100)},
           {"power.never_sleep", Names{&p.never_sleep}},
           {"power.rotate", Flag{&p.rotate}},
           {"power.dead_man", time_or_zero(p.dead_man, 5 * kMinute, 30 * kDay)},

@@ -1,6 +1,7 @@
 // The policy alone, on pools made by hand; then whole pools of equal hosts.
 #include "actors/policy/pack.h"
 
+#include "actors/policy/rooms.h"
 #include "tests/actors/bench.h"
 #include "tests/actors/world.h"
 
@@ -126,6 +127,48 @@ TEST_CASE("pack: a pool of equal hosts: together at night, on more hosts by day"
     vm.mcores = 50;
   CHECK(world.run_until([&] { return awake() == 1; }));
   world.witness.check_replays();
+}
+
+TEST_CASE("pack: power.spare keeps room awake for the VMs of failed hosts") {
+  Settings settings = equal_hosts(5);
+  settings.power.spare = 1;
+  std::string second_host = "h1";
+  SUBCASE("all VMs on one host: an empty host stays awake") {}
+  SUBCASE("two hosts with room for each other: no VM moves") {
+    second_host = "h2";
+  }
+  SUBCASE("the empty host may fail, too") {
+    settings.power.spare = 2;
+  }
+  SUBCASE("a host that never sleeps is enough") {
+    settings.hosts[4].may_sleep = false;
+  }
+  World world{settings};
+  world.add("a", "h1", 50);
+  world.add("b", second_host, 50);
+  world.run(5min);
+  const auto awake = std::ranges::count_if(world.witness.pool().hosts, [](const auto& host) {
+    return host.second.actor.state() == HostState::awake;
+  });
+  CHECK(awake == 1 + settings.power.spare);
+  CHECK(world.vm("a").host == kFirst);
+  CHECK(world.vm("b").host == HostId{second_host});
+  world.witness.check_replays();
+}
+
+TEST_CASE("pack: power.spare does not split a VM over the free memory of two hosts") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.pool.settings.power.spare = 1;
+  bench.add({"s1"}, HostState::asleep);
+  for (const HostId& host : {kFirst, kSecond, kThird}) {
+    bench.add(host);
+    bench.vm(host.text, host, 50);
+    bench.memory(host.text, 9);  // of 16 GiB
+  }
+  const auto needed = [&] { return Rooms{bench.pool, Rulebook{bench.pool}}.hosts_needed(); };
+  CHECK(needed() == 4);
+  bench.memory("h3", 6);
+  CHECK(needed() == 3);
 }
 
 TEST_CASE("pack: a rule that cannot be kept: said once, and replayed from any state") {

@@ -34,6 +34,8 @@ void draw_power(Random& random, actors::PowerSettings& out) {
   out.awake_least = random.chance(800) ? Duration{0} : ms(random, 0, 5'000);
   out.rotate = random.chance(300);
   out.after_hand = Duration{5'000};
+  out.spare =
+      random.branch(1).chance(50) ? 1 : 0;  // a branch, so that older seeds keep their pools
 }
 
 actors::Settings settings(Random random) {
