@@ -95,7 +95,8 @@ void Links::refuse(Host& host, Host& twin) {
 Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
   const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
     const Host& other = entry.second;
-    const bool in_use = !other.link_uri.empty() || (other.order && !other.machine.empty());
+    const bool was_seen = !other.machine.empty() || !other.record.machine().empty();
+    const bool in_use = !other.link_uri.empty() || (other.order && was_seen);
     return &other != &host && in_use && other.hello && other.hello->boot == hello.boot;
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;

@@ -43,13 +43,16 @@ void Sightings::take(const input::Linked& event) {
 }
 
 // Finds two names for one machine. Otherwise every VM there would seem to run twice. After a start,
-// the name that led there before has a minute to come first.
+// the name that led there before has a minute to come first, or as long as its host sleeps.
 Host* Sightings::same_machine(const Host& host, const std::string& machine) const {
   constexpr Duration kComesAgain{60'000};
   const bool early = stage_.now - stage_.leads_since < kComesAgain;
   const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
     const Host& other = entry.second;
-    const bool before = early && other.machine.empty() && other.record.machine() == machine;
+    const HostState state = other.actor.state();
+    const bool sleeps = state == HostState::asleep || state == HostState::waking;
+    const bool before =
+        (early || sleeps) && other.machine.empty() && other.record.machine() == machine;
     return &other != &host && !machine.empty() && (other.machine == machine || before);
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;

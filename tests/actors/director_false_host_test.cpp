@@ -128,6 +128,23 @@ TEST_CASE("director: a false host: after a restart, the name that led to the mac
   CHECK(names.pool().vms.at(vm_id("a")).actor.host() == HostId{"s1"});
 }
 
+TEST_CASE(
+    "director: a false host: after a restart, a host that sleeps keeps its machine and boot") {
+  Names names;
+  HostRecord record;
+  record.link_to("its machine");
+  ports::HostHello asleep = hello_of(0, 0);
+  asleep.boot = {"its boot"};
+  asleep.state = ports::AgentState::down;
+  names.turn({input::RecordRead{{"s1"}, record, std::nullopt}, input::Hello{{"s1"}, asleep}});
+  for (int second = 0; second < 90; ++second)
+    names.turn({});
+  for (const char* claim : {"its boot", "its machine"}) {
+    names.meet({"wh1"}, claim, {vm_id("a")});
+    CHECK(names.pool().vms.empty());
+  }
+}
+
 TEST_CASE("director: a false host: thousands of VMs are gone at once: its record is kept once") {
   Director director{pool_of(1, 1)};
   const HostId host{"s1"};
