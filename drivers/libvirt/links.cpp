@@ -166,6 +166,9 @@ void Links::hear(const HostId& host, Owner attempt, const Announcement& announce
   if (const auto* closed = std::get_if<Closed>(&announcement))
     return lose(host, *link, link->uri + ": " + closed->why);
   if (floods(*link)) return cut_off(host, *link, "it sends too many events");
+  if (const auto* event = std::get_if<LifecycleEvent>(&announcement)) link->named.insert(event->vm);
+  if (link->named.size() > kMostDomains)
+    return lose(host, *link, link->uri + ": it has many new VMs, so nemuri counts them again");
   if (link->state == State::up)
     told_.announced(host, announcement);
   else
@@ -199,6 +202,7 @@ void Links::retry(const HostId& host, Link& link, const std::string& why) {
               "libvirt: no link to {}: {}; tried again until it is closed", host.text, why);
   retire(link.attempt);
   link.why_down = why;
+  link.named.clear();
   link.attempt = ++last_owner_;
   connect_after(link.pause, host, link);
   link.pause = std::min(2 * link.pause, settings_.reconnect_longest);

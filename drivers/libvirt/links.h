@@ -18,6 +18,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -68,6 +69,7 @@ class Links {
     std::string why_down;
     int events = 0;  ///< since `counted_since`
     reactor::Instant counted_since{};
+    std::set<actors::VmId> named{};  ///< by the events of this connection
   };
   using Looks = reactor::Result<actors::ports::HostLook>;
 

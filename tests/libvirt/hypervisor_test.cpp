@@ -57,6 +57,15 @@ class Operator {
     virDomainFree(domain);
   }
 
+  void define_and_remove(const std::string& name) {
+    const std::string xml = "<domain type='test'><name>" + name +
+                            "</name><memory>1</memory><os><type>hvm</type></os></domain>";
+    virDomainPtr domain = virDomainDefineXML(conn_, xml.c_str());
+    REQUIRE(domain != nullptr);
+    virDomainUndefine(domain);
+    virDomainFree(domain);
+  }
+
   void restore(const std::string& file) { CHECK(virDomainRestore(conn_, file.c_str()) == 0); }
 
  private:
@@ -194,6 +203,14 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a host that sends too many events: its li
   hypervisor.close(kHost);  // as if the host had a new address
   hypervisor.open(kHost, kTest);
   CHECK_FALSE(world.until([&] { return heard.links > links; }, 300ms));
+}
+
+TEST_CASE_FIXTURE(Linked, "hypervisor: after thousands of new VMs, a host is listed again") {
+  Operator somebody;
+  const int links = heard.links;
+  for (int i = 0; i < 4'097; ++i)
+    somebody.define_and_remove("vm" + std::to_string(i));
+  CHECK(world.until([&] { return heard.links > links; }));
 }
 
 TEST_CASE_FIXTURE(Linked, "hypervisor: a look tells memory that libvirt keeps from a file") {
