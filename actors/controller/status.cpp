@@ -161,7 +161,7 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
     ++times[known.last->record.shut_off().at(vm)];
   for (auto& [vm, known] : out) {
     const std::string& name = known.last->record.shut_off().at(vm);
-    known.named = times[name] == 1 && !name.starts_with('-');
+    known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
   }
   return out;
 }

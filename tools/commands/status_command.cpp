@@ -56,12 +56,12 @@ void print_hosts(const Json& status) {
              wide, "STATE", "SINCE", "CORES", "LOAD", "VMS", "TICKETS", "WAITS FOR");
   for (const Json& host : hosts) {
     const std::string load =
-        host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<int>()) : "-";
+        host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
     std::string desk;
     if (host.contains("desk"))
       desk = fmt::format("{}/{} out, {} wait", host["desk"]["tickets_out"].get<int>(),
                          host["desk"]["tickets"].get<int>(), host["desk"]["waiting"].get<int>());
-    fmt::print("{:<14}{:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {:<20}{}\n",
+    fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
                cores(host, "capacity_mcores"), load, host.value("vms", 0), desk, waits(host));
@@ -117,7 +117,7 @@ void print_vms(const Json& status) {
   for (const Json& vm : status["vms"]) {
     const std::string memory =
         fmt::format("{} MiB", vm.value("max_memory_kib", std::int64_t{0}) / 1024);
-    fmt::print("{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {:<14}{}\n", shown_name(vm), wide,
+    fmt::print("{:<{}}{:<13} {:<11}{:>8}  {:>6} {:>8}  {:<13} {}\n", shown_name(vm), wide,
                vm.value("host", ""), vm.value("state", ""),
                age_text(vm.value("for_ms", std::int64_t{0})), cores(vm, "cpu_mcores"), memory,
                vm.value("target", ""), waits(vm));
@@ -131,7 +131,7 @@ void print_shut_off(const Json& status) {
              "TO START IT (if you saved it to a file: virsh restore FILE)");
   for (const Json& vm : vms)
     fmt::print(
-        "{:<20}{:<14}{}\n", vm.value("name", ""), vm.value("host", ""),
+        "{:<19} {:<13} {}\n", vm.value("name", ""), vm.value("host", ""),
         vm.contains("why_not") ? "not now: " + vm.value("why_not", "") : vm.value("start", ""));
 }
 
