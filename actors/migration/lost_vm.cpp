@@ -72,6 +72,8 @@ void Migration::lose(Turn& turn) {
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;
+  // libvirt reports the owner's pause like the stop before the switch.
+  if (!left_ && !resumed_at_ && !source_gone_ && phase_ != clearing) return kMayBeMeant;
   if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
   if (owner_paused_) return "not started again, as its owner had paused it";
   return std::nullopt;

@@ -417,6 +417,14 @@ TEST_CASE("migration: lost while its owner had paused it: not started anew") {
   }
 }
 
+TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
+  Life life = to_be_restarted(copying_one());
+  life.on(Heard{kSource, News::suspended_migrating});
+  life.on(CallEnded{kBroken});
+  look_twice(life, DomainState::shut_off, DomainState::absent);
+  CHECK(life.phase() == lost);
+}
+
 TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
   Life life = cleared_one();
   for (int i = 0; i < 6; ++i) {
