@@ -1,4 +1,4 @@
-"""Another pair of hands: somebody who pauses, saves, ends, starts and migrates VMs beside nemuri.
+"""Another pair of hands: somebody who pauses, saves, ends, starts, edits and migrates VMs beside nemuri.
 
 A VM whose owner paused or ended it must stay so, whatever nemuri and the faults do meanwhile.
 """
@@ -13,7 +13,15 @@ from soaked_pool import say
 RUNS, PAUSED, OFF = "running", "paused", "shut off"
 # What is typed, of a VM in which state, and in which state it has to stay then.
 ACTS = (("suspend", RUNS, PAUSED), ("resume", PAUSED, RUNS), ("destroy", RUNS, OFF), ("managedsave", RUNS, OFF),
-        ("start", OFF, RUNS), ("migrate", RUNS, RUNS), ("dump", RUNS, RUNS))
+        ("start", OFF, RUNS), ("migrate", RUNS, RUNS), ("dump", RUNS, RUNS), ("shutdown", RUNS, OFF),
+        ("edit", RUNS, RUNS), ("rename", OFF, OFF), ("undefine", OFF, OFF), ("rename-agent", RUNS, RUNS))
+# The acts that are more than `virsh ACT VM`. A fault must not keep a VM from getting its name and definition back.
+SCRIPTS = {
+    "dump": "virsh dump $0 /var/lib/libvirt/dump --memory-only",
+    "edit": "virsh desc --config $0 edited",
+    "rename": "virsh domrename $0 other; sleep 2; until virsh domuuid $0; do virsh domrename other $0; sleep 1; done",
+    "undefine": "xml=$(virsh dumpxml $0) || exit; virsh undefine $0; sleep 2;"
+                'until echo "$xml" | virsh define /dev/stdin; do sleep 1; done'}
 # An answer of libvirt, a look of nemuri, and what it then does about it.
 GRACE_S = 15
 
@@ -73,7 +81,7 @@ class Hands:
             self.wake(host)
         if to == OFF:
             self.ended_at[vm] = float("inf")
-        failed = self.tried(self.pool.lab, *self.words(vm, host, what))
+        failed = self.tried(self.do, vm, host, what)
         if to == OFF:
             self.ended_at[vm] = time.monotonic()
         say(f"  by hand: {what} {vm} on {host}{f': {failed}' if failed else ''}")
@@ -97,13 +105,21 @@ class Hands:
     def virsh(self, host, *words):
         return self.pool.lab("in", host, "virsh", "-q", *words)
 
-    def words(self, vm, host, what):
-        if what != "migrate":
-            more = ["/var/lib/libvirt/dump", "--memory-only"] if what == "dump" else []
-            return ["in", host, "virsh", "-q", what, vm, *more]
-        target = self.random.choice([other for other in self.pool.lab.names if other != host])
-        self.wake(target)
-        return ["migrate", vm, target, "postcopy"]  # no precopy: without KVM, several passes damage the memory
+    def do(self, vm, host, what):
+        lab = self.pool.lab
+        other = self.random.choice([name for name in lab.names if name != host])
+        if what == "migrate":
+            self.wake(other)
+            lab("migrate", vm, other, "postcopy")  # no precopy: without KVM, several passes damage the memory
+        elif what == "shutdown":
+            lab("off", vm)
+        elif what == "rename-agent":
+            for name in other, host:
+                self.tried(lab, "agent", host, "kill")
+                self.tried_often(lab, "agent", host, "start", name)
+                time.sleep(5)
+        else:
+            lab("in", host, "sh", "-c", SCRIPTS.get(what, f"virsh {what} $0"), vm)
 
     def watch(self):
         for vm, where in self.pool.states().items():

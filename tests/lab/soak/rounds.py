@@ -5,7 +5,7 @@ import signal
 import time
 
 from lab import BUSY, IDLE, until
-from losses import Fault
+from losses import DEADLY, Fault, seconds
 from soaked_pool import fault, say
 
 CONTROLLER_KILLED, HOST_CRASHED = "controller-killed", "host-crashed"
@@ -28,6 +28,7 @@ class Rounds:
         self.random = random.Random(asked.seed)
         self.kinds, self.every_s, self.kill_share = kinds_of(asked), asked.every, asked.kills
         self.pool, self.operator = pool, operator
+        self.spares_switch = asked.spare_switch
         self.faults = faults   # all that were begun
         self.drawn, self.not_begun = collections.Counter(), collections.Counter()
         self.to_undo = []
@@ -54,6 +55,8 @@ class Rounds:
         host = self.random.choice(self.pool.awake() or ["h1"])
         if self.random.random() < 0.6:
             host = self.wait_for_move(host)
+        if self.spares_switch and any(row.kind == kind for row in DEADLY):
+            self.wait_for_switches()
         return kind, host, self.random.uniform(*LASTS_S)
 
     def do(self, kind, host, lasts):
@@ -112,9 +115,18 @@ class Rounds:
         now = line.get("host"), self.pool.target_of(line["name"])
         return self.random.choice([host for host in self.pool.lab.names if host in now] or [otherwise])
 
-    def go_on(self, seconds):
+    def wait_for_switches(self):
+        """Until each VM that migrates has run on its target for two seconds (docs/libvirt.md C1, C6, C8)."""
+        def over():
+            last = {line["name"]: line for line in self.pool.tail.find(actor="migration")}.values()
+            return all(line["to"] not in ("preparing", "copying", "switched") and time.monotonic() - seconds(line) > 2
+                       for line in last)
+
+        self.pool.tried(until, over, 20, "no VM switches")
+
+    def go_on(self, lasts):
         """Time passes; meanwhile somebody reads the tail."""
-        end = time.monotonic() + seconds
+        end = time.monotonic() + lasts
         while True:
             self.operator.look()
             if self.kill_at and time.monotonic() >= self.kill_at:

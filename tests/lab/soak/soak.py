@@ -57,6 +57,8 @@ def arguments():
     parser.add_argument("--hands", type=float, default=0, metavar="SECONDS",
                         help="somebody pauses, saves, ends, starts or migrates a VM so often; 0: never")
     parser.add_argument("--kinds", help="comma-separated; default: " + ",".join(BY_DEFAULT))
+    parser.add_argument("--spare-switch", action="store_true",
+                        help="break no network or libvirtd while a VM switches to its target: no VM survives that")
     parser.add_argument("--crashes", action="store_true",
                         help="hosts crash too; their guests count as lost, and explained")
     return parser.parse_args()
