@@ -204,8 +204,8 @@ flapping:
 # When hosts sleep, and how they wake
 
 power:
-  # A host goes to sleep after it was empty for this time. Longer: busy VMs wait less often until a host is awake, but
-  # empty hosts use power. [0s..1d]
+  # A host goes to sleep after it was empty for this time. With a longer time, a busy VM more often finds a host that is
+  # still awake, but empty hosts use more energy. [0s..1d]
   idle_before_sleep: 0s
 
   # After a wake, a host stays awake for at least this time. [0s..1d]
@@ -357,6 +357,7 @@ tail:
   socket: ""
 
   # Members of this group may read the tail and the status. Empty: only root and the user that runs nemuri.
+  # This user must be a member of both groups: `adduser nemuri GROUP`.
   group: ""
 
   # Members of this group may give commands, such as `nemuri migrate`. Commands have a second socket beside the first.
@@ -455,7 +456,7 @@ web:
 #     user            Default: admin
 #     password_file, ca_file, pin, limit   as for redfish. Use a limit of at least 20s.
 #
-# A secret is a file with one line, mode 0600 or 0400, owned by root or by the user that runs nemuri. A name without a
+# A secret is a file with one line, mode 0600 or 0400, owned by the user that runs nemuri. A name without a
 # slash means a systemd credential. nemuri reads it for each request.
 
 hosts:

@@ -70,7 +70,7 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
   if (found == nullptr)
     return refused(path, "there is no group '" + group + "' (tail.group, tail.operators)");
   if (lchown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0)
-    return failed(path, ("chown to group " + group).c_str());
+    return refused(path, "the controller's user must be in its group: adduser nemuri " + group);
   return {};
 }
 

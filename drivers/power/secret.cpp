@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <optional>
+#include <set>
 
 #include "reactor/fd.h"
 
@@ -60,6 +61,9 @@ std::string octal(mode_t mode) {
 
 std::optional<Error> look(const Fd& file, const Place& place) {
   const auto& path = place.path;
+  if (file.get() < 0 && errno == EACCES)
+    return refused(path,
+                   "permission denied; chown it to the user that runs the controller (nemuri)");
   if (file.get() < 0) return failed(path, "open it");
   struct stat info {};
   if (fstat(file.get(), &info) != 0) return failed(path, "look at it");
@@ -105,6 +109,25 @@ Result<std::string> secret_file(const std::string& source) {
   const auto text = read_secret(source);
   if (!text.ok()) return text.error();
   return place_of(source).value().path;
+}
+
+std::vector<std::string> faults_of_secrets(const DriverSettings& settings) {
+  std::set<std::string> sources;
+  const auto add = [&](const auto& user) {
+    if constexpr (requires { user.password_file; }) sources.insert(user.password_file);
+    if constexpr (requires { user.secure_on_file; }) sources.insert(user.secure_on_file);
+  };
+  for (const auto& [host, power] : settings.wake.hosts)
+    for (const WaySettings& way : power.wake)
+      std::visit(add, way);
+  for (const MeterSettings& meter : settings.energy.meters)
+    add(meter);
+  std::vector<std::string> out;
+  for (const std::string& source : sources) {
+    if (!source.starts_with('/')) continue;
+    if (const auto text = read_secret(source); !text.ok()) out.push_back(text.error().detail);
+  }
+  return out;
 }
 
 }  // namespace drivers::power

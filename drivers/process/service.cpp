@@ -1,12 +1,36 @@
 #include "drivers/process/service.h"
 
+#include <grp.h>
+#include <pwd.h>
+#include <sys/stat.h>
 #include <systemd/sd-daemon.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
 
 namespace drivers::process {
 
 void report_ready(reactor::Loop& loop) {
   const bool told = sd_notify(0, "READY=1\nWATCHDOG=1") > 0;
   if (told) loop.after(reactor::Duration{10'000}, [&loop] { report_ready(loop); });
+}
+
+reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir) {
+  constexpr const char* kName = "nemuri";
+  struct stat folder {};
+  if (geteuid() != 0 || stat(state_dir.c_str(), &folder) != 0) return reactor::Unit{};
+  const passwd* user = getpwnam(kName);
+  if (user == nullptr || user->pw_uid != folder.st_uid) return reactor::Unit{};
+  setenv("HOME", user->pw_dir, 1);
+  for (const char* of_root : {"SSH_AUTH_SOCK", "XDG_RUNTIME_DIR", "XDG_CONFIG_HOME"})
+    unsetenv(of_root);
+  const gid_t group = user->pw_gid;
+  if (initgroups(kName, group) == 0 && setgid(group) == 0 && setuid(folder.st_uid) == 0)
+    return reactor::Unit{};
+  return reactor::Error{reactor::Errc::refused,
+                        std::string{"cannot change to the user nemuri: "} + std::strerror(errno)};
 }
 
 }  // namespace drivers::process

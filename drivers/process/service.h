@@ -1,12 +1,18 @@
-// What systemd wants to know about a service with Type=notify. Elsewhere this does nothing.
+// nemuri as a service of systemd. Without the Debian package, these functions do nothing.
 #pragma once
 
+#include <string>
+
 #include "reactor/loop.h"
+#include "reactor/result.h"
 
 namespace drivers::process {
 
 /// Tells systemd that this service is ready, and every ten seconds that its loop still runs. If the
 /// loop hangs, systemd restarts the service (WatchdogSec=).
 void report_ready(reactor::Loop& loop);
+
+/// Changes from root to the user `nemuri`, if `state_dir` belongs to this user.
+reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir);
 
 }  // namespace drivers::process

@@ -51,7 +51,8 @@ Result<Unit> make_private_folder(const std::string& path, unsigned allowed) {
   if (stat(path.c_str(), &info) != 0) return failed(path, "look at the folder");
   if (!S_ISDIR(info.st_mode)) return Error{Errc::refused, path + ": not a folder"};
   if (info.st_uid != geteuid())
-    return Error{Errc::refused, path + ": belongs to user " + std::to_string(info.st_uid)};
+    return Error{Errc::refused, path + ": belongs to user " + std::to_string(info.st_uid) +
+                                    "; chown -R it to the user that runs the controller"};
   if ((info.st_mode & 077U & ~allowed) != 0)
     return Error{Errc::refused, path + ": others may enter it: chmod 700 it"};
   return Unit{};

@@ -158,6 +158,13 @@ suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini
     # They have no clock that could wake them, and see the terminals of this machine.
     on srv1 'printf "power:\n  dead_man: 0s\n  after_hand: 0s\n" >>/etc/nemuri/conf.yaml'
 }
+password_of_root() {
+  on srv1 'echo 01:02:03:04 | install -m 600 /dev/stdin /tmp/secret
+    sed "s|{mac:|{secure_on_file: /tmp/secret, mac:|" /etc/nemuri/conf.yaml >/tmp/conf.yaml
+    nemuri run --check --config /tmp/conf.yaml 2>&1 | grep "/tmp/secret: permission denied"
+    chown nemuri /tmp/secret
+    nemuri run --check --config /tmp/conf.yaml'
+}
 stand_in_for_sleep() {
   ip netns exec "$SWITCH" "$HERE/sleep_stand_in.py" "srv2=${INIT[srv2]}" "srv3=${INIT[srv3]}" &
   POWER=$!
@@ -174,6 +181,8 @@ check "each machine has an identity of its own" be_different
 check "a VM starts on srv2" start_vm
 check "quick start: Wake-on-LAN" quick_start 2
 check "quick start: start the controller" quick_start 3
+check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri)")" = nemuri'
+check "run --check names a password that it cannot read" password_of_root
 check "quick start: start the agents" quick_start 4
 check "the agents know that they are in containers" adapt_agents
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
@@ -188,7 +197,9 @@ check "upgrade" on srv1 'apt-get install -y /root/second/*.deb'
 check "to the second version" [ "$(version)" != "$OLD" ]
 check "both services run" units_are active
 check "the controller shows the VM" soon shows '^vm1 +srv1 '
+check "and that srv2 sleeps" soon shows "^srv2 .* asleep "
 check "remove" on srv1 'apt-get remove -y nemuri nemuri-agent'
+for host in 2 3; do check "srv$host was woken" on srv1 "timeout 20 ssh 10.0.0.$host true"; done
 check "the data stays" on srv1 'ls /var/lib/nemuri/secrets/agent-srv1 /etc/nemuri/conf.yaml'
 check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l /proc/[0-9]*/cwd | grep /var/lib/nemuri'
 check "purge" on srv1 'apt-get purge -y nemuri nemuri-agent'

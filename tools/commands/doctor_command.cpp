@@ -58,7 +58,7 @@ bool cannot_move(const Row& row) {
 int examine(const DoctorOptions& options) {
   spdlog::set_default_logger(spdlog::stderr_color_mt("doctor"));
   spdlog::set_level(spdlog::level::off);  // what they would say stands in the report
-  const auto config = load_config(options.config);
+  const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const PoolSeen pool = look(*config, reactor::Duration{options.limit_ms});
   std::vector<Row> rows = judge(pool, config->settings.migration.mode);

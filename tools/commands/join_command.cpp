@@ -77,7 +77,7 @@ int follow(const JoinOptions& options, const drivers::redis::Endpoint& redis,
 }
 
 int join(const JoinOptions& options) {
-  const auto config = load_config(options.config);
+  const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const std::string& listen = config->drivers.redis.listen;
   if (listen.empty())

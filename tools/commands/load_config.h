@@ -13,4 +13,8 @@ namespace commands {
 std::optional<drivers::config::Loaded> load_config(const std::string& path,
                                                    const std::string& state_dir = {});
 
+/// The same, but root then continues as the user of the service. So a command can use exactly the
+/// passwords, keys and programs that the controller can use.
+std::optional<drivers::config::Loaded> load_config_as_service(const std::string& path);
+
 }  // namespace commands

@@ -1,12 +1,14 @@
 // nemuri run: the controller of one pool, until it is told to end.
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
+#include <unistd.h>
 
 #include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "drivers/power/secret.h"
 #include "drivers/process/service.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
@@ -94,12 +96,23 @@ int run(const Job& job) {
   return serve(loop, job, holder.value(), nullptr, redis);
 }
 
+int check(const std::string& path, const Loaded& config) {
+  std::vector<std::string> faults = drivers::power::faults_of_secrets(config.drivers);
+  if (access(path.c_str(), R_OK) != 0)
+    faults.push_back(path + ": the user nemuri cannot read it; chmod 644 it");
+  for (const std::string& fault : faults)
+    fail("run", fault);
+  if (!faults.empty()) return kBadUsage;
+  return std::printf("%s: no faults\n", path.c_str()) < 0 ? kFailed : 0;
+}
+
 int run_real(const RunOptions& options) {
-  auto config = load_config(options.config);
+  auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   if (options.dry_run) config->settings.dry_run = true;
-  if (options.check)
-    return std::printf("%s: no faults\n", options.config.c_str()) < 0 ? kFailed : 0;
+  if (options.check) return check(options.config, *config);
+  for (const std::string& fault : drivers::power::faults_of_secrets(config->drivers))
+    spdlog::warn("{}", fault);
   return run({.options = options,
               .config = *std::move(config),
               .make_hosts = [](auto& loop, const auto& with, const auto& /*redis*/,

@@ -159,7 +159,7 @@ void leave_awake(const drivers::DriverSettings& settings, const std::vector<Host
 int wake_them(const WakeOptions& options) {
   if (options.all != options.hosts.empty())
     return fail("wake", "give the names of hosts, or --all", kBadUsage);
-  const auto config = load_config(options.config);
+  const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   if (const std::string fault = unknown_host(options, *config); !fault.empty())
     return fail("wake", fault, kBadUsage);
