@@ -15,13 +15,13 @@ RUNS, PAUSED, OFF = "running", "paused", "shut off"
 ACTS = (("suspend", RUNS, PAUSED), ("resume", PAUSED, RUNS), ("destroy", RUNS, OFF), ("managedsave", RUNS, OFF),
         ("start", OFF, RUNS), ("migrate", RUNS, RUNS), ("dump", RUNS, RUNS), ("shutdown", RUNS, OFF),
         ("edit", RUNS, RUNS), ("rename", OFF, OFF), ("undefine", OFF, OFF), ("rename-agent", RUNS, RUNS))
-# The acts that are more than `virsh ACT VM`. A fault must not keep a VM from getting its name and definition back.
-SCRIPTS = {
-    "dump": "virsh dump $0 /var/lib/libvirt/dump --memory-only",
-    "edit": "virsh desc --config $0 edited",
-    "rename": "virsh domrename $0 other; sleep 2; until virsh domuuid $0; do virsh domrename other $0; sleep 1; done",
-    "undefine": "xml=$(virsh dumpxml $0) || exit; virsh undefine $0; sleep 2;"
-                'until echo "$xml" | virsh define /dev/stdin; do sleep 1; done'}
+# The acts that are more than `virsh ACT VM`, and how the VM then gets its name or definition back.
+SCRIPTS = {"dump": "virsh dump $0 /var/lib/libvirt/dump --memory-only",
+           "edit": "virsh desc --config $0 edited",
+           "rename": "virsh domrename $0 other",
+           "undefine": "virsh dumpxml $0 >/run/new && mv /run/new /run/kept && virsh undefine $0"}
+BACK = {"rename": "virsh domuuid $0 || virsh domrename other $0",
+        "undefine": "[ ! -e /run/kept ] || { virsh define /run/kept && rm /run/kept; }"}
 # An answer of libvirt, a look of nemuri, and what it then does about it.
 GRACE_S = 15
 
@@ -77,8 +77,6 @@ class Hands:
         before, self.wanted[vm] = self.wanted[vm], to
         self.against.pop(vm, None)
         self.typed_on[vm] = host
-        if before == OFF:
-            self.wake(host)
         if to == OFF:
             self.ended_at[vm] = float("inf")
         failed = self.tried(self.do, vm, host, what)
@@ -118,8 +116,17 @@ class Hands:
                 self.tried(lab, "agent", host, "kill")
                 self.tried_often(lab, "agent", host, "start", name)
                 time.sleep(5)
+        elif what in BACK:
+            self.tried(self.run, host, SCRIPTS[what], vm)
+            time.sleep(2)
+            error = self.tried_often(self.run, host, BACK[what], vm)
+            assert not error, error
         else:
-            lab("in", host, "sh", "-c", SCRIPTS.get(what, f"virsh {what} $0"), vm)
+            self.run(host, SCRIPTS.get(what, f"virsh {what} $0"), vm)
+
+    def run(self, host, script, vm):
+        self.wake(host)
+        self.pool.lab("in", host, "sh", "-c", script, vm)
 
     def watch(self):
         for vm, where in self.pool.states().items():
@@ -161,7 +168,7 @@ class Hands:
 
     def tried_often(self, call, *words):
         """As `tried`: an empty host may fall asleep while it is asked."""
-        for _ in range(5):
+        for _ in range(10):
             error = self.tried(call, *words)
             if not error:
                 break
