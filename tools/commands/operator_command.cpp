@@ -55,6 +55,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
     if (std::ranges::count(hosts, vm.value("host", "")) == 0) continue;
     std::string why = vm.value("state", "");
     if (vm.contains("waits")) why += ": " + vm["waits"].value("why", "");
+    if (why == "resting") why += "; if it stays, see nemuri explain " + vm.value("host", "");
     out.push_back(fmt::format("{} on {} ({})", actors::as_name(vm.value("name", "")),
                               vm.value("host", ""), why));
   }
@@ -107,7 +108,7 @@ int maintain(const HostOptions& options) {
   const auto answer = ask(command_socket(options.socket), request);
   if (!answer.ok()) return fail("maintenance", answer.error().detail);
   for (const Json& host : answer.value().value("longer", Json::array()))
-    fmt::print("{} stays in maintenance for longer, as somebody has asked for that\n",
+    fmt::print("{} is in maintenance already, and this command does not shorten it\n",
                host.get<std::string>());
   if (options.end || options.no_wait) return 0;
   const int code = wait_until_done("maintenance", options, left_on);

@@ -26,7 +26,7 @@ drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration 
 }
 
 constexpr const char* kNoUri =
-    "no URI of its libvirt: neither libvirt_uri in conf.yaml nor its agent's hash in Redis";
+    "its agent has not reported; on the host, see journalctl -u nemuri-agent";
 
 // What hosts and their libvirts say goes to a terminal.
 void clean(HostSeen& host) {
