@@ -185,6 +185,7 @@ check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl s
 check "run --check names a password that it cannot read" password_of_root
 check "quick start: start the agents" quick_start 4
 check "the agents know that they are in containers" adapt_agents
+check "a second join keeps these settings" on srv1 'nemuri join srv1 10.0.0.1 | sh; grep suspend-command /etc/nemuri/agent.ini'
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
 check "and the VM" soon shows '^vm1 +srv2 '
 stand_in_for_sleep
@@ -198,6 +199,9 @@ check "to the second version" [ "$(version)" != "$OLD" ]
 check "both services run" units_are active
 check "the controller shows the VM" soon shows '^vm1 +srv1 '
 check "and that srv2 sleeps" soon shows "^srv2 .* asleep "
+check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
+  dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
+check "the controller still runs" soon shows "^srv2 .* asleep "
 check "remove" on srv1 'apt-get remove -y nemuri nemuri-agent'
 for host in 2 3; do check "srv$host was woken" on srv1 "timeout 20 ssh 10.0.0.$host true"; done
 check "the data stays" on srv1 'ls /var/lib/nemuri/secrets/agent-srv1 /etc/nemuri/conf.yaml'

@@ -28,12 +28,13 @@ struct JoinOptions {
 constexpr const char* kSeconds = "3600";  ///< for which the command works
 
 // The host name and the password have no characters that end the text early: nemuri checked the
-// one, and made the other.
+// one, and made the other. Other lines of an older agent.ini stay.
 constexpr const char* kScript = R"(umask 077
 mkdir -p /etc/nemuri
 cat > /etc/nemuri/agent.secret <<'END'
 {secret}
 END
+own=$(grep -Evs '^ *(host|pool|address|migration-address|redis|redis-user|redis-password-file) *=' /etc/nemuri/agent.ini)
 cat > /etc/nemuri/agent.ini <<'END'
 host = {host}
 pool = {pool}
@@ -43,6 +44,7 @@ redis = {redis}
 redis-user = agent-{host}
 redis-password-file = /etc/nemuri/agent.secret
 END
+[ -z "$own" ] || printf '%s\n' "$own" >> /etc/nemuri/agent.ini
 systemctl restart nemuri-agent || exit
 host={host} address={address}
 )";
@@ -51,6 +53,7 @@ host={host} address={address}
 // that.
 constexpr const char* kSayHowToWake = R"(set -- $(ip -o -4 addr show to "$address" 2>/dev/null)
 card=$2 broadcast=$6
+[ "$5" = brd ] || broadcast=LAST-ADDRESS-OF-$4
 for port in "/sys/class/net/$card/brif"/*; do
   [ ! -e "/sys/class/net/${port##*/}/device" ] || card=${port##*/}
 done
