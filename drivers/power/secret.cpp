@@ -8,7 +8,6 @@
 #include <cstdlib>
 #include <cstring>
 #include <optional>
-#include <set>
 
 #include "reactor/fd.h"
 
@@ -90,6 +89,14 @@ Result<std::string> line_of(const std::string& path, std::string text) {
   return text;
 }
 
+void add_fault(const auto& settings, std::set<std::string>& faults) {
+  std::string source;
+  if constexpr (requires { settings.password_file; }) source = settings.password_file;
+  if constexpr (requires { settings.secure_on_file; }) source = settings.secure_on_file;
+  if (!source.starts_with('/')) return;
+  if (const auto text = read_secret(source); !text.ok()) faults.insert(text.error().detail);
+}
+
 }  // namespace
 
 Result<std::string> read_secret(const std::string& source) {
@@ -111,22 +118,19 @@ Result<std::string> secret_file(const std::string& source) {
   return place_of(source).value().path;
 }
 
-std::vector<std::string> faults_of_secrets(const DriverSettings& settings) {
-  std::set<std::string> sources;
-  const auto add = [&](const auto& user) {
-    if constexpr (requires { user.password_file; }) sources.insert(user.password_file);
-    if constexpr (requires { user.secure_on_file; }) sources.insert(user.secure_on_file);
-  };
-  for (const auto& [host, power] : settings.wake.hosts)
-    for (const WaySettings& way : power.wake)
-      std::visit(add, way);
+std::set<std::string> faults_of_secrets(const HostPower& host) {
+  std::set<std::string> out;
+  for (const WaySettings& way : host.wake)
+    std::visit([&](const auto& settings) { add_fault(settings, out); }, way);
+  return out;
+}
+
+std::set<std::string> faults_of_secrets(const DriverSettings& settings) {
+  std::set<std::string> out;
+  for (const auto& [name, host] : settings.wake.hosts)
+    out.merge(faults_of_secrets(host));
   for (const MeterSettings& meter : settings.energy.meters)
-    add(meter);
-  std::vector<std::string> out;
-  for (const std::string& source : sources) {
-    if (!source.starts_with('/')) continue;
-    if (const auto text = read_secret(source); !text.ok()) out.push_back(text.error().detail);
-  }
+    add_fault(meter, out);
   return out;
 }
 

@@ -4,6 +4,7 @@
 // arguments, logs or errors.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "drivers/settings.h"
@@ -22,8 +23,9 @@ reactor::Result<std::string> read_secret(const std::string& source);
 /// Returns the path of the file after the same checks, for a program that reads it.
 reactor::Result<std::string> secret_file(const std::string& source);
 
-/// What is wrong with the secret files of all hosts and meters. This leaves out systemd's
-/// credentials, because they exist only inside the service.
-std::vector<std::string> faults_of_secrets(const DriverSettings& settings);
+/// What is wrong with the secret files of one host, or of all hosts and meters. This leaves out
+/// systemd's credentials, because they exist only inside the service.
+std::set<std::string> faults_of_secrets(const HostPower& host);
+std::set<std::string> faults_of_secrets(const DriverSettings& settings);
 
 }  // namespace drivers::power

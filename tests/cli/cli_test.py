@@ -220,6 +220,17 @@ class Controller(unittest.TestCase):
         self.assertEqual(stat.S_IMODE(info.st_mode), 0o660)
         self.assertEqual(info.st_gid, self.group.gr_gid)
 
+    def test_a_host_whose_password_cannot_be_read_may_not_sleep(self):
+        process = self.start()
+        self.write(CONF + '- {{name: s2, role: server, wake: [{{ipmi: {{address: 127.0.0.1, user: u, password_file: /no/file}}}}]}}\n'
+                   'alert: {{command: [/no/program]}}\n')
+        checked = nemuri("run", "--check", "--config", self.config)
+        self.assertEqual(checked.returncode, 2)
+        self.assertRegex(checked.stderr, "(?s)/no/program.*/no/file")
+        process.send_signal(signal.SIGHUP)
+        self.until(lambda: "s2 may not sleep" in self.log())
+        self.until(lambda: "never sleeps" in nemuri("status", "--power", "--socket", self.socket).stdout)
+
     def test_told_to_read_its_settings_again(self):
         process = self.start()
         self.write(CONF + "window: 20s\n")

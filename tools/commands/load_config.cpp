@@ -1,7 +1,11 @@
 #include "tools/commands/load_config.h"
 
+#include <grp.h>
+#include <unistd.h>
+
 #include <cstdio>
 
+#include "drivers/power/secret.h"
 #include "drivers/process/service.h"
 
 namespace commands {
@@ -28,6 +32,35 @@ std::optional<Loaded> load_config_as_service(const std::string& path) {
   if (changed.ok()) return config;
   std::fprintf(stderr, "%s\n", changed.error().detail.c_str());
   return std::nullopt;
+}
+
+std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
+  std::set<std::string> out = drivers::power::faults_of_secrets(settings);
+  const auto& alert = settings.alert.argv;
+  if (!alert.empty() && alert[0].starts_with('/') && access(alert[0].c_str(), X_OK) != 0)
+    out.insert("alert.command: the controller's user cannot run " + alert[0]);
+  for (const std::string& name : {settings.tail.group, settings.tail.operators}) {
+    if (name.empty()) continue;
+    const group* found = getgrnam(name.c_str());
+    if (found == nullptr)
+      out.insert("tail: there is no group " + name);
+    else if (geteuid() != 0 && getegid() != found->gr_gid && group_member(found->gr_gid) == 0)
+      out.insert("tail: the controller's user must be in this group: adduser nemuri " + name);
+  }
+  return out;
+}
+
+std::vector<std::string> keep_unwakeable_awake(Loaded& config) {
+  std::vector<std::string> out;
+  for (actors::HostPlan& plan : config.settings.hosts) {
+    const auto power = config.drivers.wake.hosts.find(plan.name);
+    if (power == config.drivers.wake.hosts.end()) continue;
+    for (const std::string& fault : drivers::power::faults_of_secrets(power->second)) {
+      plan.may_sleep = false;
+      out.push_back(plan.name.text + " may not sleep until you repair this and reload: " + fault);
+    }
+  }
+  return out;
 }
 
 }  // namespace commands

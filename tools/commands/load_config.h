@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 
 #include "drivers/config/config.h"
@@ -16,5 +17,11 @@ std::optional<drivers::config::Loaded> load_config(const std::string& path,
 /// The same, but root then continues as the user of the service. So a command can use exactly the
 /// passwords, keys and programs that the controller can use.
 std::optional<drivers::config::Loaded> load_config_as_service(const std::string& path);
+
+/// The files, programs and groups in the settings that this user cannot use.
+std::set<std::string> missing_rights(const drivers::DriverSettings& settings);
+
+/// Forbids sleep for each host whose passwords cannot be read. Returns the reasons.
+std::vector<std::string> keep_unwakeable_awake(drivers::config::Loaded& config);
 
 }  // namespace commands

@@ -8,7 +8,6 @@
 #include <optional>
 #include <utility>
 
-#include "drivers/power/secret.h"
 #include "drivers/process/service.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
@@ -97,9 +96,9 @@ int run(const Job& job) {
 }
 
 int check(const std::string& path, const Loaded& config) {
-  std::vector<std::string> faults = drivers::power::faults_of_secrets(config.drivers);
+  std::set<std::string> faults = missing_rights(config.drivers);
   if (access(path.c_str(), R_OK) != 0)
-    faults.push_back(path + ": the user nemuri cannot read it; chmod 644 it");
+    faults.insert(path + ": the user nemuri cannot read this file, or enter its folder");
   for (const std::string& fault : faults)
     fail("run", fault);
   if (!faults.empty()) return kBadUsage;
@@ -111,7 +110,7 @@ int run_real(const RunOptions& options) {
   if (!config) return kBadUsage;
   if (options.dry_run) config->settings.dry_run = true;
   if (options.check) return check(options.config, *config);
-  for (const std::string& fault : drivers::power::faults_of_secrets(config->drivers))
+  for (const std::string& fault : keep_unwakeable_awake(*config))
     spdlog::warn("{}", fault);
   return run({.options = options,
               .config = *std::move(config),

@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "tools/commands/load_config.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -116,6 +117,8 @@ void Running::read_config_again() {
 void Running::take(Loaded config) {
   config.settings.dry_run = config_.settings.dry_run;
   std::string said;
+  for (const std::string& why : keep_unwakeable_awake(config))
+    said += (said.empty() ? "" : "; ") + why;
   for (const auto& change : drivers::config::difference(config_, config)) {
     said += (said.empty() ? "" : "; ") + change.text;
     if (change.needs_restart) said += " (takes effect at the next start)";
