@@ -89,12 +89,23 @@ Result<std::string> line_of(const std::string& path, std::string text) {
   return text;
 }
 
-void add_fault(const auto& settings, std::set<std::string>& faults) {
-  std::string source;
-  if constexpr (requires { settings.password_file; }) source = settings.password_file;
-  if constexpr (requires { settings.secure_on_file; }) source = settings.secure_on_file;
-  if (!source.starts_with('/')) return;
-  if (const auto text = read_secret(source); !text.ok()) faults.insert(text.error().detail);
+std::set<std::string> secrets_of(const HostPower& host) {
+  std::set<std::string> out;
+  const auto add = [&](const auto& way) {
+    if constexpr (requires { way.password_file; }) out.insert(way.password_file);
+    if constexpr (requires { way.secure_on_file; }) out.insert(way.secure_on_file);
+  };
+  for (const WaySettings& way : host.wake)
+    std::visit(add, way);
+  out.erase("");
+  return out;
+}
+
+std::set<std::string> faults_of(const std::set<std::string>& sources) {
+  std::set<std::string> out;
+  for (const std::string& source : sources)
+    if (const auto text = read_secret(source); !text.ok()) out.insert(text.error().detail);
+  return out;
 }
 
 }  // namespace
@@ -119,19 +130,17 @@ Result<std::string> secret_file(const std::string& source) {
 }
 
 std::set<std::string> faults_of_secrets(const HostPower& host) {
-  std::set<std::string> out;
-  for (const WaySettings& way : host.wake)
-    std::visit([&](const auto& settings) { add_fault(settings, out); }, way);
-  return out;
+  return faults_of(secrets_of(host));
 }
 
-std::set<std::string> faults_of_secrets(const DriverSettings& settings) {
-  std::set<std::string> out;
+std::set<std::string> faults_of_secret_files(const DriverSettings& settings) {
+  std::set<std::string> sources;
   for (const auto& [name, host] : settings.wake.hosts)
-    out.merge(faults_of_secrets(host));
+    sources.merge(secrets_of(host));
   for (const MeterSettings& meter : settings.energy.meters)
-    add_fault(meter, out);
-  return out;
+    sources.insert(meter.password_file);
+  std::erase_if(sources, [](const std::string& source) { return !source.starts_with('/'); });
+  return faults_of(sources);
 }
 
 }  // namespace drivers::power

@@ -23,9 +23,11 @@ reactor::Result<std::string> read_secret(const std::string& source);
 /// Returns the path of the file after the same checks, for a program that reads it.
 reactor::Result<std::string> secret_file(const std::string& source);
 
-/// What is wrong with the secret files of one host, or of all hosts and meters. This leaves out
-/// systemd's credentials, because they exist only inside the service.
+/// What is wrong with the secrets that wake this host.
 std::set<std::string> faults_of_secrets(const HostPower& host);
-std::set<std::string> faults_of_secrets(const DriverSettings& settings);
+
+/// The same for all hosts and meters, but without systemd's credentials: they exist only inside the
+/// service.
+std::set<std::string> faults_of_secret_files(const DriverSettings& settings);
 
 }  // namespace drivers::power

@@ -223,12 +223,13 @@ class Controller(unittest.TestCase):
     def test_a_host_whose_password_cannot_be_read_may_not_sleep(self):
         process = self.start()
         self.write(CONF + '- {{name: s2, role: server, wake: [{{ipmi: {{address: 127.0.0.1, user: u, password_file: /no/file}}}}]}}\n'
+                   '- {{name: s3, role: server, wake: [{{ipmi: {{address: 127.0.0.2, user: u, password_file: credential}}}}]}}\n'
                    'alert: {{command: [/no/program]}}\n')
         checked = nemuri("run", "--check", "--config", self.config)
         self.assertEqual(checked.returncode, 2)
         self.assertRegex(checked.stderr, "(?s)/no/program.*/no/file")
         process.send_signal(signal.SIGHUP)
-        self.until(lambda: "s2 may not sleep" in self.log())
+        self.until(lambda: "s2 may not sleep" in self.log() and "s3 may not sleep" in self.log())
         self.until(lambda: "never sleeps" in nemuri("status", "--power", "--socket", self.socket).stdout)
 
     def test_told_to_read_its_settings_again(self):

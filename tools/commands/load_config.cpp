@@ -35,7 +35,7 @@ std::optional<Loaded> load_config_as_service(const std::string& path) {
 }
 
 std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
-  std::set<std::string> out = drivers::power::faults_of_secrets(settings);
+  std::set<std::string> out = drivers::power::faults_of_secret_files(settings);
   const auto& alert = settings.alert.argv;
   if (!alert.empty() && alert[0].starts_with('/') && access(alert[0].c_str(), X_OK) != 0)
     out.insert("alert.command: the controller's user cannot run " + alert[0]);
