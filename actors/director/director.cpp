@@ -95,16 +95,19 @@ void Director::note_due(Host& host) {
     at(host.actor.idle_at(host.plan, settings.power));
 }
 
+// Reads all records before the first hello, because they tell which boot belongs to which host.
 void Director::take(const input::Leading& event) {
   guard_.take(event);
   kept_moves_.ask();
   for (auto& [id, host] : stage_.pool.hosts)
-    meet(host);
+    readiness_.sync_record(host);
+  for (auto& [id, host] : stage_.pool.hosts)
+    links_.ask_hello(host);
 }
 
 void Director::meet(Host& host) {
-  links_.ask_hello(host);
   readiness_.sync_record(host);
+  links_.ask_hello(host);
 }
 
 void Director::tell_people() {

@@ -75,17 +75,25 @@ void Links::open(Host& host) {
   stage_.ask(effect::OpenLink{host.plan.name, std::move(uri)});
 }
 
+void Links::note_machine(Host& host, const std::string& machine) {
+  host.machine = machine;
+  if (!host.record_read || host.record.machine() == machine) return;
+  host.record.link_to(machine);
+  stage_.keep_record(host.plan.name);
+}
+
 void Links::refuse(Host& host, Host& twin) {
   const bool renamed = !twin.order && twin.use.moves == 0;
   close(host);
-  (renamed ? twin : host).machine.clear();  // until it is seen again
   host.reading_hello = true;
   host.read_hello_again = stage_.now + (renamed ? kHelloAgain : kRefusedAgain);
   if (renamed) {
+    twin.machine.clear();
     host.record = twin.record;
     stage_.keep_record(host.plan.name);
     return went_down(twin);
   }
+  note_machine(host, {});  // otherwise two hosts could never swap their names
   const Reason why{.code = ReasonCode::same_machine, .about = twin.plan.name.text};
   if (!host.said || host.said->code != why.code) stage_.say_of(host, why);
   host.said = why;
@@ -97,13 +105,18 @@ Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
     const Host& other = entry.second;
     const bool was_seen = !other.machine.empty() || !other.record.machine().empty();
     const bool in_use = !other.link_uri.empty() || (other.order && was_seen);
-    return &other != &host && in_use && other.hello && other.hello->boot == hello.boot;
+    const auto boot = other.hello ? other.hello->boot : other.record.boot();
+    return &other != &host && in_use && boot == hello.boot;
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;
 }
 
 // A host that slept continues its old boot. A new boot means that it lost its memory.
-void Links::note_boot(const Host& host, const ports::HostHello& hello) {
+void Links::note_boot(Host& host, const ports::HostHello& hello) {
+  if (host.record_read && host.record.boot() != hello.boot) {
+    host.record.booted(hello.boot);
+    stage_.keep_record(host.plan.name);
+  }
   const HostState state = host.actor.state();
   const bool was_down = state == HostState::asleep || state == HostState::waking;
   if (was_down && host.hello && host.hello->boot != hello.boot)

@@ -11,16 +11,18 @@ class Links {
   Links(Stage& stage, Surveys& surveys) : stage_(stage), pool_(stage.pool), surveys_(surveys) {}
 
   void ask_hello(Host& host);
-  /// There is a newer one. It is read at once, or later if the last one was long.
+  /// The host has a newer hello. Reads it at once, or later if the last one was long.
   void want_hello(Host& host);
-  /// If its time has come.
+  /// Reads the hello if a retry is due.
   void ask_hello_again(Host& host);
   void take(const input::Hello& event);
 
+  /// Remembers which machine the host's name leads to. Empty: not known.
+  void note_machine(Host& host, const std::string& machine);
   /// Its name leads to the machine of another host: left alone, and tried again each minute. But if
   /// conf.yaml no longer has the other name, this is the new name of that host.
   void refuse(Host& host, Host& twin);
-  /// By the URI that holds now; one that is open by another URI is closed.
+  /// Connects to the host's libvirt. Replaces a connection that has another URI.
   void open(Host& host);
   void went_down(Host& host);
   void close(Host& host);
@@ -30,7 +32,7 @@ class Links {
  private:
   Host* same_boot(const Host& host, const ports::HostHello& hello) const;
   void note_duties(Host& host);
-  void note_boot(const Host& host, const ports::HostHello& hello);
+  void note_boot(Host& host, const ports::HostHello& hello);
 
   Stage& stage_;
   Pool& pool_;

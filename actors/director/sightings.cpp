@@ -29,11 +29,7 @@ void Sightings::take(const input::Linked& event) {
   Host* host = pool_.find(event.host);
   if (!host || host->link_uri.empty()) return;
   if (Host* twin = same_machine(*host, event.machine)) return links_.refuse(*host, *twin);
-  host->machine = event.machine;
-  if (host->record_read && host->record.machine() != event.machine) {
-    host->record.link_to(event.machine);
-    stage_.keep_record(event.host);
-  }
+  links_.note_machine(*host, event.machine);
   host->linked = host->known = host->met = true;
   stage_.touch(*host);
   for (const ports::DomainLook& look : event.domains)
@@ -42,17 +38,14 @@ void Sightings::take(const input::Linked& event) {
   surveys_.ask(*host, event.domains);
 }
 
-// Finds two names for one machine. Otherwise every VM there would seem to run twice. After a start,
-// the name that led there before has a minute to come first, or as long as its host sleeps.
+// Finds two names for one machine. Otherwise every VM there would seem to run twice. A machine
+// belongs to its name until this name leads elsewhere or leaves conf.yaml, also after a restart.
 Host* Sightings::same_machine(const Host& host, const std::string& machine) const {
-  constexpr Duration kComesAgain{60'000};
-  const bool early = stage_.now - stage_.leads_since < kComesAgain;
+  const bool is_new = host.record.machine() != machine;
   const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
     const Host& other = entry.second;
-    const HostState state = other.actor.state();
-    const bool sleeps = state == HostState::asleep || state == HostState::waking;
     const bool before =
-        (early || sleeps) && other.machine.empty() && other.record.machine() == machine;
+        is_new && other.order && other.machine.empty() && other.record.machine() == machine;
     return &other != &host && !machine.empty() && (other.machine == machine || before);
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;

@@ -101,6 +101,9 @@ class HostRecord {
   /// The machine that the host's name led to last; empty: not known.
   void link_to(std::string machine) { machine_ = std::move(machine); }
   std::string machine() const { return machine_.value_or(std::string{}); }
+  /// The boot in the last hello of the host's agent; none: not known.
+  void booted(BootId boot) { boot_ = std::move(boot); }
+  const std::optional<BootId>& boot() const { return boot_; }
 
   bool proven(reactor::Instant now, const PowerSettings& settings) const;
   const std::optional<reactor::Instant>& woke_at() const { return woke_at_; }
@@ -126,7 +129,7 @@ class HostRecord {
     archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.ways_);
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
     archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
-    archive("maintenance_until", self.maintenance_until_)("saved", self.saved_);
+    archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
   }
 
  private:
@@ -152,6 +155,7 @@ class HostRecord {
   std::optional<Ends> ends_;
   std::optional<std::map<VmId, SavedMemory>> saved_;
   std::optional<std::string> machine_;
+  std::optional<BootId> boot_;
 };
 
 }  // namespace actors

@@ -145,6 +145,34 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("director: a false host: after a restart, a silent host keeps its machine and boot") {
+  Names before, after;
+  before.turn({input::RecordRead{{"s1"}, std::nullopt, std::nullopt}});
+  before.meet({"s1"}, "its boot", {});
+  before.turn({input::Linked{{"s1"}, {}, "its machine"}});
+  after.turn({input::RecordRead{{"s1"}, before.pool().hosts.at({"s1"}).record, std::nullopt}});
+  for (int second = 0; second < 90; ++second)
+    after.turn({});
+  for (const char* claim : {"its boot", "its machine"}) {
+    after.meet({"wh1"}, claim, {vm_id("a")});
+    CHECK(after.pool().vms.empty());
+  }
+}
+
+TEST_CASE("director: two hosts swap their names: both are used again") {
+  Names names;
+  for (const char* name : {"s1", "wh1"})
+    names.turn({input::RecordRead{{name}, std::nullopt, std::nullopt}});
+  names.meet({"s1"}, "pc1", {});
+  names.meet({"wh1"}, "pc2", {});
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    names.meet({"s1"}, "pc2", {});
+    names.meet({"wh1"}, "pc1", {});
+  }
+  CHECK(names.pool().hosts.at({"s1"}).machine == "pc2");
+  CHECK(names.pool().hosts.at({"wh1"}).machine == "pc1");
+}
+
 TEST_CASE("director: a false host: thousands of VMs are gone at once: its record is kept once") {
   Director director{pool_of(1, 1)};
   const HostId host{"s1"};
