@@ -76,7 +76,8 @@ class Children::Run {
   }
 
   int spawn(const Command& command);
-  void listen(uv_pipe_t& pipe);
+  void listen();
+  void pause(uv_stream_t* from);
   void on_read(uv_stream_t* from, ssize_t size, const char* text);
   void pass_lines();
   void on_deadline();
@@ -90,10 +91,10 @@ class Children::Run {
   ChildResult result_;
   uv_process_t process_{};
   uv_pipe_t out_{}, err_{};
-  uv_timer_t deadline_{};
+  uv_timer_t deadline_{}, pause_{};
   std::array<char, 16UL * 1024> buffer_{};
-  int open_handles_ = 4;
-  int open_streams_ = 0;  ///< which may still bring output
+  int open_handles_ = 5;
+  std::vector<uv_stream_t*> open_streams_;  ///< which may still bring output
   bool exited_ = false;
 };
 
@@ -111,10 +112,11 @@ void Children::run(const Command& command, Done done) {
 
 void Children::Run::start(const Command& command) {
   uv_loop_t* loop = parent_->loop_.uv();
-  process_.data = out_.data = err_.data = deadline_.data = this;
+  process_.data = out_.data = err_.data = deadline_.data = pause_.data = this;
   uv_pipe_init(loop, &out_, 0);
   uv_pipe_init(loop, &err_, 0);
   uv_timer_init(loop, &deadline_);
+  uv_timer_init(loop, &pause_);
   if (const int failed = spawn(command); failed != 0) {
     result_.failure = uv_strerror(failed);
     close_all();
@@ -124,8 +126,8 @@ void Children::Run::start(const Command& command) {
   uv_timer_start(
       &deadline_, [](uv_timer_t* timer) { of(timer).on_deadline(); }, limit, limit);
   on_lines_ = command.on_lines;
-  listen(out_);
-  listen(err_);
+  open_streams_ = {stream(&out_), stream(&err_)};
+  listen();
 }
 
 int Children::Run::spawn(const Command& command) {
@@ -149,8 +151,7 @@ int Children::Run::spawn(const Command& command) {
   return uv_spawn(parent_->loop_.uv(), &process_, &options);
 }
 
-void Children::Run::listen(uv_pipe_t& pipe) {
-  ++open_streams_;
+void Children::Run::listen() {
   const auto allocate = [](uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
     auto& room = of(handle).buffer_;
     *buffer = uv_buf_init(room.data(), static_cast<unsigned>(room.size()));
@@ -158,18 +159,28 @@ void Children::Run::listen(uv_pipe_t& pipe) {
   const auto read = [](uv_stream_t* from, ssize_t size, const uv_buf_t* buffer) {
     of(from).on_read(from, size, buffer->base);
   };
-  uv_read_start(stream(&pipe), allocate, read);
+  for (uv_stream_t* open : open_streams_)
+    uv_read_start(open, allocate, read);
+}
+
+// A command that prints all the time has to wait. Otherwise it would keep the loop busy.
+void Children::Run::pause(uv_stream_t* from) {
+  constexpr std::uint64_t kPauseMs = 20;
+  uv_read_stop(from);
+  uv_timer_start(
+      &pause_, [](uv_timer_t* timer) { of(timer).listen(); }, kPauseMs, 0);
 }
 
 void Children::Run::on_read(uv_stream_t* from, ssize_t size, const char* text) {
   if (size >= 0) {
     std::string& kept = from == stream(&out_) ? result_.out : result_.err;
     kept.append(text, std::min(static_cast<std::size_t>(size), kMostOutput - kept.size()));
+    if (on_lines_) pause(from);
     return pass_lines();
   }
   uv_read_stop(from);
-  --open_streams_;
-  if (exited_ && open_streams_ == 0) close_all();
+  std::erase(open_streams_, from);
+  if (exited_ && open_streams_.empty()) close_all();
 }
 
 void Children::Run::pass_lines() {
@@ -190,7 +201,7 @@ void Children::Run::on_exit(std::int64_t status, int signal) {
   exited_ = true;
   result_.signal = signal;
   if (signal == 0) result_.exit_code = static_cast<int>(status);
-  if (open_streams_ == 0 || result_.timed_out) close_all();
+  if (open_streams_.empty() || result_.timed_out) close_all();
 }
 
 void Children::Run::abandon() {
@@ -206,7 +217,7 @@ void Children::Run::close_all() {
     --open_handles_;
   else
     uv_close(base(&process_), closed);
-  for (uv_handle_t* handle : {base(&out_), base(&err_), base(&deadline_)})
+  for (uv_handle_t* handle : {base(&out_), base(&err_), base(&deadline_), base(&pause_)})
     uv_close(handle, closed);
 }
 

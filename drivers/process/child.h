@@ -33,7 +33,8 @@ struct Command {
   reactor::Duration limit{};
   std::string input{};  ///< empty: /dev/null
   /// If set, it gets the complete lines of the output as they come, and each time `limit` begins
-  /// again. ChildResult::out is then only a last line without its end.
+  /// again. ChildResult::out is then only a last line without its end. Such a command can print
+  /// about 800 KiB a second.
   std::function<void(std::string_view)> on_lines{};
 };
 

@@ -115,6 +115,17 @@ TEST_CASE("child: it leaves a process that holds its output: waited for until th
   CHECK(kill(std::stoi(result.out), SIGKILL) == 0);
 }
 
+TEST_CASE("child: it prints lines without a pause: it has to wait for its reader") {
+  RunningLoop running;
+  Children children{running.loop};
+  std::size_t bytes = 0;
+  const auto began = std::chrono::steady_clock::now();
+  children.run({{"yes"}, 10s, {}, [&](std::string_view lines) { bytes += lines.size(); }},
+               [](const ChildResult&) {});
+  REQUIRE(running.until([&] { return bytes > 400'000; }));
+  CHECK(std::chrono::steady_clock::now() - began > 300ms);
+}
+
 TEST_CASE("children: their owner goes while they run: killed, and nobody is told") {
   const TempFolder folder;
   const std::string file = folder.path / "pid";
