@@ -17,8 +17,6 @@ using reactor::Duration;
 
 constexpr Duration kPatience{200};  // a client's time to ask for something but the live tail
 constexpr Duration kLook{1'000};    // how often a slow client is looked at
-constexpr std::uint64_t kShare = 10,
-                        kAtOnce = 1'000'000'000;  // ns: what a burst of 100 ms takes to pay
 
 uv_stream_t* stream(const reactor::Owned<uv_pipe_t>& pipe) {
   return reinterpret_cast<uv_stream_t*>(pipe.get());
@@ -38,17 +36,6 @@ uid_t user_of(const reactor::Owned<uv_pipe_t>& pipe) {
 }
 
 }  // namespace
-
-Duration Budget::pause() const {
-  constexpr std::uint64_t kNsPerMs = 1'000'000;
-  const std::uint64_t now = uv_hrtime();
-  const std::uint64_t wait = paid_at_ > now ? (paid_at_ - now) / kNsPerMs + 1 : 0;
-  return Duration{static_cast<Duration::rep>(wait)};
-}
-
-void Budget::spend(std::uint64_t at, std::uint64_t cost) {
-  paid_at_ = std::max(paid_at_, at - std::min(at, kAtOnce)) + kShare * cost;
-}
 
 // Outlives its client if that leaves first; `pipe->data` is null then.
 struct LineClient::Write {

@@ -13,28 +13,11 @@
 #include <string>
 
 #include "drivers/local/tail_log.h"
+#include "reactor/budget.h"
 #include "reactor/timer.h"
 #include "reactor/uv_handle.h"
 
 namespace drivers::local {
-
-/// CPU time for the requests of all clients: 10 %, and at most 100 ms without a pause.
-class Budget {
- public:
-  /// Time until the next request may be answered.
-  reactor::Duration pause() const;
-  template <class Work>
-  void charge(Work work) {
-    const std::uint64_t began = uv_hrtime();
-    work();
-    spend(began, uv_hrtime() - began);
-  }
-
- private:
-  void spend(std::uint64_t at, std::uint64_t cost);
-
-  std::uint64_t paid_at_ = 0;  ///< ns, of uv_hrtime()
-};
 
 class LineClient {
  public:
@@ -44,7 +27,7 @@ class LineClient {
     reactor::Duration no_progress;  ///< a client that reads nothing for so long is closed
     std::size_t most_behind;        ///< bytes; a client that is further behind loses lines
     std::size_t longest_request;
-    Budget& budget;
+    reactor::Budget& budget;
     std::function<std::string(const std::string&)> answer;
     std::function<void(LineClient&)> leave;
   };

@@ -61,7 +61,7 @@ class LineServer {
   reactor::Loop& loop_;
   Options options_;
   TailLog log_;
-  Budget budget_;
+  reactor::Budget budget_;
   LineClient::Setting setting_;
   BoundSocket socket_;
   reactor::Owned<uv_pipe_t> listener_;

@@ -41,7 +41,12 @@ Argv arguments(const IpmiSettings& way, const std::string& password_file) {
           "1"};
 }
 
-// Reads the bytes of a raw answer, such as " 03 00\n".
+bool has(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+}  // namespace
+
 std::vector<std::uint8_t> bytes_of(const std::string& raw_answer) {
   constexpr unsigned kLargest = 0xff;
   std::vector<std::uint8_t> out;
@@ -50,12 +55,6 @@ std::vector<std::uint8_t> bytes_of(const std::string& raw_answer) {
     out.push_back(static_cast<std::uint8_t>(byte));
   return out;
 }
-
-bool has(const std::string& text, std::string_view part) {
-  return text.find(part) != std::string::npos;
-}
-
-}  // namespace
 
 IpmitoolWay::IpmitoolWay(reactor::Loop& loop, IpmiSettings settings)
     : loop_(loop), settings_(std::move(settings)), children_(loop) {}

@@ -10,6 +10,9 @@
 
 namespace drivers::power {
 
+/// Reads the output of `ipmitool raw`, such as " 03 00\n".
+std::vector<std::uint8_t> bytes_of(const std::string& raw_answer);
+
 class IpmitoolWay final : public Way {
  public:
   IpmitoolWay(reactor::Loop& loop, IpmiSettings settings);

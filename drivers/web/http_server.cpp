@@ -178,19 +178,29 @@ Result<std::string> HttpServer::open() {
   uv_poll_init(loop_.uv(), poll.get(), descriptor);
   poll_.reset(poll.release());
   poll_->data = this;
-  uv_poll_start(poll_.get(), UV_READABLE, [](uv_poll_t* handle, int, int) {
-    if (handle->data) static_cast<HttpServer*>(handle->data)->run();
-  });
   run_soon({});
   const auto port = MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port;
   return listen_.substr(0, listen_.rfind(':') + 1) + std::to_string(port);
 }
 
+void HttpServer::watch() {
+  uv_poll_start(poll_.get(), UV_READABLE, [](uv_poll_t* handle, int, int) {
+    if (handle->data) static_cast<HttpServer*>(handle->data)->run();
+  });
+}
+
 // At its limit, libmicrohttpd accepts nobody until it runs again after a connection has ended. Then
 // no event may be left that would run it, so it also runs each second.
 void HttpServer::run() {
-  MHD_run(daemon_);
-  MHD_run(daemon_);
+  if (const reactor::Duration pause = budget_.pause(); pause > reactor::Duration{}) {
+    uv_poll_stop(poll_.get());
+    return run_soon(pause);
+  }
+  watch();
+  budget_.charge([this] {
+    MHD_run(daemon_);
+    MHD_run(daemon_);
+  });
   MHD_UNSIGNED_LONG_LONG wait_ms = kLongestWaitMs;
   MHD_get_timeout(daemon_, &wait_ms);
   run_soon(reactor::Duration{static_cast<std::int64_t>(std::min(wait_ms, kLongestWaitMs))});

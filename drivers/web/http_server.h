@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 
+#include "reactor/budget.h"
 #include "reactor/loop.h"
 #include "reactor/result.h"
 #include "reactor/timer.h"
@@ -57,6 +58,7 @@ class HttpServer {
   struct Client;
   struct Calls;  ///< what libmicrohttpd calls
 
+  void watch();
   void run();
   void run_soon(reactor::Duration delay);
   int serve(MHD_Connection* connection, const std::string& path);
@@ -70,6 +72,7 @@ class HttpServer {
   MHD_Daemon* daemon_ = nullptr;
   reactor::Owned<uv_poll_t> poll_;
   reactor::Timer timer_;
+  reactor::Budget budget_;
   std::list<Client> clients_;
 };
 

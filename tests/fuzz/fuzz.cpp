@@ -13,6 +13,8 @@
 #include "actors/host/host_record.h"
 #include "drivers/config/config.h"
 #include "drivers/local/line_client.h"
+#include "drivers/power/ipmi_way.h"
+#include "drivers/power/ipmitool_way.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/power/redfish.h"
 #include "drivers/power/wsman.h"
@@ -98,7 +100,7 @@ void socket(Text text) {
   reactor::Owned<uv_pipe_t> pipe{new uv_pipe_t{}};
   uv_pipe_init(loop.uv(), pipe.get(), 0);
   uv_pipe_open(pipe.get(), ends[1]);
-  Budget budget;
+  reactor::Budget budget;
   std::unique_ptr<LineClient> client;
   const LineClient::Setting setting{loop,
                                     log,
@@ -124,6 +126,9 @@ void power(Text text) {
   drivers::power::redfish::explain(400, text);
   drivers::power::wsman::read_power_state(text);
   drivers::power::wsman::read_power_state_change(text);
+  const auto ipmi = drivers::power::bytes_of(std::string{text});
+  drivers::power::reading_of_dcmi(ipmi);
+  if (!ipmi.empty()) drivers::power::power_of_acpi(ipmi.front());
 }
 
 void trace(Text text) {
