@@ -35,6 +35,15 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
   return Reason{.code = no_host_can_take, .detail = *std::move(nowhere)};
 }
 
+/// False if the host can run the same VMs as before. Its free memory never forbids a migration.
+bool offers_change(const Host& host, const ports::Survey& survey) {
+  auto known = host.offers;
+  if (known) known->free = survey.offers.free;
+  return known != survey.offers || std::ranges::any_of(survey.fits, [&](const auto& verdict) {
+           return !host.fits.contains(verdict.cpu) || host.fits.at(verdict.cpu) != verdict;
+         });
+}
+
 }  // namespace
 
 void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
@@ -57,6 +66,7 @@ void Surveys::take(const input::Surveyed& event) {
   host->surveying_until = {};
   stage_.touch_use(*host);
   if (!event.survey) return;
+  const bool concerns_all = offers_change(*host, *event.survey);
   host->offers = event.survey->offers;
   for (const ports::CpuVerdict& verdict : event.survey->fits)
     host->fits.insert_or_assign(verdict.cpu, verdict);
@@ -64,12 +74,16 @@ void Surveys::take(const input::Surveyed& event) {
     if (const auto known = pool_.vms.find(needs.vm); known != pool_.vms.end())
       known->second.needs = needs;
   learn_cpus(event.host, event.survey->cpus);
-  judge_all();
+  if (concerns_all) return judge_all();
+  for (const ports::VmNeeds& needs : event.survey->vms)
+    if (pool_.vms.contains(needs.vm)) judge(needs.vm);
 }
 
 // A new CPU model is checked on all hosts that answer, and on the others when they do. A host could
 // show any number of them, so only those of present VMs are kept.
 void Surveys::learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>& cpus) {
+  if (std::ranges::all_of(cpus, [&](const auto& cpu) { return pool_.cpus.contains(cpu.id); }))
+    return;
   std::set<CpuId> used;
   for (const auto& [id, vm] : pool_.vms)
     if (vm.needs && vm.needs->cpu) used.insert(*vm.needs->cpu);

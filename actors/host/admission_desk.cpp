@@ -98,9 +98,14 @@ void AdmissionDesk::expire(Turn& turn) {
 
 // In the order of arrival. A VM that does not fit leaves the queue, so that it blocks no other.
 void AdmissionDesk::serve(Turn& turn) {
+  if (requests_.empty()) return;
+  std::int64_t free = turn.limits.tickets - tickets_out();
+  const bool refuses_all = why_closed().has_value();
   for (Request& request : requests_) {
-    const bool turn_has_come = tickets_out() < turn.limits.tickets || why_closed().has_value();
-    if (request.state == asked || (request.state == queued && turn_has_come)) answer(request, turn);
+    const bool turn_has_come = request.state == queued && (free > 0 || refuses_all);
+    if (request.state != asked && !turn_has_come) continue;
+    answer(request, turn);
+    if (request.state == granted) --free;
   }
 }
 

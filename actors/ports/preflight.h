@@ -84,6 +84,7 @@ struct VmNeeds {
 struct GuestKind {
   std::string virt, arch;
   std::vector<std::string> machines;  ///< sorted, aliases too
+  friend bool operator==(const GuestKind&, const GuestKind&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("virt", self.virt)("arch", self.arch)("machines", self.machines);
@@ -93,6 +94,7 @@ struct GuestKind {
 struct FreePages {
   Kib size;
   std::int64_t free = 0;
+  friend bool operator==(const FreePages&, const FreePages&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("size_kib", self.size)("free", self.free);
@@ -104,6 +106,7 @@ struct DefinedDomain {
   std::string name;
   bool persistent = true;  ///< false: only the remains of a start that never ended
   bool saved = false;      ///< the next start there loads the memory of an earlier run
+  friend bool operator==(const DefinedDomain&, const DefinedDomain&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("vm", self.vm)("name", self.name)("persistent", self.persistent);
@@ -119,6 +122,7 @@ struct HostOffers {
   std::vector<GuestKind> guests;
   std::vector<FreePages> huge_pages;   ///< by size
   std::vector<DefinedDomain> defined;  ///< only defined there, not running
+  friend bool operator==(const HostOffers&, const HostOffers&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("libvirt_version", self.libvirt_version)("qemu_version", self.qemu_version);
@@ -137,6 +141,7 @@ struct CpuVerdict {
   CpuId cpu;
   CpuFit fit = CpuFit::unknown;
   std::string why;  ///< libvirt's words, of those that do not fit
+  friend bool operator==(const CpuVerdict&, const CpuVerdict&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("cpu", self.cpu)("fit", self.fit)("why", self.why);
