@@ -84,14 +84,14 @@ TEST_CASE("reason: text: a value that is missing shows, and breaks nothing") {
 }
 
 TEST_CASE("reason: text: without a detail nothing is left of its place at the end") {
-  CHECK(to_text({.code = ReasonCode::call_failed}) == "libvirt's migration call failed");
+  CHECK(to_text({.code = ReasonCode::news_heard, .about = "h1"}) == "h1 reports");
   CHECK(to_text({.code = ReasonCode::started_anew, .about = "h1"}) ==
         "started again on h1; its memory is lost");
 }
 
 TEST_CASE("reason: text: braces of a foreign party stand as they are") {
-  const Reason said{.code = ReasonCode::call_failed, .detail = "{0m} {about} {"};
-  CHECK(to_text(said) == "libvirt's migration call failed: {0m} {about} {");
+  const Reason said{.code = ReasonCode::news_heard, .about = "h1", .detail = "{0m} {about} {"};
+  CHECK(to_text(said) == "h1 reports: {0m} {about} {");
 }
 
 TEST_CASE("reason: JSON: what was written is read back, for every code") {
