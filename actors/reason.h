@@ -84,6 +84,8 @@ enum class ReasonCode {
   maintained_full,
   rule_broken,
   rule_stays_broken,
+  rule_without_vm,
+  bad_proposal,
   wake_failed,
   wake_late,
   backoff_over,

@@ -1,5 +1,4 @@
-// One line of the tail: what changed, from which state to which, and
-// why.
+// One line of the tail: what changed, from which state to which, and why.
 #pragma once
 
 #include "actors/reason.h"
@@ -11,7 +10,7 @@ constexpr auto names(ActorKind) {
   return std::array{"vm"sv, "host"sv, "migration"sv, "pool"sv};
 }
 
-/// What a pool's changes name; one that concerns none of them says it as `running`.
+/// News about the pool that do not change this state show `running` instead.
 enum class PoolState { leading, held, blind, paused };
 constexpr auto names(PoolState) {
   return std::array{"leading"sv, "held"sv, "blind"sv, "paused"sv};

@@ -29,7 +29,7 @@ struct OfDomain {
   }
 };
 
-/// Of a migration, as it is kept.
+/// A migration, with what Redis keeps of it.
 struct OfMove {
   MigrationId migration;
   ports::KeptMove move;
@@ -39,7 +39,7 @@ struct OfMove {
   }
 };
 
-/// That is one call of a migration.
+/// A migration, with the arguments for libvirt.
 struct OfCall {
   MigrationId migration;
   ports::MigrateCall call;
@@ -108,13 +108,13 @@ struct ReadPower : OfHost {
   static constexpr bool kConsequences = false;
 };
 
-/// Of a VM that sets out, as its source describes it.
+/// Reads the VM's definition on the source, and saves it in Redis before the migration.
 struct KeepDefinition : OfMove {
   static constexpr auto kKind = "keep_definition"sv;
   static constexpr bool kConsequences = true;
 };
 
-/// What has become of the move, beside its definition.
+/// Saves the new stage of the migration beside the definition.
 struct MarkDefinition : OfMove {
   static constexpr auto kKind = "mark_definition"sv;
   static constexpr bool kConsequences = true;
@@ -122,7 +122,7 @@ struct MarkDefinition : OfMove {
 
 struct DropDefinition {
   static constexpr auto kKind = "drop_definition"sv;
-  static constexpr bool kConsequences = false;  // its VM is whole, or has ended
+  static constexpr bool kConsequences = false;  // the VM runs completely on one host, or has ended
   VmId vm;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -152,7 +152,7 @@ struct Act {
   }
 };
 
-/// From its kept definition.
+/// Starts a lost VM from its saved definition.
 struct StartAnew : OfDomain {
   static constexpr auto kKind = "start_anew"sv;
   static constexpr bool kConsequences = true;
@@ -164,7 +164,7 @@ struct Create : OfDomain {
   static constexpr bool kConsequences = true;
 };
 
-/// For the next controller.
+/// Saves the host's record for the next controller.
 struct KeepRecord {
   static constexpr auto kKind = "keep_record"sv;
   static constexpr bool kConsequences = false;
@@ -181,7 +181,7 @@ struct ReadRecord : OfHost {
   static constexpr bool kConsequences = false;
 };
 
-/// Those that an earlier controller may have left behind.
+/// Reads the migrations that an earlier controller saved.
 struct ReadMoves {
   static constexpr auto kKind = "read_moves"sv;
   static constexpr bool kConsequences = false;
@@ -200,7 +200,7 @@ struct GiveOrder {
   }
 };
 
-/// Has consequences, but is allowed blind: one more awake host does no harm (design.md §8, 5).
+/// Does not wait for the journal, because one more awake host does no harm (design.md §8, 5).
 struct WakeHost {
   static constexpr auto kKind = "wake"sv;
   static constexpr bool kConsequences = false;
@@ -212,7 +212,7 @@ struct WakeHost {
   }
 };
 
-/// People are told, blind or not: then above all.
+/// Runs the alert command, also while Redis is away.
 struct SendAlert {
   static constexpr auto kKind = "alert"sv;
   static constexpr bool kConsequences = false;

@@ -63,8 +63,8 @@ void Moves::plan() {
   const std::int64_t left = std::ranges::count_if(proposals, drains_a_host);
   const Duration settles = std::clamp(left * kSettlesEach, kSettlesLeast, kSettlesMost);
   if (drains) drain_at_ = stage_.now + (left > 0 ? settles : kDrainsElse);
-  for (const Proposal& proposal : proposals)
-    std::visit([this](const auto& known) { follow(known); }, proposal);
+  if (drains) check_rules();
+  follow_all(proposals);
   for (const Host* host : hosts)
     forget_said(pool_.hosts.at(host->plan.name));
 }
@@ -73,24 +73,42 @@ void Moves::plan() {
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason =
-        host->record.in_maintenance() || !host->to_start.empty() || !pool_.settings.rules.empty();
+        host->record.in_maintenance() || !host->to_start.empty() || !pool_.settings.rules.empty() || !pool_.label_rules.all().empty();
     return !any_reason || host->use.residents.empty();
   });
-  if (hosts.empty()) return;
-  for (const Proposal& proposal : evacuate(stage_.now, pool_, hosts))
+  if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
+}
+
+// Right after a start, the labels of the VMs are not known yet.
+void Moves::check_rules() {
+  if (stage_.now - stage_.leads_since < pool_.settings.window) return;
+  const auto before = std::exchange(unused_rules_, Rulebook{pool_}.unused());
+  for (const std::string& names : unused_rules_)
+    if (std::ranges::count(before, names) == 0)
+      stage_.say_pool("running", "running", {.code = rule_without_vm, .detail = names});
+}
+
+void Moves::follow_all(const std::vector<Proposal>& proposals) {
+  for (const Proposal& proposal : proposals)
     std::visit([this](const auto& known) { follow(known); }, proposal);
+}
+
+void Moves::refuse_unknown(const std::string& name) {
+  if (std::exchange(bad_proposal_, name) == name) return;
+  stage_.say_pool("running", "running", {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }
 
 // The desk and the VM's actor have the last word.
 void Moves::follow(const Move& move) {
   const auto vm = pool_.vms.find(move.vm);
   const Host* to = pool_.find(move.to);
-  if (vm == pool_.vms.end() || !to || vm->second.actor.fixed(stage_.now)) return;
+  if (vm == pool_.vms.end() || !to) return refuse_unknown(to ? move.vm.text() : move.to.text);
+  if (vm->second.actor.fixed(stage_.now) || vm->second.actor.host() == move.to) return;
   const bool asked = vm->second.actor.state() == VmState::asking;
-  if (const auto spent = budget_.spent(stage_.now, pool_)) {
-    if (asked) return vms_.tell(move.vm, Refused{*spent});
-    return follow(Say{vm->second.actor.host(), *spent});
-  }
+  auto why = budget_.spent(stage_.now, pool_);
+  if (!why && !asked) why = to->desk.refusal(to->terms.desk, pool_.need_of(move.vm));
+  if (why && asked) return vms_.tell(move.vm, Refused{*why});
+  if (why) return follow(Say{vm->second.actor.host(), *why});
   if (to->terms.spare && Pool::needed_by(*to) == 0) readiness_.demanded();
   vms_.tell_desk(move.to, Asked{move.vm, pool_.need_of(move.vm), move.motive, move.why});
   if (pool_.settings.dry_run) only_say(move.vm);
@@ -102,6 +120,7 @@ void Moves::follow(const Stay& stay) {
 
 // The policy repeats a refused proposal each turn. The tail shows it once, and one of a host.
 void Moves::follow(const Say& say) {
+  if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
   Host& host = pool_.hosts.at(say.host);
   if (!told_.insert(say.host).second) return;
   if (!host.said || host.said->code != say.why.code) stage_.say_of(host, say.why);

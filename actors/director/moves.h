@@ -28,16 +28,20 @@ class Moves {
   /// Tells the changed hosts what the policy says of them.
   void set_terms();
   void plan();
+  /// Gives proposals to the actors, which may refuse them.
+  void follow_all(const std::vector<Proposal>& proposals);
   void start_ready();
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     MoveBudget::fields(archive, self.budget_);
-    archive("drain_at", self.drain_at_);
+    archive("drain_at", self.drain_at_)("unused_rules", self.unused_rules_)("bad_proposal", self.bad_proposal_);
   }
 
  private:
   void clear_out(std::vector<const Host*> hosts);
+  void check_rules();
+  void refuse_unknown(const std::string& name);
   void forget_said(Host& host) const;
   void follow(const Move& move);
   void follow(const Stay& stay);
@@ -58,6 +62,9 @@ class Moves {
   MoveBudget budget_;
   std::set<HostId> told_;        ///< hosts that the tail reported on in this plan
   reactor::Instant drain_at_{};  ///< the policy may empty hosts again
+  // What the tail has reported, so that it is not repeated.
+  std::vector<std::string> unused_rules_;
+  std::string bad_proposal_;
 };
 
 }  // namespace actors

@@ -11,7 +11,7 @@ using enum ReasonCode;
 namespace {
 
 bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
-  return is_named(settings.excluded, id, vm) ||
+  return is_named(settings.excluded, id, vm) || has_label(vm, kLeaveAlone) ||
          (!settings.managed.empty() && !is_named(settings.managed, id, vm));
 }
 
@@ -33,6 +33,11 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
   auto nowhere = pool.why_nowhere(id);
   if (!nowhere) return std::nullopt;
   return Reason{.code = no_host_can_take, .detail = *std::move(nowhere)};
+}
+
+/// Other hosts may have an old or a false definition of the VM.
+bool is_on(const Vm& vm, const HostId& host) {
+  return vm.actor.host() == host || vm.actor.target() == host || !vm.needs;
 }
 
 /// False if the host can run the same VMs as before. Its free memory never forbids a migration.
@@ -71,8 +76,10 @@ void Surveys::take(const input::Surveyed& event) {
   for (const ports::CpuVerdict& verdict : event.survey->fits)
     host->fits.insert_or_assign(verdict.cpu, verdict);
   for (const ports::VmNeeds& needs : event.survey->vms)
-    if (const auto known = pool_.vms.find(needs.vm); known != pool_.vms.end())
+    if (const auto known = pool_.vms.find(needs.vm); known != pool_.vms.end() && is_on(known->second, event.host)) {
       known->second.needs = needs;
+      pool_.label_rules.set(needs.vm, needs.labels);
+    }
   learn_cpus(event.host, event.survey->cpus);
   if (concerns_all) return judge_all();
   for (const ports::VmNeeds& needs : event.survey->vms)

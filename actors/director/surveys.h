@@ -3,8 +3,7 @@
 // A host that has not answered counts as able. If that is wrong, libvirt refuses the migration
 // before anything moves, so it costs one failed attempt. Waiting for hosts that sleep would mean
 // that no VM ever moves to them. A host that has just woken is waited for, for at most
-// `migration.preflight_wait`, because its answer is on the
-// way.
+// `migration.preflight_wait`, because its answer is on the way.
 #pragma once
 
 #include "actors/director/input.h"

@@ -55,6 +55,7 @@ ports::Joules EnergyBooks::Book::sum() const {
   out.covered_ms = energy.covered.count();
   out.metered_ms = metered.count();
   out.busy_ms = busy.count();
+  out.waited_ms = waited.count();
   return out;
 }
 
@@ -135,7 +136,9 @@ void EnergyBooks::book(Instant now, const Second& second) {
   const Duration covered = book.used.energy().covered;
   enter(now, book, {*book.milliwatts, saves ? idle(book) : *book.milliwatts, ideal},
         doing(book, second));
-  book.busy += (book.used.energy().covered - covered) * second.used / second.capacity;
+  const Duration time = book.used.energy().covered - covered;
+  book.busy += time * second.used / second.capacity;
+  if (is_awake(host)) book.waited += time * host.load.cpu_wait().count / 1'000;
 }
 
 void EnergyBooks::enter(Instant now, Book& book, const Power& power, const Doing& doing) {

@@ -63,7 +63,7 @@ class EnergyBooks final : public ports::MeterListener {
     Book();
 
     Account used, all_awake, ideal;
-    Duration metered{}, busy{};
+    Duration metered{}, busy{}, waited{};
     ports::Joules told;  ///< by close()
     std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;

@@ -110,8 +110,7 @@ void AdmissionDesk::serve(Turn& turn) {
 }
 
 void AdmissionDesk::answer(Request& request, Turn& turn) {
-  if (auto reason = why_closed()) return change(request, closed, *std::move(reason), turn);
-  if (auto reason = misfit(turn.limits, {request.cpu, request.memory}))
+  if (auto reason = refusal(turn.limits, {request.cpu, request.memory}))
     return change(request, closed, *std::move(reason), turn);
   if (tickets_out() < turn.limits.tickets) return grant(request, turn);
   enqueue(request, turn);
@@ -130,6 +129,11 @@ void AdmissionDesk::enqueue(Request& request, Turn& turn) {
   if (waiting() < turn.limits.queue_limit)
     return change(request, queued, why(ticket_out, {tickets_out(), turn.limits.tickets}), turn);
   change(request, closed, why(queue_full, {waiting(), turn.limits.queue_limit}), turn);
+}
+
+std::optional<Reason> AdmissionDesk::refusal(const DeskLimits& limits, const Load& need) const {
+  const auto reason = why_closed();
+  return reason ? reason : misfit(limits, need);
 }
 
 // An empty host takes any VM whose memory fits. Otherwise a VM that needs a host for itself would

@@ -1,7 +1,7 @@
 // Admission desk of one host: which VMs may move to it, in the order they asked.
 //
-// Pure: on() takes an event and the time and gives back changes, which are answers to the VMs'
-// actors. Source: design.md §1 (admission, tickets, promises), §8 (invariant 2); paper §III-C.
+// on() does no I/O. It returns which requests were granted, queued or refused.
+// Source: design.md §1 (admission, tickets, promises), §8 (invariant 2); paper §III-C.
 #pragma once
 
 #include "actors/reason.h"
@@ -86,6 +86,8 @@ class AdmissionDesk {
 
   /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
   std::optional<Reason> misfit(const DeskLimits& limits, const Load& need) const;
+  /// The same, or why the host accepts no VM at all.
+  std::optional<Reason> refusal(const DeskLimits& limits, const Load& need) const;
   /// When the next ticket expires; none: only an event changes anything.
   std::optional<reactor::Instant> due() const;
   std::int64_t tickets_out() const;

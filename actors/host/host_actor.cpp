@@ -152,7 +152,7 @@ bool HostActor::heard(const Turn& turn) const {
 }
 
 // While a host is silent, no VM moves from or to it, and it gets no order to sleep. If Redis lost
-// its goodbye, only its power state shows that it sleeps.
+// the agent's last message before a suspend, only the power state shows that the host sleeps.
 HostActor::Next HostActor::on_silent(Turn& turn) {
   if (heard(turn))
     return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};

@@ -105,7 +105,7 @@ class HostActor {
   bool said_goodbye() const { return goodbye_at_.has_value(); }
   /// A person uses it, so it stays awake until then.
   reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
-  /// It did not follow its last order to sleep.
+  /// The host did not follow its last order to sleep.
   bool refused_sleep() const { return refused_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }

@@ -13,7 +13,8 @@ namespace {
 
 constexpr Duration kClosest{50};  // agents send at most ten samples a second
 constexpr Duration kClockSlack{5'000};
-// No sample comes later than this. So if all are old, the last one was from a false future.
+// No sample is delayed longer than this. If samples seem outdated for longer, the last accepted
+// sample had a time in the future.
 constexpr Duration kLatest{60'000};
 constexpr std::int64_t kSteadySamples = 5;
 constexpr std::int64_t kMostCpuPct = 150;  // of all cores: samples are not exactly one second apart

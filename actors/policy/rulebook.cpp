@@ -34,12 +34,21 @@ bool Rulebook::Entry::has(const VmId& vm) const {
 Rulebook::Rulebook(const Pool& pool) : pool_(pool) {
   for (const VmRule& rule : pool.settings.rules) {
     Entry& entry = entries_.emplace_back(Entry{&rule});
-    for (const auto& [id, vm] : pool.vms) {
-      if (!is_named(rule.vms, id, vm)) continue;
-      entry.vms.push_back(id);
-      ++entry.on_host[where(id)];
-    }
+    for (const auto& [id, vm] : pool.vms)
+      if (is_named(rule.vms, id, vm)) entry.vms.push_back(id);
   }
+  for (const LabelRules::Group& group : pool.label_rules.all())
+    entries_.push_back({&group.rule, group.vms});
+  for (Entry& entry : entries_)
+    for (const VmId& vm : entry.vms)
+      ++entry.on_host[where(vm)];
+}
+
+std::vector<std::string> Rulebook::unused() const {
+  std::vector<std::string> out;
+  for (const Entry& entry : entries_)
+    if (entry.vms.empty()) out.push_back(fmt::format("{}", fmt::join(entry.rule->vms, ", ")));
+  return out;
 }
 
 const HostId& Rulebook::where(const VmId& vm, const Planned& planned) const {
@@ -84,6 +93,8 @@ std::optional<std::string> Rulebook::forbids(const VmId& vm, const Host& to, Par
 }
 
 std::optional<std::string> Rulebook::forbids(const ports::VmNeeds& vm, const Host& to) const {
+  for (const std::string& label : vm.labels)
+    if (const auto rule = rule_of(label); rule && !allows(*rule, to.plan)) return only_there(*rule);
   std::vector<std::string> words = vm.labels;
   words.push_back(vm.vm.text());
   for (const auto& [rule, vms, on_host] : entries_) {

@@ -1,4 +1,4 @@
-// Whether the operator's rules let a VM run on a host (`rules` in conf.yaml).
+// Whether the operator's rules let a VM run on a host (`rules` in conf.yaml, and labels).
 //
 // Make a new one for each plan, because it lists the VMs of each rule.
 #pragma once
@@ -35,7 +35,9 @@ class Rulebook {
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the
   /// first ones may stay. None: it may stay.
   std::optional<std::string> broken_by(const VmId& vm, const Planned& planned = {}) const;
-  /// The host of a VM. One that is moving counts as arrived.
+  /// The `vms` of each rule that names no VM.
+  std::vector<std::string> unused() const;
+  /// The host of a VM. A migrating VM counts as arrived.
   const HostId& where(const VmId& vm, const Planned& planned = {}) const;
 
  private:

@@ -62,6 +62,10 @@ bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm
   return is_named(patterns, vm.name, words);
 }
 
+bool has_label(const Vm& vm, std::string_view label) {
+  return vm.needs && std::ranges::count(vm.needs->labels, label) > 0;
+}
+
 Host* Pool::find(const HostId& host) {
   const auto found = hosts.find(host);
   return found == hosts.end() ? nullptr : &found->second;
@@ -168,7 +172,7 @@ ports::MigrationMode Pool::mode_of(const VmId& id) const {
   const bool precopy = std::ranges::any_of(settings.rules, [&](const VmRule& rule) {
     return !rule.postcopy && is_named(rule.vms, id, vm);
   });
-  return precopy ? ports::MigrationMode::precopy : settings.migration.mode;
+  return precopy || has_label(vm, kNoPostcopy) ? ports::MigrationMode::precopy : settings.migration.mode;
 }
 
 Mcores Pool::capacity(const Host& host) const {
@@ -303,6 +307,7 @@ void Pool::forget(const VmId& id) {
   Host* host = find(on);
   if (host && !vms.at(id).migrated_away) host->record.ended(id, last + 1);
   leave(id, vms.at(id).place);
+  label_rules.set(id, {});
   vms.erase(id);
 }
 
@@ -323,6 +328,8 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 }
 
 bool Pool::consistent() const {
+  for (const LabelRules::Group& group : label_rules.all())
+    if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); })) return false;
   const auto named = [](const auto& host) { return host.first == host.second.plan.name; };
   return std::ranges::all_of(hosts, named) &&
          std::ranges::all_of(vms, [&](const auto& v) { return consistent(v.first, v.second); }) &&

@@ -14,6 +14,7 @@
 #include "actors/host/sample_guard.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
+#include "actors/pool/label_rules.h"
 #include "actors/ports/stream.h"
 #include "actors/vm/vm_actor.h"
 
@@ -201,6 +202,7 @@ struct Vm {
 
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.
 bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm& vm);
+bool has_label(const Vm& vm, std::string_view label);
 
 struct Pool {
   Pool() = default;
@@ -217,11 +219,13 @@ struct Pool {
   std::map<MigrationId, Migration> migrations;  ///< not ended; use add() and end()
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
+  LabelRules label_rules;
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
+    archive("label_rules", self.label_rules);
   }
 
   /// Null: the pool has no such host or VM (any more).

@@ -73,9 +73,9 @@ enum class Definition {
 class HypervisorListener {
  public:
   virtual ~HypervisorListener() = default;
-  /// The link is up. The look is newer than any earlier news.
+  /// libvirt of this host is connected. `look` lists its domains, and replaces all earlier events.
   virtual void linked(const HostId& host, HostLook look) = 0;
-  /// It was lost; the driver tries again by itself until close().
+  /// The connection was lost. The driver tries again by itself until close().
   virtual void unlinked(const HostId& host, std::string why) = 0;
   virtual void news(DomainNews news) = 0;
   virtual void stats(MigrationStats stats) = 0;

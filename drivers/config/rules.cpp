@@ -27,6 +27,17 @@ bool is_pattern(const std::string& word) {
   return word.find_first_of("*?") != std::string::npos;
 }
 
+// Each name stands for at least one VM. A pattern may stand for none.
+void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark,
+                const actors::VmRule& rule, const std::vector<actors::HostPlan>& hosts) {
+  const std::int64_t vms = std::ssize(rule.vms) - std::ranges::count_if(rule.vms, is_pattern);
+  const std::int64_t places = rule.at_most * std::ranges::count_if(hosts, [&](const auto& host) {
+    return rule.hosts.empty() || actors::is_named(rule.hosts, host.name.text, host.labels);
+  });
+  if (places == 0 || vms <= places) return;
+  reader.fault(mark, label + "at_most", "cannot be met: the rule names " + std::to_string(vms) + " VMs, but its hosts may take only " + std::to_string(places) + "; raise at_most, or add hosts");
+}
+
 // Other patterns may overlap, too. nemuri sees this only when it knows the VMs, and then says it on
 // the tail.
 std::vector<std::string> named_by_both(const actors::VmRule& a, const actors::VmRule& b) {
@@ -78,6 +89,7 @@ void read_rules(Reader& reader, const YAML::Node& node, actors::Settings& into) 
     reader.map(entry, {table, label, "", {}});
     check(reader, label, entry.Mark(), rule);
     reader.check_hosts(label + "hosts", rule.hosts, into.hosts);
+    check_room(reader, label, entry.Mark(), rule, into.hosts);
     for (std::size_t i = 0; i + 1 < into.rules.size(); ++i)
       check_pair(reader, label, rule, "rules[" + std::to_string(i + 1) + "]", into.rules[i],
                  into.hosts);

@@ -28,7 +28,7 @@ namespace {
 
 constexpr std::int64_t kMsPerSecond = 1'000;
 constexpr std::string_view kEnd = ".csv";
-constexpr const char* kNewest = "busy_ms";  // a column that old files do not have
+constexpr std::size_t kOldColumns = actors::kCauses + 4;  // the oldest files have only these
 
 // One list for writing and reading. Energy in joules, times in milliseconds.
 template <class Out, class Any>
@@ -39,7 +39,8 @@ void columns(Any& joules, Out out) {
   out("ideal", joules.ideal);
   out("covered_ms", joules.covered_ms);
   out("metered_ms", joules.metered_ms);
-  out(kNewest, joules.busy_ms);
+  out("busy_ms", joules.busy_ms);
+  out("waited_ms", joules.waited_ms);
 }
 
 std::string day_of(reactor::Duration at) {
@@ -99,8 +100,9 @@ std::optional<EnergyEntry> minute_of(std::string_view line) {
   EnergyEntry out;
   out.at = reactor::Duration{fields.number() * kMsPerSecond};
   out.name = fields.text();
-  columns(out.joules, [&](const std::string& name, std::int64_t& value) {
-    value = name == kNewest && fields.at_end() ? 0 : fields.number();
+  std::size_t column = 0;
+  columns(out.joules, [&](const std::string&, std::int64_t& value) {
+    value = ++column > kOldColumns && fields.at_end() ? 0 : fields.number();
   });
   return fields.good() ? std::optional{out} : std::nullopt;
 }

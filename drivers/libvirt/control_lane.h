@@ -26,8 +26,8 @@
 
 namespace drivers::libvirt {
 
-/// With the default limit of 10 s this is longer than libvirt's own limit of 30 s for the job lock
-/// of a domain. So a call that only waits for this lock does not cost the connection.
+/// A connection is cut when a call takes this many times its limit (40 s by default). libvirt waits
+/// at most 30 s for the job lock of a domain, so such a wait cuts no connection.
 inline constexpr int kHungLimits = 4;
 inline constexpr std::size_t kMostWaiting = 4'096;  ///< calls to one host
 

@@ -96,3 +96,24 @@ TEST_CASE("rules: no postcopy; by the label of a VM's definition, or its UUID") 
   pool.settings.rules.front().vms = {vm_id("db1").text()};
   CHECK(pool.mode_of(vm_id("db1")) == ports::MigrationMode::precopy);
 }
+
+TEST_CASE("rules: labels such as apart=db need no rule in conf.yaml") {
+  Bench bench = pool_with({.vms = {"nobody"}, .at_most = 1});
+  const auto label = [&](const char* vm, const std::string& text) {
+    bench.pool.label_rules.set(vm_id(vm), {text});
+  };
+  label("db1", "apart=db");
+  label("db2", "apart=other");
+  CHECK(evacuated(bench).empty());
+  label("db2", "apart=db");
+  CHECK(only<Move>(evacuated(bench)).why.detail == "apart=db: at most 1 on a host");
+  label("db2", "hosts=h3");
+  CHECK(only<Move>(evacuated(bench)).to == kThird);
+  label("db2", "together=shop");
+  label("web", "together=shop");
+  CHECK(only<Move>(evacuated(bench)).why.detail == "together=shop: together on one host");
+  bench.pool.forget(vm_id("web"));
+  CHECK(evacuated(bench).empty());
+  CHECK(Rulebook{bench.pool}.forbids({.labels = {"hosts=h2"}}, bench.pool.hosts.at(kFirst)));
+  CHECK_FALSE(rule_of("hosts=$(evil)"));
+}

@@ -72,6 +72,8 @@ const std::vector<Broken> kSettings{
     {"rules without a host in common",
      "rules:\n  - {vms: [a], hosts: [wh1]}\n  - {vms: [a, b], hosts: [s1]}\n",
      "3:19: rules[2].hosts: has no host in common with rules[1]"},
+    {"rule with too few hosts", "rules:\n  - {vms: [a, b, c], at_most: 1, hosts: [wh1, s1]}\n",
+     "2:5: rules[1].at_most: cannot be met: the rule names 3 VMs, but its hosts may take only 2"},
     {"rule for no host", "rules:\n  - vms: [a]\n    hosts: [h99]\n",
      "3:5: rules[1].hosts: 'h99' is neither a host nor a label of one"},
     {"no text", "pool: a\nexclude: [\x92]\n", "2:1: contains a character that is not text"},

@@ -89,10 +89,12 @@ class Live(unittest.TestCase):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
-        keys = ["hosts", "all_empty", "since_ms", "op", "x", "xml", "name"]
-        odd = [{"op": dice.choice(["status", "drill", "vm", "create", "stop"]),
+        keys = ["hosts", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
+        ops = ["status", "drill", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
+               "sleep", "start", "want"]
+        odd = [{"op": dice.choice(ops),
                 **{key: anything(dice) for key in dice.sample(keys, dice.randrange(4))}}
-               for _ in range(150)]
+               for _ in range(1000)]
         odd += [{"op": "drill", "all_empty": 1}, {"op": "drill", "hosts": [None]}]
         answers = list(self.ask(*(request for request in odd if request["op"] != "tail")))
         self.assertGreater(sum(answer["type"] == "error" for answer in answers), 90)

@@ -37,6 +37,7 @@ report::Mode mode(std::string name, std::int64_t used, const Joules& all) {
   out.runs = {{{"energy_j", used},
                {"saved_pct", percent(all.all_awake)},
                {"eliminated_pct", percent(all.all_awake - all.ideal)}}};
+  if (name == "nemuri") out.runs[0]["waited_s"] = static_cast<double>(all.waited_ms) / 1'000;
   for (const auto& [figure, value] : out.runs[0])
     if (value) out.all[figure] = {*value, *value, *value};
   out.name = std::move(name);

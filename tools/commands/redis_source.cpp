@@ -27,7 +27,7 @@ class RedisSource final : public JournalSource {
         keys_(pool),
         connection_(loop_, std::move(endpoint), {[this] { loop_.stop(); }, [](const auto&) {}}) {}
 
-  // In pages, to save memory.
+  // Reads the journal in pages, so that no reply of Redis is large.
   Result<std::vector<JournalFields>> entries() override {
     if (!connected()) return Error{Errc::unreachable, "no answer from Redis at " + name_};
     std::vector<JournalFields> out;

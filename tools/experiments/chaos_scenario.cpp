@@ -34,8 +34,7 @@ void draw_power(Random& random, actors::PowerSettings& out) {
   out.awake_least = random.chance(800) ? Duration{0} : ms(random, 0, 5'000);
   out.rotate = random.chance(300);
   out.after_hand = Duration{5'000};
-  out.spare =
-      random.branch(1).chance(50) ? 1 : 0;  // a branch, so that older seeds keep their pools
+  out.spare = random.chance(50) ? 1 : 0;
 }
 
 actors::Settings settings(Random random) {
@@ -68,6 +67,8 @@ actors::Settings settings(Random random) {
   out.power.backoff_longest = Duration{10'000};
   out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
   draw_power(random, out.power);
+  if (random.chance(700)) out.policy = "pack";
+  if (random.chance(200)) out.memory_overcommit_pct = 150;
   return out;
 }
 
@@ -118,6 +119,17 @@ std::vector<HostModel> hosts(const Random& random) {
   return out;
 }
 
+// They have the size and the role of warehouse nodes, so each begins with several VMs.
+std::vector<HostModel> equal_hosts(Random random) {
+  std::vector<HostModel> out(static_cast<std::size_t>(random.between(3, 5)), host(random.branch(1), 0, true));
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    out[i].plan.name.text = "h" + std::to_string(i);
+    out[i].plan.may_sleep = random.chance(900);
+    out[i].asleep = i > 0 && random.chance(500);
+  }
+  return out;
+}
+
 std::vector<LoadStep> load(Random random, std::int64_t vcpus) {
   std::vector<LoadStep> out;
   for (Duration at{0}; at < kCalm; at += random.waiting(Duration{40'000}) + Duration{1}) {
@@ -163,7 +175,8 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.settings = settings(random.branch(1));
   out.settings.rules = rules(random.branch(7));
   out.link = link(random.branch(2));
-  out.hosts = hosts(random.branch(3));
+  const bool equal = out.settings.policy == "pack" && random.branch(8).chance(700);
+  out.hosts = equal ? equal_hosts(random.branch(3)) : hosts(random.branch(3));
   out.vms = vms(random.branch(4), out.hosts);
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);

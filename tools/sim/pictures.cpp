@@ -25,9 +25,10 @@ std::int32_t deciwatts(std::int64_t milliwatts) {
 
 report::Pool pool_of(const Scenario& scenario) {
   report::Pool out;
+  const bool has_roles = scenario.settings.policy == "paper2011";
   for (const drivers::sim::HostModel& host : scenario.hosts)
     out.hosts.push_back({.name = host.plan.name.text,
-                         .role = std::string{actors::name_of(host.plan.role)},
+                         .role = std::string{has_roles ? actors::name_of(host.plan.role) : ""},
                          .capacity_mcores = host.capacity.count});
   for (const drivers::sim::SwitchModel& each : scenario.switches)
     out.switches.push_back(each.name);

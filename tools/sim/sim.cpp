@@ -57,10 +57,13 @@ std::vector<RunSummary> only_asked(const Plan& plan, const std::vector<RunSummar
 
 void print_table(const Plan& plan, const std::vector<RunSummary>& rows) {
   const std::int64_t seeds = plan.runs.back().seed - plan.runs.front().seed + 1;
+  std::set<std::string> policies;  // chaos draws one for each seed
+  for (const RunSummary& row : rows)
+    if (!row.policy.empty()) policies.insert(row.policy);
   fmt::print("{}, {} s, {}, policy {}\n", plan.scenario.name, plan.scenario.length.count() / 1'000,
              seeds == 1 ? fmt::format("seed {}", plan.runs.front().seed)
                         : fmt::format("{} seeds (medians)", seeds),
-             plan.scenario.settings.policy);
+             policies.empty() ? plan.scenario.settings.policy : fmt::to_string(fmt::join(policies, " or ")));
   fmt::print("{}", table_of(rows, plan.scenario.paper));
   std::fflush(stdout);
 }

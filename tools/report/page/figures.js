@@ -17,6 +17,7 @@ const figureColumns = [
   { name: 'eliminated_pct', title: 'Avoidable overhead eliminated (%)', digits: 1 },
   { name: 'hosts_on_mean', title: 'Hosts on, mean', digits: 2 },
   { name: 'lost_cpu_s', title: 'Lost CPU (s)', digits: 1 },
+  { name: 'waited_s', title: 'VMs waited for CPU (s)', digits: 0 },
   { name: 'migrations', title: 'Migrations', digits: 0 },
   { name: 'downtime_ms_p99', title: 'Downtime p99 (ms)', digits: 0 },
   { name: 'slatah_pct', title: 'SLATAH (%)', digits: fineDigits('slatah_pct') },

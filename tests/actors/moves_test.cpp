@@ -1,0 +1,66 @@
+// What the director does with proposals and rules that make no sense.
+#include "actors/director/moves.h"
+
+#include "actors/policy/pack.h"
+#include "tests/actors/bench.h"
+
+namespace {
+
+/// `a` runs on h1, and `b` fills h2.
+struct TwoHosts {
+  TwoHosts() {
+    Bench bench{std::make_unique<Pack>()};
+    bench.pool.settings.policy = "pack";
+    bench.vm("a", bench.add({"h1"}).plan.name, 300);
+    bench.vm("b", bench.add({"h2"}).plan.name, 800);
+    stage.pool = std::move(bench.pool);
+    stage.begin(kNow);
+    moves.use_policy();
+  }
+  std::int64_t said(ReasonCode code) const {
+    return std::ranges::count(stage.out.changes, code, [](const Change& one) { return one.reason.code; });
+  }
+
+  Stage stage;
+  PoolGuard guard{stage};
+  Vms vms{stage};
+  Surveys surveys{stage, vms};
+  Readiness readiness{stage, guard};
+  Migrations migrations{stage, vms};
+  Moves moves{stage, vms, surveys, migrations, readiness};
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(TwoHosts, "moves: a policy proposes nonsense: refused, and said once") {
+  Move move{vm_id("a"), {"h2"}, Motive::drain, {}};
+  ReasonCode why = ReasonCode::bad_proposal;
+  SUBCASE("an unknown VM") { move.vm = vm_id("x"); }
+  SUBCASE("an unknown host") { move.to = {"x"}; }
+  SUBCASE("a full host") { why = ReasonCode::cpu_does_not_fit; }
+  moves.follow_all({move, move});
+  CHECK(said(why) == 1);
+  CHECK(stage.pool.waiting().empty());
+  CHECK_NOTHROW(moves.follow_all({Say{{"y"}, {}}, Stay{vm_id("y"), {}}}));
+}
+
+TEST_CASE_FIXTURE(TwoHosts, "moves: each rule that names no VM is reported once") {
+  for (const char* name : {"a", "typo", "old*"})
+    stage.pool.settings.rules.push_back({.vms = {name}, .at_most = 1});
+  for (const Duration later : {0min, 1min}) {
+    stage.now = kNow + later;
+    moves.plan();
+  }
+  CHECK(said(ReasonCode::rule_without_vm) == 2);
+}
+
+TEST_CASE_FIXTURE(TwoHosts, "moves: labels count only if they come from the VM's own host") {
+  const auto labels_from = [&](const char* host, std::vector<std::string> labels) {
+    surveys.take({{host}, ports::Survey{.vms = {{.vm = vm_id("a"), .labels = std::move(labels)}}}});
+  };
+  labels_from("h1", {"manage=no", "postcopy=no", "apart=db"});
+  labels_from("h2", {});
+  CHECK(said(ReasonCode::excluded) == 1);
+  CHECK(stage.pool.mode_of(vm_id("a")) == ports::MigrationMode::precopy);
+  CHECK(stage.pool.label_rules.all().size() == 1);
+}
