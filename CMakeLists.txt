@@ -5,25 +5,25 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-if(NOT CMAKE_BUILD_TYPE)
-  set(CMAKE_BUILD_TYPE RelWithDebInfo)
-  set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O2 -g1")
-endif()
 
 set(SANITIZE "" CACHE STRING "empty, address (with undefined behaviour), thread, or fuzzer (clang)")
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CCACHE})
+  set(CMAKE_CXX_COMPILER_LAUNCHER  # without this setting, ccache refuses precompiled headers
+      env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
                     -Wnon-virtual-dtor -Woverloaded-virtual -Werror)
+if(NOT CMAKE_BUILD_TYPE)
+  string(APPEND CMAKE_CXX_FLAGS " -O2")  # unless compile_quickly() lowers it
+endif()
 if(SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
-                      -fno-omit-frame-pointer -O1 -g1)
+                      -fno-omit-frame-pointer -g1)
   add_link_options(-fsanitize=address,undefined)
 elseif(SANITIZE STREQUAL "thread")
-  add_compile_options(-fsanitize=thread -fno-omit-frame-pointer -O1 -g1)
+  add_compile_options(-fsanitize=thread -fno-omit-frame-pointer -g1)
   add_link_options(-fsanitize=thread)
 elseif(SANITIZE STREQUAL "fuzzer")
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -O1 -g1)
@@ -67,6 +67,29 @@ set_source_files_properties(
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
 
+# The libraries in HOT work on each sample, and get -O2. All other code gets -Og, which compiles fastest.
+# The standard headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
+set(HOT reactor actors drivers_redis drivers_sim experiments)
+add_compile_options(-pthread -D_FILE_OFFSET_BITS=64)  # some libraries set these, and they change the headers
+file(CONFIGURE OUTPUT empty.cpp CONTENT "")
+foreach(level Og O2)
+  add_library(headers_${level} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
+  target_compile_options(headers_${level} PRIVATE -${level})
+  target_precompile_headers(headers_${level} PRIVATE <algorithm> <array> <chrono> <deque> <functional> <map>
+    <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>)
+endforeach()
+function(compile_quickly target)
+  if(CMAKE_BUILD_TYPE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    return()
+  endif()
+  set(level Og)
+  if(target IN_LIST HOT AND NOT SANITIZE)
+    set(level O2)
+  endif()
+  target_compile_options(${target} PRIVATE -${level} -fpch-preprocess)
+  target_precompile_headers(${target} REUSE_FROM headers_${level})
+endfunction()
+
 # One library a layer, and one a driver; what a layer may include is what it links to.
 function(nemuri_library name folders)
   list(TRANSFORM folders APPEND /*.cpp)
@@ -74,6 +97,7 @@ function(nemuri_library name folders)
   add_library(${name} STATIC ${sources})
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARGN})
+  compile_quickly(${name})
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
@@ -109,10 +133,12 @@ nemuri_library(commands tools/commands doctor drivers_config drivers_redis drive
 
 add_executable(nemuri main.cpp)
 target_link_libraries(nemuri PRIVATE commands)
+compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
 add_executable(nemuri-agent tools/agent/main.cpp tools/commands/agent_command.cpp tools/commands/options.cpp)
 target_link_libraries(nemuri-agent PRIVATE drivers_agent CLI11::CLI11)
+compile_quickly(nemuri-agent)
 target_compile_definitions(nemuri-agent PRIVATE NEMURI_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(tools/report)

@@ -10,12 +10,12 @@ add_library(test_main STATIC main.cpp)
 target_link_libraries(test_main PUBLIC doctest::doctest)
 target_compile_definitions(test_main PUBLIC NEMURI_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
 
-# Compiles the test files of a folder together, ten at a time (tests/together.awk): a quarter of the time.
+# Compiles the test files of a folder together, twenty at a time (tests/together.awk): a quarter of the time.
 function(together name out)
   file(GLOB rest CONFIGURE_DEPENDS ${name}/*_test.cpp)
   set(made)
   while(rest)
-    list(SUBLIST rest 0 10 some)
+    list(SUBLIST rest 0 20 some)
     list(REMOVE_ITEM rest ${some})
     list(LENGTH rest left)
     set(file ${CMAKE_CURRENT_BINARY_DIR}/${name}_${left}.cpp)
@@ -33,7 +33,7 @@ function(nemuri_tests name label)
   add_executable(${name}_tests ${sources})
   target_link_libraries(${name}_tests PRIVATE test_main ${ARGN})
   target_include_directories(${name}_tests PRIVATE ${CMAKE_SOURCE_DIR})
-  target_compile_options(${name}_tests PRIVATE -O1)
+  compile_quickly(${name}_tests)
   add_dependencies(tests ${name}_tests)
   add_test(NAME ${name} COMMAND ${name}_tests)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 600)
@@ -105,6 +105,7 @@ add_test(NAME web_prometheus COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURC
 set_tests_properties(web_prometheus PROPERTIES LABELS "meters;long" TIMEOUT 300
                      ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 
+set_tests_properties(power redis web_page PROPERTIES COST 100)  # they wait longest, so they start first
 set_tests_properties(libvirt PROPERTIES ENVIRONMENT
                      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
 
@@ -133,14 +134,14 @@ if(SANITIZE STREQUAL "fuzzer")
     file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/found/${name})
     add_test(NAME fuzz_${name} COMMAND fuzz -max_total_time=60 -timeout=10 -verbosity=0
              -exact_artifact_path=${CMAKE_BINARY_DIR}/crash_${name} ${CMAKE_BINARY_DIR}/found/${name} ${corpus})
-    set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz ENVIRONMENT FUZZ=${name})
+    set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz PROCESSORS 2 ENVIRONMENT FUZZ=${name})
   endforeach()
 endif()
 
-# Emulated guests need time of their own: two processors mean that nothing runs beside these tests.
+# Emulated guests need much CPU, so nothing runs beside these tests.
 function(guest_test name labels)
   add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 PROCESSORS 2
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 RUN_SERIAL ON
                        ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -166,6 +167,10 @@ add_test(NAME report_page COMMAND ${Python3_EXECUTABLE}
          ${CMAKE_CURRENT_SOURCE_DIR}/report/page_in_browser_test.py -v)
 set_tests_properties(report_page PROPERTIES LABELS sim TIMEOUT 300 ENVIRONMENT
                      "SAMPLE_PAGE=$<TARGET_FILE:sample_page>;NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+
+foreach(program test_main wsman_messages agent_child lab_hypervisor_tests sample_page)
+  compile_quickly(${program})
+endforeach()
 
 # Whole pools under `nemuri run`; tests/lab/pool.py puts them together.
 file(GLOB pool_tests CONFIGURE_DEPENDS lab/*_test.py)
