@@ -91,7 +91,6 @@ void Migration::take(const CallEnded& event, Turn& turn) {
   const bool nothing_moved = event.error && (event.error->code == reactor::Errc::busy ||
                                              event.error->code == reactor::Errc::refused);
   if (nothing_moved && phase_ == copying && !stopped_at_) return stay(turn);
-  if (has_all_ && source_gone_) return finish(turn);
   doubt(turn.now);
 }
 
@@ -127,7 +126,7 @@ void Migration::take(const Heard& event, Turn& turn) {
   } else {
     target_says(event.news, turn);
   }
-  if (!over() && has_all_ && source_gone_ && (stats_ || call_ended_)) finish(turn);
+  if (!over() && has_all_ && source_gone_ && (stats_ || adopted_)) finish(turn);
 }
 
 void Migration::source_says(News news, Turn& turn) {
@@ -384,8 +383,7 @@ void Migration::doubt(Instant now) {
 // wait for it.
 void Migration::arrive(Turn& turn) {
   const bool was_there = std::exchange(there_once_, true);
-  const bool heard = stats_ || source_gone_;
-  return heard || adopted_ || was_there ? finish(turn) : look_anew(turn.now);
+  return stats_ || adopted_ || was_there ? finish(turn) : look_anew(turn.now);
 }
 
 // The source keeps its definition if its libvirtd died meanwhile. With `autostart`, it would start

@@ -64,6 +64,15 @@ TEST_CASE("migration: found at its target before the events came: they are waite
   CHECK(life.migration.reason().code == ReasonCode::migration_complete);
 }
 
+TEST_CASE("migration: the call ends before the source's last events: the statistics still count") {
+  Life life = resumed_one();
+  life.on(Heard{kTarget, News::resumed_migrated});
+  life.on(CallEnded{});
+  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(Counted{{.page_requests = 7}});
+  CHECK(life.migration.reason().code == ReasonCode::migration_complete);
+}
+
 TEST_CASE("migration: libvirt refuses: it stays, at once") {
   Life life = copying_one();
   life.on(CallEnded{reactor::Error{reactor::Errc::refused, "unsafe migration"}});
