@@ -86,6 +86,7 @@ enum class ReasonCode {
   rule_stays_broken,
   rule_without_vm,
   bad_proposal,
+  drain_too_early,
   wake_failed,
   wake_late,
   backoff_over,

@@ -29,6 +29,9 @@ class Explanation {
 
   Json of(const Host& host) {
     why_awake_now(host);
+    const Instant pays_at = drain_pays_at(pool_, host);
+    if (pool_.settings.policy == "pack" && host.plan.may_sleep && now_ < pays_at)
+      say("now", wait_of(now_, {.code = ReasonCode::drain_too_early, .clears_at = pays_at}));
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
     return whole(host.plan.name.text, name_of(host.actor.state()), host.actor.since());

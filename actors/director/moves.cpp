@@ -14,8 +14,8 @@ using enum ReasonCode;
 namespace {
 
 // After hosts were emptied, so that the load can settle: the more VMs moved, the longer it takes.
-constexpr Duration kSettlesEach{6'000}, kSettlesLeast{60'000}, kSettlesMost{120'000};
-constexpr Duration kDrainsElse{10'000};
+constexpr Duration kSettlesEach{6'000}, kSettlesMost{120'000};
+constexpr Duration kDrainsEvery{2'000};
 
 bool drains_a_host(const Proposal& proposal) {
   const Move* move = std::get_if<Move>(&proposal);
@@ -61,8 +61,7 @@ void Moves::plan() {
   stage_.agenda.planned();
   const std::vector<Proposal> proposals = policy_->plan(stage_.now, pool_, scope);
   const std::int64_t left = std::ranges::count_if(proposals, drains_a_host);
-  const Duration settles = std::clamp(left * kSettlesEach, kSettlesLeast, kSettlesMost);
-  if (drains) drain_at_ = stage_.now + (left > 0 ? settles : kDrainsElse);
+  if (drains) drain_at_ = stage_.now + std::clamp(left * kSettlesEach, kDrainsEvery, kSettlesMost);
   if (drains) check_rules();
   follow_all(proposals);
   for (const Host* host : hosts)
@@ -72,8 +71,8 @@ void Moves::plan() {
 // Before the policy plans, so that it knows of these moves.
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
-    const bool any_reason =
-        host->record.in_maintenance() || !host->to_start.empty() || !pool_.settings.rules.empty() || !pool_.label_rules.all().empty();
+    const bool any_reason = host->record.in_maintenance() || !host->to_start.empty() ||
+                            !pool_.settings.rules.empty() || !pool_.label_rules.all().empty();
     return !any_reason || host->use.residents.empty();
   });
   if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
@@ -95,7 +94,8 @@ void Moves::follow_all(const std::vector<Proposal>& proposals) {
 
 void Moves::refuse_unknown(const std::string& name) {
   if (std::exchange(bad_proposal_, name) == name) return;
-  stage_.say_pool("running", "running", {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
+  stage_.say_pool("running", "running",
+                  {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }
 
 // The desk and the VM's actor have the last word.

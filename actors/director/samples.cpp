@@ -25,7 +25,8 @@ void Samples::take(const input::Deleted& event) {
 }
 
 bool Samples::take(Host& host, const ports::HostSample& sample) {
-  if (!believed(host, sample) || !host.load.take(stage_.now, sample, pool_.settings)) return false;
+  if (!believed(host, sample)) return false;
+  if (!host.load.take(stage_.now, sample, pool_.settings, pool_.capacity(host))) return false;
   stage_.touch(host);
   const auto& hello = host.hello;
   const bool known = hello && hello->boot == sample.boot && hello->revision >= sample.revision;

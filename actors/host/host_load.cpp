@@ -23,7 +23,8 @@ Duration drift(Duration from, Duration to) {
 
 }  // namespace
 
-bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings& settings) {
+bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings& settings,
+                    std::optional<Mcores> capacity) {
   if (sample.boot != boot_) *this = {};
   boot_ = sample.boot;
   if (offset_ && sample.t <= t_) return false;
@@ -38,11 +39,12 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   latest_ = sample.use.cpu;
   memory_ = sample.use.memory;
   window_.add(sample.t, sample.dt, sample.use.cpu, settings.window);
-  take_vms(sample, settings);
+  take_vms(sample, settings, capacity);
   return true;
 }
 
-void HostLoad::take_vms(const ports::HostSample& sample, const Settings& settings) {
+void HostLoad::take_vms(const ports::HostSample& sample, const Settings& settings,
+                        std::optional<Mcores> capacity) {
   if (!std::ranges::equal(vms_, sample.vms, {}, &VmLoad::vm, &ports::VmSample::vm))
     line_up(sample.vms);
   for (std::size_t i = 0; i < sample.vms.size(); ++i) {
@@ -50,7 +52,7 @@ void HostLoad::take_vms(const ports::HostSample& sample, const Settings& setting
     load.latest = sample.vms[i].use.cpu;
     load.memory = sample.vms[i].use.memory;
     load.window.add(sample.t, sample.dt, load.latest, settings.window);
-    load.learn(sample.dt);
+    if (!capacity || load.latest + load.latest <= *capacity) load.learn(sample.dt);
     load.learn_wait(sample.dt, sample.vms[i].use.cpu_wait);
   }
   sum_up();

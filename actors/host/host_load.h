@@ -15,7 +15,8 @@ class HostLoad {
   /// False: an old or repeated sample, which changes nothing. `now` is when it was read. The
   /// smallest delay seen in this boot is taken for the offset of the two clocks, so a late sample
   /// counts as old.
-  bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings);
+  bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings,
+            std::optional<Mcores> capacity = {});
 
   /// When the last sample was taken, on the loop's clock; none: no sample of this boot yet.
   std::optional<reactor::Instant> sampled_at() const;
@@ -38,7 +39,9 @@ class HostLoad {
   Mcores needed(const VmId& vm) const;
   /// The same of all VMs here together, and of the host itself.
   Mcores needed() const { return needed_; }
-  /// What the VM used in the last hour or so.
+  /// What the VM used in the last hour or so. Times in which it used over half of the host's
+  /// capacity do not count: no other host would keep so much free, so the VM has to move then
+  /// anyway.
   Mcores usual(const VmId& vm) const;
   /// The most that the VM could use in addition, on average over about the last window. Only for
   /// people: no decision uses it, and snapshots do not contain it.
@@ -87,7 +90,8 @@ class HostLoad {
   };
 
   void sum_up();
-  void take_vms(const ports::HostSample& sample, const Settings& settings);
+  void take_vms(const ports::HostSample& sample, const Settings& settings,
+                std::optional<Mcores> capacity);
   void line_up(const std::vector<ports::VmSample>& vms);
   const VmLoad* find(const VmId& vm) const;
 

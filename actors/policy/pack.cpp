@@ -42,21 +42,31 @@ class Packer {
   }
 
  private:
-  // Moves one VM in each turn, until the host is no longer full.
+  using Cost = std::array<std::int64_t, 3>;
+
+  // Moves one VM in each turn, with those that a rule keeps together with it, until the host is no
+  // longer full.
   void relieve(const Host& host) {
     const Room& room = rooms_.of(host);
-    if (room.fits({})) return;
+    if (!needs_relief(room)) return;
     if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
     const auto vm = cheapest_relief(room);
     if (!vm) return say(host, figures(ReasonCode::held_back_top, host));
-    const Host* to = rooms_.place(*vm, Partners::stay);
+    const Host* to = rooms_.place(*vm, Partners::follow);
     if (!to) return say(host, figures(ReasonCode::no_host_free, host));
     const bool in_queue = pool_.vms.at(*vm).actor.state() == VmState::asking;
     if (in_queue && !rooms_.of(*to).has_ticket()) return;
     Reason why = figures(ReasonCode::host_overloaded, host);
     why.values.push_back(rooms_.need(*vm).cpu.count);
     if (pool_.short_of_memory(host)) why = memory_left(host, *vm);
-    move(*vm, host, *to, Motive::overload, std::move(why));
+    for (const VmId& each : rules_.group_of(*vm, rooms_.planned()))
+      move(each, host, *to, Motive::overload, why);
+  }
+
+  // VMs that are already leaving do not count.
+  bool needs_relief(const Room& room) const {
+    const bool busy = room.used.cpu.count * 100 >= pool_.capacity(*room.host).count * kNowPct;
+    return room.vms > 1 && (busy || room.used.memory > room.most.memory);
   }
 
   Reason memory_left(const Host& host, const VmId& vm) const {
@@ -82,25 +92,30 @@ class Packer {
     proposals_.emplace_back(Move{vm, to.plan.name, motive, std::move(why)});
   }
 
-  // Of the VMs that use enough to end the overload, the one with the least memory to copy. If there
-  // is none, the VM that uses the most.
   std::optional<VmId> cheapest_relief(const Room& room) const {
-    const std::int64_t cpu = room.used.cpu.count - room.most.cpu.count;
-    const bool swaps = pool_.short_of_memory(*room.host);
-    const std::int64_t memory = swaps ? room.used.memory.count - room.most.memory.count : 0;
-    std::optional<VmId> best;
-    std::array<std::int64_t, 3> least{};
+    std::optional<std::pair<Cost, VmId>> best;
     for (const VmId& vm : room.host->use.residents) {
-      if (pool_.vms.at(vm).actor.fixed(now_) || rules_.has_partners(vm)) continue;
-      const Load need = rooms_.need(vm);
-      const bool enough = need.cpu.count >= cpu && need.memory.count >= memory;
-      const std::array<std::int64_t, 3> cost{enough ? 0 : 1, enough ? need.memory.count : 0,
-                                             swaps ? -need.memory.count : -need.cpu.count};
-      if (best && cost >= least) continue;
-      best = vm;
-      least = cost;
+      const std::set<VmId> group = rules_.group_of(vm, rooms_.planned());
+      const auto fixed = [&](const VmId& one) {
+        return pool_.vms.at(one).actor.fixed(now_).has_value();
+      };
+      if (std::ssize(group) >= room.vms || std::ranges::any_of(group, fixed)) continue;
+      const Cost cost = cost_of_leaving(room, rooms_.need(group));
+      if (!best || cost < best->first) best = {cost, vm};
     }
-    return best;
+    return best ? std::optional{best->second} : std::nullopt;
+  }
+
+  // Of the VMs that use enough to end the overload, the one with the least memory to copy is
+  // cheapest. If there is none, the VM that uses the most. Of only two VMs, each is enough, and the
+  // quiet one more often fits on a host that is awake.
+  Cost cost_of_leaving(const Room& room, const Load& need) const {
+    const bool swaps = pool_.short_of_memory(*room.host);
+    if (room.vms == 2 && !swaps) return {0, need.memory.count, need.cpu.count};
+    const bool enough = room.used.cpu <= room.most.cpu + need.cpu &&
+                        (!swaps || room.used.memory <= room.most.memory + need.memory);
+    return {enough ? 0 : 1, enough ? need.memory.count : 0,
+            swaps ? -need.memory.count : -need.cpu.count};
   }
 
   // Empties hosts whose VMs all fit on other hosts in use. The hosts with the least memory to copy
@@ -139,14 +154,15 @@ class Packer {
 
   static bool may_be_emptied(const Host& host) {
     return host.actor.state() == HostState::awake && host.plan.may_sleep && !host.reserve &&
-           !host.actor.refused_sleep() && !host.use.residents.empty() && host.passing.empty() &&
-           host.use.moves == 0 && host.desk.tickets_out() == 0 && host.desk.newcomers().empty();
+           !host.use.residents.empty() && host.passing.empty() && host.use.moves == 0 &&
+           host.desk.tickets_out() == 0 && host.desk.newcomers().empty();
   }
 
   // False if this plan sends a VM there.
   bool all_may_leave(const Host& host) const {
     const bool same = rooms_.of(host).vms == std::ssize(host.use.residents);
-    return same && std::ranges::all_of(host.use.residents, [&](const VmId& vm) {
+    return same && now_ >= drain_pays_at(pool_, host) &&
+           std::ranges::all_of(host.use.residents, [&](const VmId& vm) {
              const VmActor& actor = pool_.vms.at(vm).actor;
              return actor.state() == VmState::resting && !actor.fixed(now_);
            });
@@ -200,7 +216,8 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::vector<const Host*> full;
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
-  if (full.empty() && !scope.drains) return {};
+  std::vector<Proposal> stays = needless_moves(pool);
+  if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);
 }
 

@@ -23,8 +23,7 @@ class Planner {
       : now_(now), pool_(pool), scope_(scope), rules_(pool) {}
 
   std::vector<Proposal> run() {
-    for (const VmId& vm : pool_.waiting())
-      reconsider(vm);
+    proposals_ = needless_moves(pool_);
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
     for (const VmId& vm : pool_.asking(now_))
@@ -41,22 +40,6 @@ class Planner {
       if (is_warehouse(*host) && host->order) out.push_back(host);
     std::ranges::sort(out, {}, &Host::order);
     return out;
-  }
-
-  // If the load has fallen, a VM that still waits for its server node can stay.
-  void reconsider(const VmId& id) {
-    const VmActor& vm = pool_.vms.at(id).actor;
-    const auto target = pool_.hosts.find(vm.target());
-    const bool ready =
-        target != pool_.hosts.end() && target->second.actor.state() == HostState::awake;
-    if (vm.motive() != Motive::overload || ready) return;
-    const Host& source = pool_.hosts.at(vm.host());
-    const auto pct = pool_.load_pct(source);
-    const std::int64_t limit = pool_.settings.distribution_threshold_pct;
-    if (!pct || *pct >= limit) return;
-    proposals_.emplace_back(Stay{
-        id,
-        {.code = ReasonCode::load_fell, .values = {*pct, limit}, .about = source.plan.name.text}});
   }
 
   void distribute(const Host& warehouse) {

@@ -34,6 +34,35 @@ std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Hos
   return obstacle ? std::optional{cannot_take(there, *obstacle)} : std::nullopt;
 }
 
+std::vector<Proposal> needless_moves(const Pool& pool) {
+  std::vector<Proposal> out;
+  const std::int64_t limit = pool.settings.distribution_threshold_pct;
+  for (const VmId& id : pool.waiting()) {
+    const VmActor& vm = pool.vms.at(id).actor;
+    const auto to = pool.hosts.find(vm.target());
+    const bool ready = to != pool.hosts.end() && to->second.actor.state() == HostState::awake;
+    if (vm.motive() != Motive::overload || ready) continue;
+    const Host& source = pool.hosts.at(vm.host());
+    const auto pct = pool.load_pct(source);
+    if (pct && *pct < limit && !pool.short_of_memory(source))
+      out.emplace_back(Stay{
+          id, {.code = ReasonCode::load_fell, .values = {*pct, limit}, .about = vm.host().text}});
+  }
+  return out;
+}
+
+// Costs are counted in seconds of an idle host. To copy 1 GiB takes about 4 s of a core, or 100 to
+// 200 J. To fall asleep takes about as long as to wake.
+reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
+  constexpr Duration kEachGib{2'000};
+  constexpr std::int64_t kGib = 1 << 20;
+  reactor::Instant last_came{};
+  for (const VmId& vm : host.use.residents)
+    last_came = std::max(last_came, pool.vms.at(vm).actor.free_at() - host.terms.stay.hold);
+  const Duration wake = host.record.percentile(50).value_or(Duration{});
+  return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * wake;
+}
+
 DeskLimits desk_limits(const Pool& pool, const Host& host) {
   const Settings& settings = pool.settings;
   const std::int64_t pct = settings.distribution_threshold_pct - settings.admission_margin_pct;

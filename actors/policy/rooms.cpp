@@ -79,6 +79,13 @@ Load Rooms::need(const VmId& vm) const {
   return {cpu, pool_->memory_of(vm)};
 }
 
+Load Rooms::need(const std::set<VmId>& vms) const {
+  Load all;
+  for (const VmId& vm : vms)
+    all = all + need(vm);
+  return all;
+}
+
 void Rooms::move(const VmId& vm, const Host& from, const Host& to) {
   const Load load = need(vm);
   Room& left = rooms_[*from.order];
@@ -102,10 +109,7 @@ const Host* Rooms::best(const Load& need, const May& may_go_to) const {
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
-  Load all;
-  for (const VmId& each : rules_->group_of(vm, planned_))
-    all = all + need(each);
-  return best(all, [&](const Host& host) {
+  return best(need(rules_->group_of(vm, planned_)), [&](const Host& host) {
     return !why_not(*pool_, *rules_, host, vm, partners, planned_);
   });
 }
@@ -153,11 +157,12 @@ std::vector<Kib> Rooms::vms_on(const std::set<HostId>& hosts) const {
   return out;
 }
 
-std::array<std::int64_t, 6> Rooms::cost_of(const Room& room, const Load& need) const {
+std::array<std::int64_t, 7> Rooms::cost_of(const Room& room, const Load& need) const {
   const Host& host = *room.host;
   const bool awake = host.actor.state() == HostState::awake;
   const bool rotate = pool_->settings.power.rotate && !awake;
   return {room.is_in_use() ? 0 : 1,
+          host.actor.refused_sleep() ? 1 : 0,  // it is always awake, and would collect VMs
           room.has_ticket() ? 0 : 1,
           *wait_for(host),
           awake ? 0 : host.record.grade(),

@@ -32,6 +32,7 @@ class Rooms {
   const std::vector<Room>& all() const { return rooms_; }  ///< in the order of conf.yaml
   const Room& of(const Host& host) const { return rooms_[*host.order]; }
   Load need(const VmId& vm) const;
+  Load need(const std::set<VmId>& vms) const;
   const Planned& planned() const { return planned_; }
   void move(const VmId& vm, const Host& from, const Host& to);
   /// The fullest host in use that has room, so that others can be emptied. Otherwise the empty host
@@ -47,7 +48,7 @@ class Rooms {
   const Host* best(const Load& need, const May& may_go_to) const;
   std::vector<Kib> vms_on(const std::set<HostId>& hosts) const;
   void note_leaving();
-  std::array<std::int64_t, 6> cost_of(const Room& room, const Load& need) const;
+  std::array<std::int64_t, 7> cost_of(const Room& room, const Load& need) const;
 
   const Pool* pool_;  // pointers, so that it can be copied
   const Rulebook* rules_;

@@ -116,12 +116,6 @@ std::set<VmId> Rulebook::group_of(const VmId& vm, const Planned& planned) const 
   return out;
 }
 
-bool Rulebook::has_partners(const VmId& vm) const {
-  return std::ranges::any_of(entries_, [&](const Entry& entry) {
-    return entry.rule->together && entry.vms.size() > 1 && entry.has(vm);
-  });
-}
-
 std::optional<std::string> Rulebook::broken_by(const VmId& vm, const Planned& planned) const {
   const HostId& here = pool_.vms.at(vm).actor.host();
   const auto host = pool_.hosts.find(here);

@@ -9,12 +9,13 @@ namespace {
 
 const HostId kFirst{"h1"}, kSecond{"h2"}, kThird{"h3"};
 
-/// h1 at 95 %: `a` uses 0.6 cores, `b` 0.35.
+/// h1 at 95 %: `a` uses 0.6 cores, `b` 0.35, and `idle` nothing.
 Bench full_host() {
   Bench bench{std::make_unique<Pack>()};
   bench.add(kFirst);
   bench.vm("a", kFirst, 600);
   bench.vm("b", kFirst, 350);
+  bench.vm("idle", kFirst, 0);
   return bench;
 }
 
@@ -56,6 +57,63 @@ TEST_CASE("pack: full: to the fullest host with room, else an empty one, else on
   CHECK(only<Move>(bench.plan()).to == HostId{"h4"});
   bench.vm("e", {"h4"}, 600);
   CHECK(only<Move>(bench.plan()).to == kSecond);
+}
+
+TEST_CASE("pack: full: of two VMs the quiet one leaves, so that no host has to wake") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.add(kFirst);
+  bench.add(kSecond);
+  bench.add(kThird, HostState::asleep);
+  bench.vm("a", kFirst, 900);
+  bench.vm("b", kFirst, 100);
+  bench.vm("c", kSecond, 100);
+  CHECK(only<Move>(bench.plan()).to == kSecond);
+}
+
+TEST_CASE("pack: full: VMs that belong together leave together") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.vm("b2", kFirst, 0);
+  bench.pool.settings.rules = {{.vms = {"a", "idle"}, .together = true},
+                               {.vms = {"b*"}, .together = true}};
+  std::set<VmId> leaving;
+  for (const Proposal& move : bench.plan())
+    leaving.insert(std::get<Move>(move).vm);
+  CHECK(leaving == std::set{vm_id("a"), vm_id("idle")});
+}
+
+TEST_CASE("pack: the overload ends while the target wakes: the VM stays") {
+  Bench bench = full_host();
+  bench.add(kSecond, HostState::asleep);
+  bench.leave("a", kSecond);
+  CHECK(bench.plan().empty());
+  bench.goes_idle("a");
+  CHECK(only<Stay>(bench.plan()).why.code == ReasonCode::load_fell);
+}
+
+TEST_CASE("pack: a host that refused to sleep is the last choice, and is emptied again") {
+  Bench bench = full_host();
+  Host& host = bench.add(kSecond);
+  bench.add(kThird, HostState::asleep);
+  host.actor.on(kNow, host.plan, bench.pool.settings.power,
+                OrderAnswered{ports::ReplyKind::refused, ports::RefusalKind::unable, {}});
+  REQUIRE(host.actor.state() == HostState::awake);
+  CHECK(only<Move>(bench.plan()).to == kThird);
+  bench.vm("a", kFirst, 0);
+  bench.vm("c", kSecond, 10);
+  CHECK(only<Move>(bench.plan()).to == kFirst);
+}
+
+TEST_CASE("pack: the more memory a drain copies, the longer the VMs must have stayed") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.add(kFirst).plan.may_sleep = false;
+  bench.pool.hosts.at(kFirst).hello->memory = {128LL << 20};
+  bench.vm("a", kFirst, 0);
+  bench.tell("a", Placed{kSecond, bench.add(kSecond).terms.stay});
+  CHECK(only<Move>(bench.plan(kNow + 30s)).to == kFirst);
+  bench.memory("a", 60);
+  CHECK(bench.plan(kNow + 30s).empty());
+  CHECK(only<Move>(bench.plan(kNow + 2min)).to == kFirst);
 }
 
 TEST_CASE("pack: full: said if nothing helps; a single VM is no overload") {
