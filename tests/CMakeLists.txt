@@ -39,6 +39,12 @@ function(nemuri_tests name label)
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 600)
 endfunction()
 
+function(python_test name labels file)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${file} -v)
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600
+                       ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+endfunction()
+
 nemuri_tests(reactor unit reactor)
 nemuri_tests(actors unit actors)
 # Their events and facts name the fields that matter to the case.
@@ -69,9 +75,7 @@ add_test(NAME redfish_double COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR
 set_tests_properties(amt_double redfish_double PROPERTIES LABELS "power;long" TIMEOUT 300 ENVIRONMENT
                      "WSMAN_MESSAGES=$<TARGET_FILE:wsman_messages>;PYTHONDONTWRITEBYTECODE=1")
 foreach(name wol wake_command)
-  add_test(NAME power_${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/${name}_test.py -v)
-  set_tests_properties(power_${name} PROPERTIES LABELS power TIMEOUT 300
-                       ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+  python_test(power_${name} power power/${name}_test.py)
 endforeach()
 nemuri_tests(xml unit drivers_xml)
 nemuri_tests(logind power drivers_agent)
@@ -87,38 +91,30 @@ set_tests_properties(chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sani
 nemuri_tests(sim_command sim sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
-add_test(NAME sim_live COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sim_live/live_test.py -v)
-set_tests_properties(sim_live PROPERTIES LABELS sim TIMEOUT 300
-                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+python_test(sim_live sim sim_live/live_test.py)
 nemuri_tests(report sim report)
+if(NOT SANITIZE)
+  python_test(sim_goals "sim;long" sim_command/goals_test.py)
+endif()
 
-add_test(NAME meters COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/meters_test.py -v)
-set_tests_properties(meters PROPERTIES LABELS "meters;long" TIMEOUT 300
-                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+python_test(meters "meters;long" power/meters_test.py)
 
 # The live page in a browser.
-add_test(NAME web_page COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/web/page_test.py -v)
-set_tests_properties(web_page PROPERTIES LABELS sim TIMEOUT 300
-                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+python_test(web_page sim web/page_test.py)
 # /metrics, the alert rules and the dashboard, with a real Prometheus.
-add_test(NAME web_prometheus COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/web/prometheus_test.py -v)
-set_tests_properties(web_prometheus PROPERTIES LABELS "meters;long" TIMEOUT 300
-                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+python_test(web_prometheus "meters;long" web/prometheus_test.py)
 
 set_tests_properties(power redis web_page PROPERTIES COST 100)  # they wait longest, so they start first
 set_tests_properties(libvirt PROPERTIES ENVIRONMENT
                      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
 
-add_test(NAME cli COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cli/cli_test.py -v)
-set_tests_properties(cli PROPERTIES LABELS cli TIMEOUT 600
-                     ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
+python_test(cli cli cli/cli_test.py)
 # Of the scripts in tools/, and of what tests/lab/ is made of: no lab is needed.
-file(GLOB tools_tests CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
+file(GLOB tools_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
 foreach(tools_test ${tools_tests})
   get_filename_component(name ${tools_test} NAME_WE)
   string(REPLACE _test "" name ${name})
-  add_test(NAME tools_${name} COMMAND ${Python3_EXECUTABLE} ${tools_test} -v)
-  set_tests_properties(tools_${name} PROPERTIES LABELS cli TIMEOUT 300 ENVIRONMENT PYTHONDONTWRITEBYTECODE=1)
+  python_test(tools_${name} cli ${tools_test})
 endforeach()
 
 # Random input for each parser, for a minute: one test for each folder of fuzz/corpus.

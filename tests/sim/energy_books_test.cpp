@@ -104,6 +104,21 @@ TEST_CASE("energy books: nothing is booked for a time in which nobody looked") {
     CHECK(minute.joules.covered_ms == 2'000);
 }
 
+TEST_CASE("energy books: the time that VMs wait for CPU is summed up") {
+  Simulation run{std::get<Scenario>(read_scenario(R"(
+length: 60s
+link: {bandwidth_mb_s: 100}
+hosts: [{name: h, cores: 1, memory: 16GiB}]
+vms: [{name: "vm{n}", count: 2, on: h, memory: 1GiB, load: [{at: 0s, cpu: 100%}]}]
+)"))};
+  EnergyBooks books{actors::ports::PowerModel{}};
+  for (Duration at{40'000}; at <= Duration{50'000}; at += Duration{1'000}) {
+    run.run_until(Instant{at});
+    books.book(Instant{at}, run.director().pool());
+  }
+  CHECK(within(books.sum().waited_ms, 10'000, 2));  // each VM waits half of the time
+}
+
 TEST_CASE("energy books: random gaps and impossible readings never count as measured") {
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
   EnergyBooks books{actors::ports::PowerModel{}};

@@ -1,0 +1,45 @@
+"""What `policy: pack` achieves with the scenarios whose READMEs give figures."""
+import json
+import os
+import statistics
+import subprocess
+import tempfile
+import unittest
+
+SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "scenarios")
+TRACES = os.environ.get("NEMURI_TRACES")
+
+
+def medians(scenario, *options):
+    with tempfile.TemporaryDirectory(prefix="nm-") as out:
+        subprocess.run([os.environ["NEMURI"], "sim", f"{SCENARIOS}/{scenario}", "--policy", "pack", "--no-journal",
+                        "--out", out, *options], check=True)
+        with open(f"{out}/summary.json") as file:
+            runs = [run for run in json.load(file)["runs"] if run["migration"] == "postcopy"]
+    return lambda figure: statistics.median(run[figure] for run in runs)
+
+
+class Goals(unittest.TestCase):
+    def test_paper_complex(self):
+        median = medians("paper_complex", "--seeds", "1..60")
+        self.assertGreater(median("eliminated_pct"), 55)
+        self.assertLess(median("lost_cpu_s"), 280)
+
+    @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
+    def test_planetlab_equal(self):
+        median = medians("planetlab_equal", "--no-baselines", "--set", f"trace={TRACES}/20110303.csv.gz")
+        self.assertLessEqual(median("energy_j") / 3.6e6, 150)
+        self.assertLessEqual(median("migrations"), 4000)
+        self.assertLessEqual(round(median("slatah_pct"), 2), 0.1)
+
+    @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
+    def test_office(self):
+        for overcommit, hosts in (("100%", 6.2), ("150%", 4.2)):
+            median = medians("office", "--no-baselines", "--set", f"conf.memory.overcommit={overcommit}",
+                             "--set", f"trace={TRACES}/rnd-2013-08-week1-100vm-cpu.csv.gz")
+            self.assertLessEqual(median("hosts_on_mean"), hosts)
+            self.assertLessEqual(median("slatah_pct"), 0.1)
+
+
+if __name__ == "__main__":
+    unittest.main()
