@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <list>
 #include <map>
 #include <vector>
 
@@ -31,7 +32,16 @@ class Faults {
     const Fault* fault = in_force(kind, host);
     return fault ? fault->by : Duration{0};
   }
+  /// The faults of the scenario.
   const std::vector<Fault>& all() const { return faults_; }
+
+  void add(const Fault& fault) {
+    of_kind_[fault.kind].push_back(&added_.emplace_back(fault));
+    all_over_ = std::max(all_over_, fault.until);
+  }
+  void remove(FaultKind kind, const actors::HostId& host) {
+    std::erase_if(of_kind_[kind], [&](const Fault* fault) { return fault->host == host; });
+  }
 
  private:
   const Fault* in_force(FaultKind kind, const actors::HostId& host) const {
@@ -47,6 +57,7 @@ class Faults {
 
   const reactor::Scheduler& loop_;
   std::vector<Fault> faults_;
+  std::list<Fault> added_;
   std::map<FaultKind, std::vector<const Fault*>> of_kind_;
   Duration all_over_{};
 };

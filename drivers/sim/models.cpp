@@ -34,6 +34,17 @@ void Models::on_controller(std::function<void()> kill, std::function<void()> sta
   start_controller_ = std::move(start);
 }
 
+void Models::fail(FaultKind kind, const HostId& host, Duration by) {
+  const Fault fault{kind, host, loop_.now().time_since_epoch(), Duration::max(), by};
+  faults_.add(fault);
+  begins(fault);
+}
+
+void Models::mend(FaultKind kind, const HostId& host) {
+  faults_.remove(kind, host);
+  ends({kind, host});
+}
+
 void Models::begins(const Fault& fault) {
   const std::size_t host = world_.find(fault.host).value_or(0);
   if (fault.kind == FaultKind::host_crash) {

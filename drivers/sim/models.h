@@ -30,6 +30,9 @@ class Models {
   void start(actors::ports::HypervisorListener& domains);
   /// What to do when the fault `controller_killed` begins and ends.
   void on_controller(std::function<void()> kill, std::function<void()> start);
+  /// For tests: a fault that is not in the scenario begins now, and lasts until mend().
+  void fail(FaultKind kind, const HostId& host, Duration by);
+  void mend(FaultKind kind, const HostId& host);
 
   SimHypervisor& hypervisor() { return hypervisor_; }
   actors::ports::HostWake& wake() { return wake_; }

@@ -79,7 +79,15 @@ std::optional<std::size_t> World::find(const HostId& host) const {
 
 std::optional<std::size_t> World::find(const VmId& vm) const {
   const std::uint64_t place = (vm.low() ^ kVariant1) - 1;
-  return place < vms_.size() && vms_[place].id == vm ? std::optional{place} : std::nullopt;
+  if (place < vms_.size() && vms_[place].id == vm) return place;
+  const auto added = std::ranges::find(vms_, vm, &Vm::id);
+  if (added == vms_.end()) return std::nullopt;
+  return static_cast<std::size_t>(added - vms_.begin());
+}
+
+std::size_t World::add_vm(const VmId& id, const VmModel& model) {
+  vms_.push_back({.model = model, .id = id, .tape = LoadTape{reactor::Random{0}}, .on = {}});
+  return vms_.size() - 1;
 }
 
 const Domain* World::domain(std::size_t host, std::size_t vm) const {

@@ -109,6 +109,11 @@ class World {
   /// Updates the counters of the host and returns it.
   const Host& counted(std::size_t host);
 
+  /// For tests: adds a VM that is not in the scenario. No host has it yet. Returns its index.
+  std::size_t add_vm(const VmId& id, const VmModel& model);
+  /// The VM wants this much CPU from now on.
+  void want(std::size_t vm, Ucores cpu);
+
   // What libvirtd and QEMU do.
   void appear(std::size_t host, std::size_t vm, actors::ports::DomainState state);
   /// Starts the VM on this host. A VM that was lost runs again.
@@ -145,7 +150,6 @@ class World {
   /// Divides `most` among the host's VMs. Returns the sum that they get.
   Ucores squeeze(Host& host, Ucores most);
   void follow_load(std::size_t vm);
-  void want(std::size_t vm, Ucores cpu);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);
   Domain* find_domain(std::size_t host, std::size_t vm);

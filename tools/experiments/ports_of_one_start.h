@@ -10,10 +10,10 @@
 
 namespace experiments {
 
-class PortsOfOneStart final : public actors::ports::Hypervisor,
-                              public actors::ports::HostWake,
-                              public actors::ports::Orders,
-                              public actors::ports::Stream {
+class PortsOfOneStart : public actors::ports::Hypervisor,
+                        public actors::ports::HostWake,
+                        public actors::ports::Orders,
+                        public actors::ports::Stream {
  public:
   PortsOfOneStart(actors::Ports to, Referee& referee) : to_(to), referee_(referee) {}
 
