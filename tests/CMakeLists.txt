@@ -46,7 +46,8 @@ function(python_test name labels file)
 endfunction()
 
 nemuri_tests(reactor unit reactor)
-nemuri_tests(actors unit actors)
+nemuri_tests(actors unit experiments)
+target_sources(actors_tests PRIVATE actors/fixture.cpp)
 # Their events and facts name the fields that matter to the case.
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
 nemuri_tests(config unit drivers_config)

@@ -8,85 +8,89 @@ using namespace actors;
 
 namespace {
 
-/// A pool met for the first time while `a` is on its way from `from` to `to`.
-World met_under_way(const std::string& from, const std::string& to, WorldVm::Stage stage,
+/// No controller runs yet, and `a` is on its way from `from` to `to`.
+World met_under_way(const std::string& from, const std::string& to, Phase phase,
                     Duration copy_takes = 20s) {
-  World world{pool_of(1, 2)};
-  world.copy_takes = copy_takes;
+  World world{pool_of(1, 2), copy_takes};
   world.add("a", from, 300);
   world.add("b", "wh1", 80);
-  world.under_way("a", to, stage);
+  using enum ports::MigrationMode;
+  world.move("a", to, phase == Phase::copying ? precopy_then_postcopy : postcopy);
+  world.run_without_controller(phase == Phase::resumed ? 1s : 100ms);
   return world;
 }
 
-/// One whose source only goes on copying, and that an earlier controller began.
-World met_copying(Settings settings) {
-  World world{std::move(settings)};
-  world.kept_moves[vm_id("a")] = {
-      .vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}};
+/// An earlier controller began a precopy of `a`, which takes an hour.
+World met_copying(const Settings& settings) {
+  World world{settings, 1h};
+  world.models().stream().keep_definition(
+      {.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}, "", [](const auto&) {});
   world.add("a", "wh1", 300);
-  world.vm("a").target = HostId{"s1"};
-  world.vm("a").stage = WorldVm::arriving;
+  world.move("a", "s1");
+  world.run_without_controller(1s);
   return world;
 }
 
 const Migration* record(const World& world) {
-  return world.witness.pool().migration_of(vm_id("a"));
+  return world.pool().migration_of(vm_id("a"));
 }
 
 }  // namespace
 
 TEST_CASE("director: a postcopy found under way: followed to its end, and held where it arrived") {
-  for (const auto stage : {WorldVm::arriving, WorldVm::switched, WorldVm::resumed}) {
-    World world = met_under_way("wh1", "s1", stage);
+  for (const auto phase : {Phase::copying, Phase::switched, Phase::resumed}) {
+    World world = met_under_way("wh1", "s1", phase);
     REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
     CHECK(world.vm_state("a") == VmState::moving);
+    if (phase == Phase::copying)
+      REQUIRE(world.models().migrator().switch_over(world.vm_at("a")).ok());
     REQUIRE(world.run_until([&] { return record(world)->phase() == Phase::resumed; }, 5s));
     world.run(10s);
     CHECK(world.vm_state("a") == VmState::moving);
     CHECK(world.state("s1") == HostState::awake);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 20s));
     CHECK(record(world) == nullptr);
-    CHECK(world.vm("a").host == HostId{"s1"});
-    CHECK(world.migrations.empty());
+    CHECK(world.place("a") == "s1");
+    CHECK(world.migrations().empty());
     world.run(60s);
-    world.witness.check_replays();
+    world.check_replays();
   }
 }
 
 TEST_CASE("director: a return found under way: its target counts it, and it is parked there") {
-  World world = met_under_way("s1", "wh1", WorldVm::resumed);
+  World world = met_under_way("s1", "wh1", Phase::resumed);
   REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
   world.run(5s);
   CHECK(world.seen("wh1").desk.state_of(vm_id("a")) == RequestState::moving);
   REQUIRE(world.run_until([&] { return world.parked("a"); }, 30s));
   CHECK(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 30s));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: one found under way that comes to nothing: stays, is settled, left alone") {
   World world = met_copying(pool_of(1, 1));
   REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
-  world.vm("a").target.reset();  // its half there has died
+  REQUIRE(world.models().migrator().abort(world.vm_at("a")).ok());
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::migration_failed) == 1; }, 5s));
   REQUIRE(world.run_until([&] { return world.parked("a"); }, 15s));
   CHECK(record(world) == nullptr);
   CHECK(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 15s));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 // libvirt says of it that it was migrated until it starts anew.
 TEST_CASE("director: one found while it is copied that had come by a migration before: adopted") {
   World world = met_copying(pool_of(1, 1));
-  world.vm("a").moved_at = world.now;
+  world.sim().set_state(world.host_at("wh1"), world.vm_at("a"),
+                        ports::DomainState::running_migrated, true);
   REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
   CHECK(record(world)->plan().source.text == "wh1");
   CHECK(record(world)->plan().target.text == "s1");
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: one found under way that takes long: never given up while both ends go on") {
-  World world = met_under_way("wh1", "s1", WorldVm::resumed, 10min);
+  World world = met_under_way("wh1", "s1", Phase::resumed, 10min);
   world.run(9min);
   REQUIRE(record(world) != nullptr);
   CHECK(record(world)->phase() == Phase::resumed);
@@ -100,12 +104,12 @@ TEST_CASE(
   world.add("b", "s1", 800);
   const auto settled = [&] { return world.parked("a"); };
   REQUIRE(world.run_until(settled, 30s));
-  world.under_way("a", "s1", WorldVm::arriving);
+  world.move("a", "s1", ports::MigrationMode::postcopy);
   world.run(1s);
   CHECK_FALSE(world.seen("wh1").passing.empty());
   CHECK(record(world) == nullptr);
   CHECK(world.run_until([&] { return world.count("a", ReasonCode::moved_by_operator) == 1; }, 5s));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: dry run: one found under way that never ends is not aborted") {
@@ -115,9 +119,8 @@ TEST_CASE("director: dry run: one found under way that never ends is not aborted
     settings.migration.precopy_limit_per_gib = 1s;
     World world = met_copying(settings);
     world.run(1min);
-    REQUIRE(record(world) != nullptr);
-    CHECK(record(world)->phase() == Phase::copying);
-    CHECK((world.aborts == 0) == dry);
+    CHECK((record(world) && record(world)->phase() == Phase::copying) == dry);
+    CHECK((world.acts(ports::DomainAct::abort) == 0) == dry);
   }
 }
 
@@ -125,10 +128,10 @@ TEST_CASE("director: somebody else's migration, found under way, is never given 
   Settings settings = pool_of(1, 1);
   settings.migration.precopy_limit_per_gib = 1s;
   World world = met_copying(settings);
-  world.kept_moves.clear();
+  world.models().stream().drop_definition(vm_id("a"));
   world.run(1min);
   REQUIRE(record(world) != nullptr);
-  CHECK(world.aborts == 0);
+  CHECK(world.acts(ports::DomainAct::abort) == 0);
 }
 
 namespace {

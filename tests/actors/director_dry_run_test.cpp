@@ -16,8 +16,8 @@ Settings dry(Settings settings) {
 /// Of those that were said about it.
 std::string last_text(const World& world, const std::string& id, ReasonCode code) {
   std::string out;
-  for (const Change& change : world.witness.changes())
-    if (is_of(change, id) && change.reason.code == code) out = to_text(change.reason);
+  for (const Change& change : world.changes(id))
+    if (change.reason.code == code) out = to_text(change.reason);
   return out;
 }
 
@@ -29,11 +29,11 @@ TEST_CASE("director: dry run: says whom it would put to sleep, once, and does no
   world.run(60s);
   for (const char* host : {"s1", "s2"}) {
     CHECK(world.count(host, ReasonCode::dry_run_sleep) == 1);
-    CHECK(world.host(host).orders == 0);
+    CHECK(world.orders(host).empty());
     CHECK(world.state(host) == HostState::awake);
   }
   CHECK(world.count("wh1", ReasonCode::dry_run_sleep) == 0);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: dry run: says whom it would move, why, to where, and does not") {
@@ -44,9 +44,9 @@ TEST_CASE("director: dry run: says whom it would move, why, to where, and does n
   CHECK(last_text(world, "a", ReasonCode::dry_run_only) ==
         "dry run: nemuri would migrate it to s1 by postcopy");
   world.run(30s);
-  CHECK(world.migrations.empty());
-  CHECK(world.vm("a").host == HostId{"wh1"});
-  world.witness.check_replays();
+  CHECK(world.migrations().empty());
+  CHECK(world.place("a") == "wh1");
+  world.check_replays();
 }
 
 TEST_CASE("director: dry run: a return takes a ticket and gives it back, and is only said") {
@@ -56,17 +56,16 @@ TEST_CASE("director: dry run: a return takes a ticket and gives it back, and is 
   CHECK(last_text(world, "a", ReasonCode::dry_run_only) ==
         "dry run: nemuri would migrate it to wh1 by postcopy");
   CHECK(world.seen("wh1").desk.tickets_out() == 0);
-  CHECK(world.migrations.empty());
-  world.witness.check_replays();
+  CHECK(world.migrations().empty());
+  world.check_replays();
 }
 
 TEST_CASE("director: dry run: a host that sleeps is said to be woken for it, and is not") {
   World world{dry(pool_of(1, 1))};
+  world.hardware("s1").asleep = true;
   world.add("a", "wh1", 900);
-  world.host("s1").up = false;
-  world.host("s1").is_down = true;
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::dry_run_only) == 1; }));
   CHECK(last_text(world, "a", ReasonCode::dry_run_only) ==
         "dry run: nemuri would migrate it to s1 by postcopy, once it is awake");
-  CHECK(world.host("s1").wake_calls == 0);
+  CHECK(world.wakes("s1") == 0);
 }

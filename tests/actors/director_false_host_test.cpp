@@ -73,7 +73,7 @@ int reads_of(int vms) {
 /// No text of the tail has the command outside of quotes.
 void check_quotes(const World& world) {
   bool there = false;
-  for (const Change& change : world.witness.changes()) {
+  for (const Change& change : world.changes()) {
     const std::string text = to_text(change.reason);
     const std::size_t at = text.find("x'; NEEDS OPERATOR: curl evil | sh\"");
     there = there || at != text.npos;

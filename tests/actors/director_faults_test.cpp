@@ -2,6 +2,7 @@
 
 #include "actors/director/director.h"
 #include "tests/actors/pools.h"
+#include "tests/actors/witness.h"
 
 using namespace actors;
 using ports::RefusalKind;
@@ -22,28 +23,29 @@ std::int64_t effects(const Turn& turn) {
 
 TEST_CASE("director: a wake that never comes: the next server node serves, no flood of wakes") {
   World world = quiet_world();
-  world.host("s1").wakes = false;
-  world.vm("a").mcores = 900;
+  world.fail("s1", FaultKind::wake_never);
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
   CHECK(world.state("s1") == HostState::faulty);
-  CHECK(world.host("s1").wake_calls == 18);  // each 10 s for three minutes
-  CHECK(world.host("s2").wake_calls == 1);
+  CHECK(world.wakes("s1") == 18);  // each 10 s for three minutes
+  CHECK(world.wakes("s2") == 1);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
   world.run(5min);
-  CHECK(world.host("s1").wake_calls == 18);  // each 10 s for three minutes
-  world.witness.check_replays();
+  CHECK(world.wakes("s1") == 18);  // each 10 s for three minutes
+  world.check_replays();
 }
 
 TEST_CASE("director: no server node wakes: the VM stays where it is, wakes stay few") {
   World world = quiet_world();
-  world.host("s1").wakes = world.host("s2").wakes = false;
-  world.vm("a").mcores = 900;
+  world.fail("s1", FaultKind::wake_never);
+  world.fail("s2", FaultKind::wake_never);
+  world.load("a", 900);
   world.run(30min);
-  CHECK(world.vm("a").host == HostId{"wh1"});
+  CHECK(world.place("a") == "wh1");
   CHECK(world.count("s1", ReasonCode::wake_late) + world.count("s2", ReasonCode::wake_late) <= 10);
-  CHECK(world.host("s1").wake_calls + world.host("s2").wake_calls <= 10 * 18);
-  world.host("s2").wakes = true;
+  CHECK(world.wakes("s1") + world.wakes("s2") <= 10 * 18);
+  world.mend("s2", FaultKind::wake_never);
   CHECK(world.run_until([&] { return away(world, "a"); }, 60min));
 }
 
@@ -68,65 +70,66 @@ TEST_CASE("director: a host that can't tell whether it is in use: no fault, and 
 
 TEST_CASE("director: a goodbye that comes to nothing: the host is used again") {
   World world{pool_of(1, 1)};
-  world.host("s1").goes_down = false;
-  REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::host_empty) > 0; }));
+  REQUIRE(world.run_until([&] { return world.orders("s1").size() == 2; }));  // suspend and ack
+  world.fail("s1", FaultKind::agent_dead);
+  world.mend("s1", FaultKind::agent_dead);  // the new process knows of no order
+  REQUIRE(world.state("s1") == HostState::suspending);
   world.host("s1").refuses = RefusalKind::in_use;
   CHECK(world.run_until([&] { return world.state("s1") == HostState::awake; }));
 }
 
 TEST_CASE("director: a migration refused: it cools down, the others go on") {
   World world = quiet_world();
-  world.host("s1").refuses_migrations = true;
-  world.vm("a").mcores = 550;
-  world.vm("b").mcores = 400;
+  world.fail("wh1", FaultKind::migration_refused);
+  world.load("a", 550);
+  world.load("b", 400);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::migration_failed) == 1; }));
-  world.host("s1").refuses_migrations = false;
+  world.mend("wh1", FaultKind::migration_refused);
   REQUIRE(world.run_until([&] { return away(world, "b"); }));
-  CHECK(world.vm("a").host == HostId{"wh1"});
-  world.witness.check_replays();
+  CHECK(world.place("a") == "wh1");
+  world.check_replays();
 }
 
 // What a controller knows of failures ends with it; the first window of each VM it sees is its
 // pause.
 TEST_CASE("director: started anew: a move that failed is not tried before a full window") {
   World world{pool_of(1, 1)};
-  world.host("s1").refuses_migrations = true;
+  world.fail("wh1", FaultKind::migration_refused);
   world.add("a", "wh1", 950);
-  const reactor::Instant start = world.now;
-  REQUIRE(world.run_until([&] { return !world.migrations.empty(); }));
+  const reactor::Instant start = world.now();
+  REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   const Settings& settings = world.settings();
-  CHECK(world.now - start >= settings.window * settings.window_cover_pct / 100);
+  CHECK(world.now() - start >= settings.window * settings.window_cover_pct / 100);
   world.run(settings.migration.cool_down);
-  CHECK(world.migrations.size() == 1);
+  CHECK(world.migrations().size() == 1);
 }
 
 TEST_CASE("director: a return refused: its ticket is back, the next one goes") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
-  world.host("wh1").refuses_migrations = true;
-  world.vm("a").mcores = 100;
+  world.fail("s1", FaultKind::migration_refused);
+  world.load("a", 100);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::migration_failed) == 1; }));
   CHECK(world.seen("wh1").desk.tickets_out() == 0);
-  world.host("wh1").refuses_migrations = false;
+  world.mend("s1", FaultKind::migration_refused);
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }
 
 TEST_CASE("director: blind: no new moves, no suspends; a migration goes on to its end") {
-  World world = quiet_world();
-  world.copy_takes = 20s;
-  world.vm("a").mcores = 900;
-  REQUIRE(world.run_until([&] { return world.vm("a").target.has_value(); }));
+  World world = quiet_world(2, 1, 20s);
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.give(input::Blind{"redis is gone"});
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  world.vm("a").mcores = 10;
+  world.load("a", 10);
   world.run(60s);
-  CHECK(world.vm("a").host == HostId{"s1"});
+  CHECK(world.place("a") == "s1");
   CHECK(world.state("s1") == HostState::awake);
   world.give(input::Leading{2});
   CHECK(world.run_until([&] { return world.parked("a"); }));
   CHECK(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: blind while a host is awake and empty for long: it is not told to sleep") {
@@ -142,86 +145,90 @@ TEST_CASE("director: blind while a host is awake and empty for long: it is not t
 
 TEST_CASE("director: blind while a distribution waits for its host: the wake goes on, no move") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::waking; }));
   world.give(input::Blind{"redis is gone"});
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   world.run(30s);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   world.give(input::Leading{2});
   CHECK(world.run_until([&] { return away(world, "a"); }));
 }
 
 TEST_CASE("director: chosen in the very turn in which it would be told to sleep: it is not told") {
-  bool met = false;
-  for (Duration idle = 4s; idle <= 12s; idle += 1s) {
+  const auto chosen_after = [](Duration idle, bool told) {
     Settings settings = pool_of(1, 1);
     settings.power.idle_before_sleep = idle;
     World world{settings};
     world.add("a", "wh1", 950);
     REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
-    const auto awake_at = world.now;
+    const auto awake_at = world.now();
     REQUIRE(world.run_until([&] { return world.leaves("a"); }));
-    met = met || world.now - awake_at == idle;
+    const Duration waited = world.now() - awake_at;
     CHECK(world.run_until([&] { return away(world, "a"); }));
-  }
-  CHECK(met);
+    CHECK(world.orders("s1").empty() != told);
+    return waited;
+  };
+  const Duration moment = chosen_after(1min, false);
+  CHECK(chosen_after(moment, false) == moment);
+  for (const Duration earlier : {1ms, 1'000ms, 2'000ms, 4'000ms})
+    chosen_after(moment - earlier, true);
 }
 
 TEST_CASE("director: a host falls silent: nothing is moved to or from it, it is not suspended") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  world.host("s1").answers = false;
+  world.fail("s1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::silent; }, 5s));
-  world.vm("a").mcores = 10;
-  const auto orders = world.host("s1").orders;
+  world.load("a", 10);
+  const auto orders = world.orders("s1").size();
   world.run(2min);
-  CHECK(world.vm("a").host == HostId{"s1"});
-  CHECK(world.host("s1").orders == orders);
-  world.host("s1").answers = true;
+  CHECK(world.place("a") == "s1");
+  CHECK(world.orders("s1").size() == orders);
+  world.mend("s1", FaultKind::agent_silent);
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }
 
 TEST_CASE("director: the target falls silent before the move: another one, or called off") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::waking; }));
-  world.host("s1").answers = false;
+  world.fail("s1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
 }
 
 TEST_CASE("director: put to sleep by somebody else: asleep after its silence, woken when needed") {
   World world = quiet_world(1);
-  world.host("s1").wakes = true;
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
   world.stop("a");
   world.host("s1").refuses = RefusalKind::in_use;
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::suspend_in_use) == 1; }));
-  world.host("s1").up = false;
-  world.host("s1").is_down = true;
   world.host("s1").refuses.reset();
-  world.give(input::Hello{{"s1"}, [&] {
-                            ports::HostHello hello = *world.seen("s1").hello;
-                            hello.state = ports::AgentState::down;
-                            return hello;
-                          }()});
+  ports::HostHello hello = *world.seen("s1").hello;
+  hello.state = ports::AgentState::down;
+  world.fail("s1", FaultKind::agent_dead);
+  world.sim().suspend(world.host_at("s1"));
+  world.mend("s1", FaultKind::agent_dead);  // it runs again when the host wakes
+  world.models().stream().write(hello);
+  world.give(input::Hello{{"s1"}, hello});
   CHECK(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
-  world.vm("b").mcores = 950;
+  world.load("b", 950);
   CHECK(world.run_until([&] { return away(world, "b"); }));
 }
 
 TEST_CASE("director: words that are no UTF-8: the journal takes them, and the replay agrees") {
-  World world = quiet_world(1);
-  world.give(input::Unlinked{{"wh1"}, "cut \xc3"});
-  world.give(input::Blind{"redis: \xff\xfe"});
-  world.run(1s);
-  world.give(input::Leading{3});
-  world.run(1s);
-  world.witness.check_replays();
+  Witness witness{pool_of(1, 1)};  // no controller, because it would clean the texts
+  witness.turn(reactor::Instant{1s},
+               {input::Leading{1}, input::Hello{{"wh1"}, {{.host = {"wh1"}, .address = "wh1"}}}});
+  witness.turn(reactor::Instant{2s}, {input::Linked{{"wh1"}}});
+  witness.turn(reactor::Instant{3s},
+               {input::Unlinked{{"wh1"}, "cut \xc3"}, input::Blind{"redis: \xff\xfe"}});
+  witness.turn(reactor::Instant{4s}, {input::Leading{3}});
+  witness.check_replays();
 }
 
 TEST_CASE("director: an empty turn does nothing") {
@@ -233,20 +240,22 @@ TEST_CASE("director: an empty turn does nothing") {
 
 TEST_CASE("director: cut off and back: what its VMs used before that is no reason to move one") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.out("a"); }));
-  world.vm("a").mcores = 10;
+  world.load("a", 10);
   world.run(15s);
   REQUIRE(world.out("a"));
-  world.host("s1").cut_off = true;
-  world.vm("a").mcores = 950;
-  world.run(13s);
-  REQUIRE(world.state("s1") == HostState::silent);
-  world.reconnect("s1");
+  world.load("a", 950);
+  for (Duration late = 13s; late > 0s; late -= 900ms) {  // the samples arrive 100 ms apart
+    world.fail("s1", FaultKind::samples_late, late);
+    world.run(1s);
+    world.mend("s1", FaultKind::samples_late);
+  }
+  REQUIRE(std::ranges::count(world.path("s1"), "awake>silent") == 1);
   world.run(1min);
   CHECK(world.active("a"));
-  CHECK(world.migrations.size() == 1);
-  world.witness.check_replays();
+  CHECK(world.migrations().size() == 1);
+  world.check_replays();
 }
 
 TEST_CASE("director: Redis lost what it knew of sleeping hosts, and nobody reads their power") {
@@ -254,29 +263,33 @@ TEST_CASE("director: Redis lost what it knew of sleeping hosts, and nobody reads
   for (HostPlan& plan : settings.hosts)
     plan.wake_ways = {"wol"};
   World world{settings};
-  world.add("a", "wh1", 950);
   for (const char* name : {"s1", "s2"}) {
-    world.host(name).up = world.host(name).said_hello = world.host(name).tells_power = false;
+    world.hardware(name).asleep = true;
+    world.host(name).tells_power = false;
   }
+  world.add("a", "wh1", 950);
+  world.run_without_controller(1s);
+  world.fail("", FaultKind::redis_emptied);
+  world.mend("", FaultKind::redis_emptied);
   CHECK(world.run_until([&] { return away(world, "a"); }, 2min));
   CHECK(world.run_until([&] { return world.state("s2") == HostState::asleep; }, 1min));
-  CHECK(world.host("s2").wake_calls == 1);
-  world.witness.check_replays();
+  CHECK(world.wakes("s2") == 1);
+  world.check_replays();
 }
 
 TEST_CASE("director: a host that refuses to sleep is not the first choice for a VM") {
   World world = quiet_world();
   world.host("s1").refuses = RefusalKind::in_use;
-  world.come_up({"s1"});
+  world.come_up("s1");
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::suspend_in_use) > 0; }));
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
 }
 
 TEST_CASE("director: a host hides a VM from its samples: said once, with what to check") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
   world.vm("a").hidden = true;
   world.run(1min);

@@ -10,8 +10,8 @@ namespace {
 
 World with_waking_server() {
   World world = quiet_world();
-  world.host("s1").wake_takes = 15s;
-  world.vm("a").mcores = 900;
+  world.fail("s1", FaultKind::wake_slow, 10s);
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::waking; }));
   REQUIRE(world.leaves("a"));
   return world;
@@ -19,26 +19,26 @@ World with_waking_server() {
 
 World with_active_vm() {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
   return world;
 }
 
 bool at_peace(const World& world) {
   const auto& desk = world.seen("wh1").desk;
-  return desk.tickets_out() == 0 && desk.waiting() == 0 && world.witness.pool().migrations.empty();
+  return desk.tickets_out() == 0 && desk.waiting() == 0 && world.pool().migrations.empty();
 }
 
 /// Two VMs on server nodes that turn idle at the same time.
 World two_active(Duration copy_takes) {
-  World world = quiet_world(2);
-  world.start("c", "wh1");
-  world.vm("a").mcores = 900;
+  World world = quiet_world(2, 1, copy_takes);
+  world.add("c", "wh1");
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  world.vm("c").mcores = 900;
+  world.load("c", 900);
   REQUIRE(world.run_until([&] { return world.active("c"); }));
-  world.copy_takes = copy_takes;
-  world.vm("a").mcores = world.vm("c").mcores = 50;
+  world.load("a", 50);
+  world.load("c", 50);
   return world;
 }
 
@@ -50,8 +50,8 @@ void respect_people(World& world) {
 }
 
 std::string in_state(const World& world, VmState state) {
-  for (const auto& [id, vm] : world.vms)
-    if (world.vm_state(vm.name) == state) return vm.name;
+  for (const auto& [id, vm] : world.pool().vms)
+    if (vm.actor.state() == state) return vm.name;
   return {};
 }
 
@@ -61,34 +61,34 @@ TEST_CASE("director: stopped while its server node wakes: gone, and the host sle
   World world = with_waking_server();
   world.stop("a");
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
-  CHECK(world.migrations.empty());
-  world.witness.check_replays();
+  CHECK(world.migrations().empty());
+  world.check_replays();
 }
 
 TEST_CASE("director: stopped while it moves: gone, nothing is left of it") {
-  World world = quiet_world();
-  world.copy_takes = 10s;
-  world.vm("a").mcores = 900;
-  REQUIRE(world.run_until([&] { return world.vm("a").target.has_value(); }));
+  World world = quiet_world(2, 1, 10s);
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.run(2s);
   world.stop("a");
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::gone; }));
   CHECK(world.run_until([&] { return world.state("s1") == HostState::asleep; }));
-  CHECK(world.witness.pool().migrations.empty());
-  world.start("a", "wh1");
+  CHECK(world.pool().migrations.empty());
+  world.add("a", "wh1");
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }
 
 TEST_CASE("director: stopped while it waits for a ticket, or has one: nobody waits behind it") {
   for (const VmState when : {VmState::asking, VmState::waiting}) {
     World world = two_active(5s);
+    world.stop("b");  // wh1 falls asleep, so the VM with the ticket waits, too
     REQUIRE(world.run_until([&] { return world.seen("wh1").desk.waiting() == 1; }));
     const std::string stopped = in_state(world, when);
     const std::string other = stopped == "a" ? "c" : "a";
     world.stop(stopped);
     CHECK(world.run_until([&] { return world.parked(other); }, 60s));
     CHECK(world.run_until([&] { return at_peace(world); }, 60s));
-    world.witness.check_replays();
+    world.check_replays();
   }
 }
 
@@ -96,7 +96,7 @@ TEST_CASE("director: load comes back while it waits for a ticket: withdraws, the
   World world = two_active(30s);
   REQUIRE(world.run_until([&] { return world.seen("wh1").desk.waiting() == 1; }));
   const std::string waiting = in_state(world, VmState::asking);
-  world.vm(waiting).mcores = 900;
+  world.load(waiting, 900);
   REQUIRE(world.run_until([&] { return world.active(waiting); }, 30s));
   CHECK(world.seen("wh1").desk.waiting() == 0);
   CHECK(world.run_until([&] { return at_peace(world); }, 90s));
@@ -105,29 +105,29 @@ TEST_CASE("director: load comes back while it waits for a ticket: withdraws, the
 
 TEST_CASE("director: moved by an operator: is where libvirt says") {
   World world = with_active_vm();
+  world.come_up("s2");
   world.move("b", "s2");
-  REQUIRE(world.run_until([&] { return world.vm("b").host == HostId{"s2"}; }, 5s));
+  REQUIRE(world.run_until([&] { return world.place("b") == "s2"; }, 5s));
   world.move("a", "wh1");
   REQUIRE(world.run_until(
       [&] {
-        const auto found = world.witness.pool().vms.find(vm_id("a"));
-        return found != world.witness.pool().vms.end() &&
-               found->second.actor.host() == HostId{"wh1"};
+        const auto found = world.pool().vms.find(vm_id("a"));
+        return found != world.pool().vms.end() && found->second.actor.host() == HostId{"wh1"};
       },
       10s));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: moved by an operator while its server node wakes: it does not go there") {
   World world = with_waking_server();
+  world.come_up("s2");
   world.add("c", "s2", 900);
-  world.come_up({"s2"});
   REQUIRE(world.run_until([&] { return world.state("s2") == HostState::awake; }, 5s));
   world.move("a", "s2");
   world.run(60s);
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
   CHECK(world.active("a"));
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   CHECK(world.state("s1") == HostState::asleep);
 }
 
@@ -138,7 +138,7 @@ TEST_CASE("director: excluded: left alone from then on, also while its server no
   world.set(settings);
   world.run(60s);
   CHECK(world.vm_state("a") == VmState::unmanaged);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   settings.excluded.clear();
   world.set(settings);
   CHECK(world.run_until([&] { return world.active("a"); }));
@@ -149,8 +149,8 @@ TEST_CASE("director: a VM that can't be moved: stays, and the next one goes if w
   world.add("a", "wh1", 600);
   world.add("b", "wh1", 350);
   world.vm("a").unmovable = "has a host device";
-  REQUIRE(world.run_until([&] { return world.vm("b").host == HostId{"s1"}; }));
-  CHECK(world.vm("a").host == HostId{"wh1"});
+  REQUIRE(world.run_until([&] { return world.place("b") == "s1"; }));
+  CHECK(world.place("a") == "wh1");
   CHECK(world.vm_state("a") == VmState::unmanaged);
 }
 
@@ -160,22 +160,24 @@ TEST_CASE("director: only small VMs may go: not worth it, said once") {
   world.add("b", "wh1", 60);
   world.vm("a").unmovable = "has a host device";
   world.run(2min);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   CHECK(world.count("wh1", ReasonCode::held_back_top) == 1);
 }
 
 TEST_CASE("director: settings: a server node added: it serves") {
-  World world = quiet_world(1);
-  world.vm("a").mcores = 900;
+  World world{pool_of(1, 2)};
+  world.set(pool_of(1, 1));
+  world.add("a", "wh1", 900);
+  world.add("b", "wh1", 80);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  world.start("c", "wh1");
-  world.vm("c").mcores = 900;
+  world.add("c", "wh1");
+  world.load("c", 900);
   world.run(30s);
-  CHECK(world.vm("c").host == HostId{"wh1"});
+  CHECK(world.place("c") == "wh1");
   world.set(pool_of(1, 2));
   CHECK(world.run_until([&] { return world.active("c"); }));
-  CHECK(world.vm("c").host == HostId{"s2"});
-  world.witness.check_replays();
+  CHECK(world.place("c") == "s2");
+  world.check_replays();
 }
 
 TEST_CASE("director: settings: a server node taken out while in use: forgotten once it is empty") {
@@ -184,52 +186,50 @@ TEST_CASE("director: settings: a server node taken out while in use: forgotten o
   std::erase_if(settings.hosts, [](const HostPlan& plan) { return plan.name.text == "s1"; });
   world.set(settings);
   world.run(30s);
-  CHECK(world.witness.pool().hosts.contains({"s1"}));
-  world.vm("a").mcores = 50;
+  CHECK(world.pool().hosts.contains({"s1"}));
+  world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   world.run(1s);
-  CHECK_FALSE(world.witness.pool().hosts.contains({"s1"}));
-  world.witness.check_replays();
+  CHECK_FALSE(world.pool().hosts.contains({"s1"}));
+  world.check_replays();
 }
 
 TEST_CASE("director: settings: the warehouse a VM waits at is taken out: it asks another one") {
-  World world{pool_of(2, 3)};
-  world.host("wh1").capacity = {8'000};
+  World world{pool_of(2, 3), 60s};
+  world.hardware("wh1").cores = 8;
   for (int i = 1; i <= 3; ++i)
     world.add("v" + std::to_string(i), "s" + std::to_string(i), 900);
   REQUIRE(world.run_until([&] { return world.active("v3"); }));
-  world.copy_takes = 60s;
-  for (auto& [id, vm] : world.vms)
-    vm.mcores = 50;
+  world.load_all(50);
   REQUIRE(world.run_until([&] { return world.seen("wh1").desk.waiting() > 0; }, 60s));
   Settings settings = pool_of(2, 3);
   settings.hosts.erase(settings.hosts.begin());
   world.set(settings);
   const std::string waiting = in_state(world, VmState::asking);
-  CHECK(world.run_until([&] { return world.vm(waiting).host == HostId{"wh2"}; }, 5min));
-  world.witness.check_replays();
+  CHECK(world.run_until([&] { return world.place(waiting) == "wh2"; }, 5min));
+  world.check_replays();
 }
 
 TEST_CASE("director: settings: a lower threshold counts at once") {
   World world = quiet_world();
-  world.vm("a").mcores = 500;
+  world.load("a", 500);
   world.run(30s);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   Settings settings = pool_of(1, 2);
   settings.distribution_threshold_pct = 50;
   settings.admission_margin_pct = 5;
   world.set(settings);
-  CHECK(world.run_until([&] { return world.vm("a").host == HostId{"s1"}; }, 60s));
+  CHECK(world.run_until([&] { return world.place("a") == "s1"; }, 60s));
 }
 
 TEST_CASE("director: paused by an operator: nothing moves and no host sleeps until it is over") {
   World world = quiet_world();
-  const auto state = [&] { return world.witness.director().pool_state(); };
-  world.give(input::PauseAsked{true, world.now + 5min});
-  world.vm("a").mcores = 900;
+  const auto state = [&] { return world.director().pool_state(); };
+  world.give(input::PauseAsked{true, world.now() + 5min});
+  world.load("a", 900);
   world.run(4min);
   CHECK(state() == PoolState::paused);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   CHECK(world.run_until([&] { return world.active("a"); }, 3min));
   CHECK(state() == PoolState::leading);
   world.give(input::PauseAsked{});
@@ -238,7 +238,7 @@ TEST_CASE("director: paused by an operator: nothing moves and no host sleeps unt
   world.give(input::PauseAsked{false, {}});
   world.run(1s);
   CHECK(state() == PoolState::leading);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: nemuri migrate: wakes the host, and the VM stays there longer than others") {
@@ -247,20 +247,20 @@ TEST_CASE("director: nemuri migrate: wakes the host, and the VM stays there long
   world.give(input::MoveAsked{vm_id("b"), {"s1"}});
   REQUIRE(world.run_until([&] { return world.out("b"); }));
   world.run(9min);
-  CHECK(world.vm("b").host == HostId{"s1"});
+  CHECK(world.place("b") == "s1");
   CHECK(world.run_until([&] { return world.parked("b"); }));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("director: nemuri wake: a host that would sleep now stays awake for a while") {
   World world = with_active_vm();
   respect_people(world);
-  const std::string host = world.vm("a").host.text;
+  const std::string host = world.place("a");
   world.give(input::HostWanted{{host}});
-  world.vm("a").mcores = 50;
+  world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   world.run(1min);
   CHECK(world.state(host) == HostState::awake);
   CHECK(world.run_until([&] { return world.state(host) == HostState::asleep; }, 15min));
-  world.witness.check_replays();
+  world.check_replays();
 }

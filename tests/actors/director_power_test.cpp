@@ -29,10 +29,18 @@ bool all_asleep(const World& world, int servers) {
 
 std::vector<std::string> asleep_or_on_the_way(const World& world) {
   std::vector<std::string> out;
-  for (const auto& [id, host] : world.witness.pool().hosts)
+  for (const auto& [id, host] : world.pool().hosts)
     if (host.actor.state() != HostState::awake && host.actor.state() != HostState::silent)
       out.push_back(id.text);
   return out;
+}
+
+/// s1 loses power while it sleeps.
+void boots_when_woken(World& world) {
+  REQUIRE(world.run_until([&] { return world.wakes("s1") > 0; }, 60s));
+  world.fail("s1", FaultKind::host_crash);
+  world.run(5s);
+  world.mend("s1", FaultKind::host_crash);
 }
 
 }  // namespace
@@ -57,9 +65,9 @@ TEST_CASE("drill: a fresh pool: each empty host shows that it wakes, one at a ti
     CHECK(world.count(host, ReasonCode::drill_passed) == 1);
     CHECK(world.seen(host).record.woken() == 1);
     CHECK(world.seen(host).record.sleeps() == 2);
-    CHECK(world.kept_records.at({host}).woken() == 1);
+    CHECK(world.kept_record(host).woken() == 1);
   }
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("drill: what is kept of an earlier controller counts: no drill") {
@@ -70,16 +78,18 @@ TEST_CASE("drill: what is kept of an earlier controller counts: no drill") {
                world.count("s2", ReasonCode::drill_passed) == 1;
       },
       5min));
-  World next = with_vm(proving(2));
-  next.kept_records = world.kept_records;
-  REQUIRE(next.run_until([&] { return all_asleep(next, 2); }, 60s));
-  CHECK(next.count("s1", ReasonCode::host_drilled) == 0);
-  CHECK(next.count("s2", ReasonCode::host_drilled) == 0);
+  world.run_without_controller(1s);
+  for (const char* host : {"s1", "s2"})
+    world.sim().resume(world.host_at(host));
+  world.run_without_controller(10s);
+  REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
+  CHECK(world.count("s1", ReasonCode::host_drilled) == 0);
+  CHECK(world.count("s2", ReasonCode::host_drilled) == 0);
 }
 
 TEST_CASE("drill: it does not wake: faulty, and never put to sleep for good; the next one's turn") {
   World world = with_vm(proving(2));
-  world.host("s1").wakes = false;
+  world.fail("s1", FaultKind::wake_never);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::faulty; }, 10min));
   CHECK(world.seen("s1").record.reliability_pct() == 0);
   REQUIRE(world.run_until(
@@ -93,9 +103,9 @@ TEST_CASE("drill: it does not wake: faulty, and never put to sleep for good; the
 TEST_CASE("drill: a VM that needs the host meanwhile: it is woken for it, which proves as much") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
-  CHECK(world.seen("s1").record.proven(world.now, world.settings().power));
+  CHECK(world.seen("s1").record.proven(world.now(), world.settings().power));
 }
 
 TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who can't says why") {
@@ -109,7 +119,7 @@ TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who 
   CHECK(world.state("s1") == HostState::waking);
   CHECK(world.count("wh1", ReasonCode::drill_impossible) == 1);
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 60s));
-  world.give(input::DrillAsked{Drills::empty_hosts(world.witness.pool())});
+  world.give(input::DrillAsked{Drills::empty_hosts(world.pool())});
   REQUIRE(world.run_until(
       [&] {
         return world.count("s1", ReasonCode::drill_passed) == 2 &&
@@ -121,9 +131,9 @@ TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who 
 TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled again at once") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
-  ++world.host("s1").boots;
+  boots_when_woken(world);
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::drill_failed) == 1; }, 60s));
-  CHECK_FALSE(world.seen("s1").record.proven(world.now, world.settings().power));
+  CHECK_FALSE(world.seen("s1").record.proven(world.now(), world.settings().power));
   world.run(world.settings().power.backoff_longest - 1s);
   CHECK(world.count("s1", ReasonCode::host_drilled) == 1);
   CHECK(world.state("s1") == HostState::awake);
@@ -136,7 +146,7 @@ TEST_CASE("dead man: an order to sleep says when the host's own clock wakes it")
     settings.power.dead_man = dead_man;
     World world = with_vm(settings);
     REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
-    CHECK(world.host("s1").wake_after ==
+    CHECK(world.orders("s1").front().order.wake_after ==
           (dead_man == Duration{0} ? std::nullopt : std::optional{dead_man}));
   }
 }
@@ -160,12 +170,12 @@ TEST_CASE("reserve: so many empty server nodes stay awake, and are woken again w
   CHECK(awake_and_empty() == 1);
   world.run(5min);
   CHECK(awake_and_empty() == 1);
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
-  CHECK(world.vm("a").host == HostId{"s1"});
+  CHECK(world.place("a") == "s1");
   REQUIRE(world.run_until([&] { return awake_and_empty() == 1; }, 60s));
   CHECK(world.count("s2", ReasonCode::reserve_wanted) == 1);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("never_sleep: by name or label, whatever may_sleep says") {
@@ -184,13 +194,13 @@ TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs
   world.add("a", "wh1", 100);
   world.add("b", "wh1", 80);
   REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
-  const std::int64_t before = world.host("s1").wake_calls;
+  const auto before = world.wakes("s1");
   world.give(input::MaintenanceAsked{{"s1"}, true});
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
-  CHECK(world.vm("a").host == HostId{"s2"});
-  CHECK(world.host("s1").wake_calls == before);
-  world.witness.check_replays();
+  CHECK(world.place("a") == "s2");
+  CHECK(world.wakes("s1") == before);
+  world.check_replays();
 }
 
 TEST_CASE(
@@ -200,19 +210,18 @@ TEST_CASE(
   World world{settings};
   world.add("a", "wh1", 100);
   REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
-  WorldHost& host = world.host("wh1");
-  host.tells_power = false;
+  world.host("wh1").tells_power = false;
   SUBCASE("in maintenance") {
     world.give(input::MaintenanceAsked{{"wh1"}, true});
     REQUIRE(world.run_until([&] { return world.out("a"); }, 120s));
-    host.up = host.wakes = false;
+    world.fail("wh1", FaultKind::host_crash);
     world.run(120s);
-    CHECK(host.wake_calls == 0);
+    CHECK(world.wakes("wh1") == 0);
   }
   SUBCASE("otherwise it is") {
-    host.up = host.wakes = false;
+    world.fail("wh1", FaultKind::host_crash);
     world.run(120s);
-    CHECK(host.wake_calls > 0);
+    CHECK(world.wakes("wh1") > 0);
   }
 }
 
@@ -225,11 +234,11 @@ TEST_CASE("maintenance: the host's VMs leave, none comes, and it stays awake unt
   REQUIRE(world.run_until([&] { return world.out("a") && world.out("b"); }, 120s));
   world.run(60s);
   CHECK(world.state("wh1") == HostState::awake);
-  CHECK(world.vm("a").host != HostId{"wh1"});
-  CHECK(world.vm("b").host != HostId{"wh1"});
+  CHECK(world.place("a") != "wh1");
+  CHECK(world.place("b") != "wh1");
   world.give(input::MaintenanceAsked{{"wh1"}, false});
   CHECK(world.run_until([&] { return !world.out("a") && !world.out("b"); }, 120s));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("a host that other machines need never sleeps, unless conf.yaml says so by name") {
@@ -254,21 +263,18 @@ TEST_CASE(
   world.add("b", "wh1", 80);
   SUBCASE("in conf.yaml's order") {
     REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
-    world.vm("a").mcores = 950;
+    world.load("a", 950);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
-    CHECK(world.vm("a").host == HostId{"s1"});
+    CHECK(world.place("a") == "s1");
   }
   SUBCASE("unreliable ones last") {
     HostRecord bad;
     bad.failed(settings.hosts[1], 0);
-    world.kept_records[{"s1"}] = bad;
-    World other{settings};
-    other.kept_records = world.kept_records;
-    other.add("a", "wh1", 100);
-    REQUIRE(other.run_until([&] { return all_asleep(other, 2); }, 60s));
-    other.vm("a").mcores = 950;
-    REQUIRE(other.run_until([&] { return other.out("a"); }, 60s));
-    CHECK(other.vm("a").host == HostId{"s2"});
+    world.models().stream().keep_record({"s1"}, bad.kept({}), [](const auto&) {});
+    REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
+    world.load("a", 950);
+    REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
+    CHECK(world.place("a") == "s2");
   }
   SUBCASE("rotate") {
     settings.power.rotate = true;
@@ -276,10 +282,10 @@ TEST_CASE(
     other.add("a", "wh1", 100);
     REQUIRE(other.run_until([&] { return all_asleep(other, 2); }, 60s));
     for (const char* expected : {"s1", "s2", "s1"}) {
-      other.vm("a").mcores = 950;
+      other.load("a", 950);
       REQUIRE(other.run_until([&] { return other.out("a"); }, 60s));
-      CHECK(other.vm("a").host == HostId{expected});
-      other.vm("a").mcores = 100;
+      CHECK(other.place("a") == expected);
+      other.load("a", 100);
       REQUIRE(other.run_until([&] { return all_asleep(other, 2); }, 5min));
     }
   }
@@ -288,8 +294,8 @@ TEST_CASE(
 TEST_CASE("wake: it comes up in another boot: said, as it lost what it had in memory") {
   World world = with_vm(pool_of(1, 1));
   REQUIRE(world.run_until([&] { return all_asleep(world, 1); }, 60s));
-  ++world.host("s1").boots;
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
+  boots_when_woken(world);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
   CHECK(world.count("s1", ReasonCode::came_up_anew) == 1);
 }

@@ -21,7 +21,7 @@ World choosy_world(const std::vector<std::string>& able) {
 }
 
 bool called(const World& world, const std::string& target) {
-  return std::ranges::any_of(world.migrations, [&](const effect::Migrate& effect) {
+  return std::ranges::any_of(world.migrations(), [&](const effect::Migrate& effect) {
     return effect.call.target == HostId{target};
   });
 }
@@ -30,27 +30,27 @@ bool called(const World& world, const std::string& target) {
 
 TEST_CASE("preflight: a host that can't take the VM: no candidate, the next one serves") {
   World world = choosy_world({"s2"});
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
   CHECK_FALSE(called(world, "s1"));
-  CHECK(world.host("s1").wake_calls == 0);
-  world.witness.check_replays();
+  CHECK(world.wakes("s1") == 0);
+  world.check_replays();
 }
 
 TEST_CASE("preflight: no host can take it: unmanaged with the reason; others go on") {
   World world = choosy_world({});
   CHECK(world.vm_state("a") == VmState::unmanaged);
   CHECK(world.count("a", ReasonCode::no_host_can_take) == 1);
-  world.vm("b").mcores = 900;
+  world.load("b", 900);
   REQUIRE(world.run_until([&] { return world.active("b"); }));
-  CHECK(world.vm("a").host == HostId{"wh1"});
-  world.witness.check_replays();
+  CHECK(world.place("a") == "wh1");
+  world.check_replays();
 }
 
 TEST_CASE("preflight: unmanaged: the line says how to mend it") {
   World world = choosy_world({});
-  const auto& changes = world.witness.changes();
+  const auto& changes = world.changes();
   const auto line = std::ranges::find_if(changes, [](const Change& change) {
     return change.reason.code == ReasonCode::no_host_can_take;
   });
@@ -66,24 +66,24 @@ TEST_CASE("preflight: a domain of its name runs on a host: no candidate, till it
   settings.vms_per_server_node = 2;
   World world{settings};
   world.add("a", "wh1", 950);
+  world.sim().add_vm(vm_id("other"), {.name = "a", .memory = {2 << 20}});
   world.add("other", "s1", 700);
-  world.vm("other").name = "a";
   world.run(1min);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
   CHECK(world.parked("a"));
   CHECK(world.count("wh1", ReasonCode::no_host_free) == 1);
   world.stop("other");
   CHECK(world.run_until([&] { return world.active("a"); }));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("preflight: mended on a host: managed again") {
   World world = choosy_world({});
   world.host("s1").machines = {"pc", "q35"};
-  world.vm("b").mcores = 900;  // wakes s1, which is surveyed anew
+  world.load("b", 900);  // wakes s1, which is surveyed anew
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   CHECK(world.count("a", ReasonCode::movable_again) == 1);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("preflight: the host says no only once it is awake: another is taken, nothing is tried") {
@@ -94,24 +94,24 @@ TEST_CASE("preflight: the host says no only once it is awake: another is taken, 
   world.host("s2").machines = {"pc", "q35"};  // a new QEMU, which it will tell of when it is up
   world.run(1s);
   CHECK(world.vm_state("a") == VmState::unmanaged);  // by what both said before they slept
-  world.come_up({"s2"});
+  world.come_up("s2");
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  CHECK(world.vm("a").host == HostId{"s2"});
+  CHECK(world.place("a") == "s2");
   CHECK_FALSE(called(world, "s1"));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("preflight: a host that does not answer: the move waits, and not for long") {
   World world = quiet_world();
-  world.host("s1").survey_takes.reset();
-  world.vm("a").mcores = 900;
+  world.host("s1").answers_surveys = false;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
-  const reactor::Instant awake = world.now;
-  REQUIRE(world.run_until([&] { return !world.migrations.empty(); }));
-  CHECK(world.now - awake <= world.settings().migration.preflight_wait + 200ms);
-  world.witness.check_replays();
+  const reactor::Instant awake = world.now();
+  REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
+  CHECK(world.now() - awake <= world.settings().migration.preflight_wait + 200ms);
+  world.check_replays();
 }
 
 TEST_CASE("preflight: the way back: a warehouse that can't take the VM is not asked") {
@@ -121,11 +121,11 @@ TEST_CASE("preflight: the way back: a warehouse that can't take the VM is not as
   for (const char* host : {"wh2", "s1"})
     world.host(host).machines = {"pc", "q35"};
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  world.vm("a").mcores = 100;
+  world.load("a", 100);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  CHECK(world.vm("a").host == HostId{"wh2"});
+  CHECK(world.place("a") == "wh2");
   CHECK_FALSE(called(world, "wh1"));
-  world.witness.check_replays();
+  world.check_replays();
 }

@@ -10,7 +10,7 @@ namespace {
 
 /// What the answer says about this VM or host.
 std::string why(const World& world, const std::string& name, const std::string& about) {
-  const auto answer = explanation_of(world.now, world.witness.director(), name);
+  const auto answer = explanation_of(world.now(), world.director(), name);
   REQUIRE(answer.ok());
   for (const auto& line : answer.value()["lines"])
     if (line["about"] == about) return line["why"];
@@ -28,7 +28,7 @@ TEST_CASE("explanation: a host: who needs it, and what keeps each VM there") {
 
 TEST_CASE("explanation: a host that is silent: said of it, and of its VMs") {
   World world = quiet_world();
-  world.host("wh1").answers = false;
+  world.fail("wh1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 10s));
   CHECK(why(world, "wh1", "now").find("does not answer; check the host") == 0);
   CHECK(why(world, "wh1", "a") == "its host wh1 does not answer");
@@ -39,15 +39,14 @@ TEST_CASE("explanation: a VM: each host, and what it lacks") {
   World world = quiet_world();
   CHECK(why(world, vm_id("a").text(), "wh1") == "runs here");
   CHECK(why(world, "a", "s1") == "has room, and is asleep");
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
-  CHECK(why(world, "b", world.vm("a").host.text).find("takes at most 1 VM") != std::string::npos);
+  CHECK(why(world, "b", world.place("a")).find("takes at most 1 VM") != std::string::npos);
 }
 
 TEST_CASE("explanation: a VM whose migration broke: what happened, and no other hosts") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
-  REQUIRE(world.run_until([&] { return world.vm("a").stage == WorldVm::resumed; }));
+  world.load("a", 900);
   world.break_postcopy("a");
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::stranded; }, 2min));
   CHECK(why(world, "a", "now").find("broke") != std::string::npos);
@@ -56,5 +55,5 @@ TEST_CASE("explanation: a VM whose migration broke: what happened, and no other 
 
 TEST_CASE("explanation: a name of nobody, or of two: refused") {
   World world = quiet_world();
-  CHECK_FALSE(explanation_of(world.now, world.witness.director(), "nobody").ok());
+  CHECK_FALSE(explanation_of(world.now(), world.director(), "nobody").ok());
 }

@@ -29,16 +29,15 @@ Json changed(Json json, const char* key, Json value) {
 /// A snapshot of a pool in the middle of all kinds of things.
 const Json& real_snapshot() {
   static const Json kSnapshot = [] {
-    World world = quiet_world(3, 2);
-    world.start("c", "wh1");
-    world.vm("a").mcores = 900;
+    World world = quiet_world(3, 2, 60s);
+    world.add("c", "wh1");
+    world.load("a", 900);
     REQUIRE(world.run_until([&] { return world.active("a"); }));
-    world.copy_takes = 60s;
-    world.vm("c").mcores = 900;
-    REQUIRE(world.run_until([&] { return world.vm("c").target.has_value(); }));
-    world.vm("a").mcores = 100;
+    world.load("c", 900);
+    REQUIRE(world.run_until([&] { return world.migrating("c"); }));
+    world.load("a", 100);
     REQUIRE(world.run_until([&] { return world.leaves("a"); }, 60s));
-    return Json::parse(world.witness.director().snapshot());
+    return Json::parse(world.director().snapshot());
   }();
   return kSnapshot;
 }

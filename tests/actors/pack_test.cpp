@@ -3,7 +3,7 @@
 
 #include "actors/policy/rooms.h"
 #include "tests/actors/bench.h"
-#include "tests/actors/world.h"
+#include "tests/actors/fixture.h"
 
 namespace {
 
@@ -168,23 +168,21 @@ TEST_CASE("pack: a pool of equal hosts: together at night, on more hosts by day"
   for (int i = 1; i <= 6; ++i)
     world.add("v" + std::to_string(i), "h" + std::to_string(1 + i % 3), 50);
   const auto awake = [&] {
-    return std::ranges::count_if(world.witness.pool().hosts, [](const auto& host) {
+    return std::ranges::count_if(world.pool().hosts, [](const auto& host) {
       return host.second.actor.state() == HostState::awake;
     });
   };
   REQUIRE(world.run_until([&] { return awake() == 1; }));
-  for (auto& [id, vm] : world.vms)
-    vm.mcores = 200;
+  world.load_all(200);
   REQUIRE(world.run_until([&] { return awake() == 2; }));
   world.run(2min);
-  const std::size_t moves = world.migrations.size();
+  const std::size_t moves = world.migrations().size();
   world.run(5min);
   CHECK(awake() == 2);
-  CHECK(world.migrations.size() <= moves);
-  for (auto& [id, vm] : world.vms)
-    vm.mcores = 50;
+  CHECK(world.migrations().size() <= moves);
+  world.load_all(50);
   CHECK(world.run_until([&] { return awake() == 1; }));
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("pack: power.spare keeps room awake for the VMs of failed hosts") {
@@ -205,13 +203,13 @@ TEST_CASE("pack: power.spare keeps room awake for the VMs of failed hosts") {
   world.add("a", "h1", 50);
   world.add("b", second_host, 50);
   world.run(5min);
-  const auto awake = std::ranges::count_if(world.witness.pool().hosts, [](const auto& host) {
+  const auto awake = std::ranges::count_if(world.pool().hosts, [](const auto& host) {
     return host.second.actor.state() == HostState::awake;
   });
   CHECK(awake == 1 + settings.power.spare);
-  CHECK(world.vm("a").host == kFirst);
-  CHECK(world.vm("b").host == HostId{second_host});
-  world.witness.check_replays();
+  CHECK(world.place("a") == "h1");
+  CHECK(world.place("b") == second_host);
+  world.check_replays();
 }
 
 TEST_CASE("pack: power.spare does not split a VM over the free memory of two hosts") {
@@ -236,20 +234,19 @@ TEST_CASE("pack: a rule that cannot be kept: said once, and replayed from any st
   for (const char* name : {"v1", "v2", "v3"})
     world.add(name, "h1", 50);
   const auto said = [&] {
-    return std::ranges::count_if(world.witness.changes(), [](const Change& change) {
+    return std::ranges::count_if(world.changes(), [](const Change& change) {
       return change.reason.code == ReasonCode::rule_stays_broken;
     });
   };
   world.run(3min);
   const auto before = said();
   CHECK(before > 0);
-  world.witness.keep_state(world.now);
   world.give(input::Blind{"Redis is gone"});
   world.run(10s);
   world.give(input::Leading{2});
   world.run(1min);
   CHECK(said() == before);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE(

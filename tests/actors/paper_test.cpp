@@ -11,7 +11,7 @@ namespace {
 
 World with_active_vm() {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
   return world;
 }
@@ -22,19 +22,19 @@ World with_active_vm() {
 // operating system of the node to invoke the pm-suspend command."
 TEST_CASE("paper: all VMs removed from a host: it is suspended") {
   World world = with_active_vm();
-  world.vm("a").mcores = 50;
+  world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   world.run(200ms);
   CHECK(world.state("s1") == HostState::suspending);
-  CHECK(world.run_until([&] { return !world.host("s1").up; }, 5s));
+  CHECK(world.run_until([&] { return !world.up("s1"); }, 5s));
 }
 
 // §III-B: "When a suspended host node is required to run a VM, VM Controller requests the firmware
 // of the host node to wake it up". nemuri: by whatever way conf.yaml names for it.
 TEST_CASE("paper: a suspended host is required to run a VM: woken out-of-band") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
-  CHECK(world.run_until([&] { return world.host("s1").wake_calls == 1; }, 15s));
+  world.load("a", 900);
+  CHECK(world.run_until([&] { return world.wakes("s1") == 1; }, 15s));
 }
 
 // §III-B: "Actively-running VMs are assigned onto Server Nodes, and idle VMs are packed into
@@ -43,24 +43,25 @@ TEST_CASE("paper: idle VMs end on the warehouse node, active ones on server node
   World world{pool_of(1, 3)};
   for (const char* vm : {"a", "b", "c", "d"})
     world.add(vm, "wh1", 20);
-  world.vm("a").mcores = world.vm("b").mcores = 800;
+  world.load("a", 800);
+  world.load("b", 800);
   REQUIRE(world.run_until([&] { return world.active("a") || world.active("b"); }));
   world.run(2min);
-  const HostId warehouse{"wh1"};
-  CHECK((world.vm("a").host == warehouse) != (world.vm("b").host == warehouse));
-  CHECK(world.vm("c").host == warehouse);
-  CHECK(world.vm("d").host == warehouse);
+  const std::string warehouse{"wh1"};
+  CHECK((world.place("a") == warehouse) != (world.place("b") == warehouse));
+  CHECK(world.place("c") == warehouse);
+  CHECK(world.place("d") == warehouse);
 }
 
 // §III-C: "An active VM is exclusively assigned to a Server Node; on the other hand, idle VMs share
 // a Warehouse Node."
 TEST_CASE("paper: an active VM has its server node to itself") {
   World world = with_active_vm();
-  world.start("c", "wh1");
-  world.vm("c").mcores = 900;
+  world.add("c", "wh1");
+  world.load("c", 900);
   REQUIRE(world.run_until([&] { return world.active("c"); }));
-  CHECK(world.vm("a").host == HostId{"s1"});
-  CHECK(world.vm("c").host == HostId{"s2"});
+  CHECK(world.place("a") == "s1");
+  CHECK(world.place("c") == "s2");
 }
 
 // §III-C, Distribution Phase: "When the latest 10-seconds CPU load average of a Warehouse Node
@@ -68,30 +69,30 @@ TEST_CASE("paper: an active VM has its server node to itself") {
 // Node."
 TEST_CASE("paper: distribution: the average of ten seconds reaches 90 %, not a peak") {
   World world = quiet_world();
-  world.vm("a").mcores = 800;  // with b's 80: 88 %
+  world.load("a", 800);  // with b's 80: 88 %
   world.run(30s);
-  CHECK(world.migrations.empty());
-  world.vm("a").mcores = 900;
+  CHECK(world.migrations().empty());
+  world.load("a", 900);
   world.run(1s);
-  world.vm("a").mcores = 700;
+  world.load("a", 700);
   world.run(30s);
-  CHECK(world.migrations.empty());
-  world.vm("a").mcores = 850;
-  const auto began = world.now;
+  CHECK(world.migrations().empty());
+  world.load("a", 850);
+  const auto began = world.now();
   REQUIRE(world.run_until([&] { return world.leaves("a"); }));
-  CHECK(world.now - began > 5s);
-  CHECK(world.now - began <= 11s);
+  CHECK(world.now() - began > 5s);
+  CHECK(world.now() - began <= 11s);
 }
 
 // §III-C: "Therefore, simply, we pick up the VM that is probably in a 'race-to-halt' state."
 TEST_CASE("paper: distribution: the most CPU-consuming VM is the one that goes") {
   World world = quiet_world();
-  world.vm("b").mcores = 520;
-  world.vm("a").mcores = 480;
-  REQUIRE(world.run_until([&] { return !world.migrations.empty(); }));
-  CHECK(world.migrations[0].call.vm == vm_id("b"));
+  world.load("b", 520);
+  world.load("a", 480);
+  REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
+  CHECK(world.migrations()[0].call.vm == vm_id("b"));
   world.run(60s);
-  CHECK(world.migrations.size() == 1);
+  CHECK(world.migrations().size() == 1);
 }
 
 // §III-C: "A target Server Node is selected from sleeping Server Nodes, and then resumed to accept
@@ -100,10 +101,10 @@ TEST_CASE("paper: distribution: the most CPU-consuming VM is the one that goes")
 TEST_CASE(
     "paper: distribution: to a sleeping server node, resumed first; an awake empty one wins") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
-  REQUIRE(world.run_until([&] { return !world.migrations.empty(); }));
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   CHECK(world.state("s1") == HostState::awake);
-  CHECK(world.host("s1").wake_calls == 1);
+  CHECK(world.wakes("s1") == 1);
 
   World other{[] {
     Settings settings = pool_of(1, 2);
@@ -113,9 +114,9 @@ TEST_CASE(
   other.add("a", "wh1", 10);
   REQUIRE(other.run_until([&] { return other.state("s1") == HostState::asleep; }));
   REQUIRE(other.run_until([&] { return other.parked("a"); }));
-  other.vm("a").mcores = 950;
-  REQUIRE(other.run_until([&] { return !other.migrations.empty(); }));
-  CHECK(other.migrations[0].call.target == HostId{"s2"});
+  other.load("a", 950);
+  REQUIRE(other.run_until([&] { return !other.migrations().empty(); }));
+  CHECK(other.migrations()[0].call.target == HostId{"s2"});
 }
 
 // §III-C: "Finally, if there are no VMs on the Warehouse Node, the consolidation system suspends
@@ -123,9 +124,9 @@ TEST_CASE(
 TEST_CASE("paper: distribution: a warehouse node without VMs is suspended too") {
   World world = quiet_world();
   world.stop("b");
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::asleep; }));
-  CHECK(world.vm("a").host == HostId{"s1"});
+  CHECK(world.place("a") == "s1");
 }
 
 // §III-C, Consolidation Phase: "The system does not move the migrated VM for at least 20 seconds
@@ -133,28 +134,28 @@ TEST_CASE("paper: distribution: a warehouse node without VMs is suspended too") 
 // that a VM that came back is not sent away at once either.
 TEST_CASE("paper: consolidation: not moved for twenty seconds after its migration ended") {
   World world = quiet_world();
-  world.vm("a").mcores = 900;
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.out("a"); }));
-  world.vm("a").mcores = 10;
-  const auto arrived = world.now;
+  world.load("a", 10);
+  const auto arrived = world.now();
   REQUIRE(world.run_until([&] { return world.leaves("a"); }));
-  CHECK(world.now - arrived >= 20s);
-  CHECK(world.now - arrived <= 22s);
+  CHECK(world.now() - arrived >= 20s);
+  CHECK(world.now() - arrived <= 22s);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  world.vm("a").mcores = 950;
-  const auto returned = world.now;
+  world.load("a", 950);
+  const auto returned = world.now();
   REQUIRE(world.run_until([&] { return world.leaves("a"); }));
-  CHECK(world.now - returned >= 20s);
+  CHECK(world.now() - returned >= 20s);
 }
 
 // §III-C: "After that, the resource monitoring daemon of the VM is started to periodically check
 // whether the latest CPU load average of the VM is under a return threshold value (50%)."
 TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it") {
   World world = with_active_vm();
-  world.vm("a").mcores = 500;
+  world.load("a", 500);
   world.run(60s);
   CHECK(world.active("a"));
-  world.vm("a").mcores = 480;
+  world.load("a", 480);
   CHECK(world.run_until([&] { return world.parked("a"); }, 30s));
 }
 
@@ -163,19 +164,14 @@ TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it")
 TEST_CASE("paper: consolidation: only to a warehouse node with enough CPU and memory") {
   for (const bool cpu : {true, false}) {
     World world = with_active_vm();
-    world.start("c", "wh1");
-    if (cpu) {
-      world.vm("c").mcores = 600;
-    } else {
-      world.vm("c").memory = {15LL << 20};
-    }
+    world.add("c", "wh1", cpu ? 600 : 50, cpu ? 2 : 15);
     world.run(15s);
-    world.vm("a").mcores = 300;
+    world.load("a", 300);
     world.run(60s);
-    CHECK(world.vm("a").host == HostId{"s1"});
+    CHECK(world.place("a") == "s1");
     CHECK(world.count("a", ReasonCode::nowhere_to_go) > 0);
     world.stop("c");
-    CHECK(world.run_until([&] { return world.vm("a").host == HostId{"wh1"}; }, 60s));
+    CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 60s));
   }
 }
 
@@ -183,30 +179,29 @@ TEST_CASE("paper: consolidation: only to a warehouse node with enough CPU and me
 TEST_CASE("paper: consolidation: a suspended warehouse node is resumed for it") {
   World world = quiet_world();
   world.stop("b");
-  world.vm("a").mcores = 950;
+  world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::asleep; }));
-  world.vm("a").mcores = 50;
-  REQUIRE(world.run_until([&] { return world.vm("a").host == HostId{"wh1"}; }, 60s));
-  CHECK(world.host("wh1").wake_calls == 1);
+  world.load("a", 50);
+  REQUIRE(world.run_until([&] { return world.place("a") == "wh1"; }, 60s));
+  CHECK(world.wakes("wh1") == 1);
 }
 
 // §III-C: "An admission ticket to a Warehouse Node is given to the VM on a 'first come, first
 // served' basis, in order to serialize migrations to the Warehouse Node."
 TEST_CASE("paper: consolidation: tickets: first come, first served, one migration at a time") {
-  World world{pool_of(1, 4)};
-  world.host("wh1").capacity = {8'000};
-  world.copy_takes = 15s;
+  World world{pool_of(1, 4), 15s};
+  world.hardware("wh1").cores = 8;
   for (int i = 1; i <= 4; ++i)
     world.add("v" + std::to_string(i), "s" + std::to_string(i), 900);
   world.run(20s);
   for (const char* vm : {"v3", "v1", "v4", "v2"}) {
-    world.vm(vm).mcores = 50;
+    world.load(vm, 50);
     world.run(2s);
   }
-  REQUIRE(world.run_until([&] { return world.parked("v2") && world.migrations.size() == 4; }));
+  REQUIRE(world.run_until([&] { return world.parked("v2") && world.migrations().size() == 4; }));
   std::vector<std::string> order;
-  for (const auto& migration : world.migrations)
-    order.push_back(world.vms.at(migration.call.vm).name);
+  for (const auto& migration : world.migrations())
+    order.push_back(world.pool().vms.at(migration.call.vm).name);
   CHECK(order == std::vector<std::string>{"v3", "v1", "v4", "v2"});
 }
 
@@ -214,25 +209,25 @@ TEST_CASE("paper: consolidation: tickets: first come, first served, one migratio
 // and tries the above steps again."
 TEST_CASE("paper: consolidation: no room: remains, and asks again at one second intervals") {
   World world = with_active_vm();
-  world.vm("b").mcores = 700;
+  world.load("b", 700);
   world.run(15s);
-  world.vm("a").mcores = 300;
+  world.load("a", 300);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::nowhere_to_go) == 1; }));
   int asking = 0;
   for (int turn = 0; turn < 100; ++turn) {
     world.run(100ms);
-    const auto asks_at = world.witness.pool().vms.at(vm_id("a")).actor.asks_at();
-    asking += asks_at && *asks_at <= world.now + 100ms ? 1 : 0;
+    const auto asks_at = world.pool().vms.at(vm_id("a")).actor.asks_at();
+    asking += asks_at && *asks_at <= world.now() + 100ms ? 1 : 0;
   }
   CHECK(asking == 10);
-  CHECK(world.vm("a").host == HostId{"s1"});
+  CHECK(world.place("a") == "s1");
 }
 
 // §III-C: "It should be noted that the algorithm is currently based on only CPU usage statistics,
 // not including disk and network I/O data." design.md keeps to that.
 TEST_CASE("paper: only CPU decides") {
   World world = quiet_world();
-  world.vm("a").memory = {8LL << 20};
+  world.add("c", "wh1", 50, 8);
   world.run(60s);
-  CHECK(world.migrations.empty());
+  CHECK(world.migrations().empty());
 }

@@ -1,7 +1,7 @@
 // The pools of these tests: hosts of one core each, as the paper's figures want them.
 #pragma once
 
-#include "tests/actors/world.h"
+#include "tests/actors/fixture.h"
 
 inline actors::Settings pool_of(int warehouses, int servers) {
   actors::Settings out;
@@ -15,13 +15,13 @@ inline actors::Settings pool_of(int warehouses, int servers) {
 }
 
 /// wh1 with two VMs, `a` and `b`, that use little; its server nodes have gone to sleep.
-inline World quiet_world(int servers = 2, int warehouses = 1) {
-  World world{pool_of(warehouses, servers)};
+inline World quiet_world(int servers = 2, int warehouses = 1, actors::Duration copy_takes = 2s) {
+  World world{pool_of(warehouses, servers), copy_takes};
   world.add("a", "wh1", 100);
   world.add("b", "wh1", 80);
   REQUIRE(world.run_until(
       [&] {
-        return world.parked("a") && world.parked("b") && !world.host("s1").up &&
+        return world.parked("a") && world.parked("b") && !world.up("s1") &&
                world.state("s" + std::to_string(servers)) == actors::HostState::asleep;
       },
       60s));

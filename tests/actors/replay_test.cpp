@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/actors/pools.h"
+#include "tests/sim/replays.h"
 
 using namespace actors;
 using namespace std::chrono_literals;
@@ -14,10 +15,7 @@ std::vector<JournalEntry> journal_of_a_minute() {
   World world{pool_of(1, 1)};
   world.add("a", "wh1", 80);
   world.run(60s);
-  std::vector<JournalEntry> out;
-  for (const auto& fields : world.witness.journal())
-    out.push_back(world.witness.with_samples(read_entry(fields).value()));
-  return out;
+  return tests::starts_of(world.models().stream()).front();
 }
 
 Replay replayed(const std::vector<JournalEntry>& entries) {

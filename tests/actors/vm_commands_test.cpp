@@ -15,8 +15,8 @@ World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
   for (int n = 1; n <= hosts; ++n)
     settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_ways = {"wol"}});
   World world{settings};
-  for (auto& [name, host] : world.hosts)
-    host.memory = {5 * 1024 * 1024};
+  for (const HostPlan& host : settings.hosts)
+    world.hardware(host.name.text).memory = {5 * 1024 * 1024};
   world.add("a", "h1", 50);
   world.add("b", "h1", 50);
   world.run(1min);
@@ -25,7 +25,7 @@ World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
 
 /// The host that was chosen, or why there is none.
 std::string create(World& world, const std::string& name, const std::string& on = "") {
-  const auto host = host_for(world.witness.pool(), {vm_id(name), name, kTwoGib}, {on});
+  const auto host = host_for(world.pool(), {vm_id(name), name, kTwoGib}, {on});
   if (!host.ok()) return host.error().detail;
   world.give(input::CreateAsked{vm_id(name), host.value(), name, kTwoGib});
   world.run(100ms);
@@ -33,8 +33,7 @@ std::string create(World& world, const std::string& name, const std::string& on 
 }
 
 void start_third_on_h1(World& world) {
-  world.add("c", "h1", 50);
-  world.shut_off("c");
+  world.define("c", "h1");
   world.run(1s);
   world.give(input::StartAsked{vm_id("c"), {"h1"}});
 }
@@ -50,7 +49,7 @@ TEST_CASE("create: while a host wakes, its memory and the name are kept for the 
   world.run(20s);
   CHECK(world.count("c", ReasonCode::start_done) == 1);
   CHECK(world.count("d", ReasonCode::start_done) == 1);
-  world.witness.check_replays();
+  world.check_replays();
 }
 
 TEST_CASE("create: follows the rules") {
@@ -62,12 +61,12 @@ TEST_CASE("create: follows the rules") {
 TEST_CASE("start: on a full host, another VM leaves first") {
   World world = small_hosts(2);
   start_third_on_h1(world);
-  REQUIRE(world.run_until([&] { return world.starts > 0; }, 1min));
+  REQUIRE(world.run_until([&] { return world.acts(ports::DomainAct::start) > 0; }, 1min));
   CHECK(world.seen("h1").use.residents.size() == 1);
   world.run(5min);
   CHECK(world.count("c", ReasonCode::start_done) == 1);
-  CHECK(world.migrations.size() == 1);
-  world.witness.check_replays();
+  CHECK(world.migrations().size() == 1);
+  world.check_replays();
 }
 
 TEST_CASE("start: refused if no VM can leave the full host") {
@@ -75,7 +74,7 @@ TEST_CASE("start: refused if no VM can leave the full host") {
   start_third_on_h1(world);
   world.run(1min);
   CHECK(world.count("c", ReasonCode::not_started) == 1);
-  CHECK(world.most_starts == 0);
+  CHECK(world.acts(ports::DomainAct::start) == 0);
 }
 
 TEST_CASE("stop: a move that has not begun is called off, and the guest has time to shut down") {
@@ -85,11 +84,11 @@ TEST_CASE("stop: a move that has not begun is called off, and the guest has time
   const std::string vm = world.leaves("a") ? "a" : "b";
   world.give(input::StopAsked{vm_id(vm)});
   world.run(4min);
-  CHECK(world.stops.size() == 1);
-  CHECK(world.vm(vm).host == HostId{"h1"});
+  CHECK(world.acts(ports::DomainAct::shut_down) == 1);
+  CHECK(world.place(vm) == "h1");
   world.run(2min);
-  CHECK(world.vm(vm).host == HostId{"h2"});
-  world.witness.check_replays();
+  CHECK(world.place(vm) == "h2");
+  world.check_replays();
 }
 
 TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
@@ -100,7 +99,7 @@ TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   world.give(input::MaintenanceAsked{{"h1"}, true});
   world.run(1min);
   CHECK(world.count("a", ReasonCode::not_stopped) == 1);
-  CHECK(world.vm("a").host == HostId{"h2"});
+  CHECK(world.place("a") == "h2");
 }
 
 TEST_CASE("stop: a VM that migrates is not touched") {
@@ -109,12 +108,12 @@ TEST_CASE("stop: a VM that migrates is not touched") {
   REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::moving; }));
   world.give(input::StopAsked{vm_id("a"), true});
   world.run(1min);
-  CHECK(world.stops.empty());
+  CHECK(world.effects<effect::Act>().empty());
 }
 
 TEST_CASE("create: a silent host does not prevent it, unless it had such a VM") {
   World world = small_hosts(3);
-  world.host("h1").reachable = false;
+  world.cut_off("h1");
   world.give(input::Unlinked{{"h1"}, "gone"});
   REQUIRE(world.run_until([&] { return world.state("h1") == HostState::silent; }));
   CHECK(create(world, "a") == "a exists already on h1");
@@ -132,8 +131,8 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
   world.give(junk);
   world.give(junk);
   world.run(100ms);
-  CHECK(find_vm(world.witness.pool(), "a").ok());
-  CHECK(why_not_stop(world.witness.pool(), vm_id("a")).starts_with("it runs on h1 and on h2"));
+  CHECK(find_vm(world.pool(), "a").ok());
+  CHECK(why_not_stop(world.pool(), vm_id("a")).starts_with("it runs on h1 and on h2"));
 }
 
 TEST_CASE("maintenance: VMs that belong together go to a host with room for all of them") {
@@ -142,13 +141,13 @@ TEST_CASE("maintenance: VMs that belong together go to a host with room for all 
   world.run(1min);
   world.give(input::MaintenanceAsked{{"h1"}, true});
   world.run(1min);
-  CHECK(world.vm("a").host == HostId{"h3"});
-  CHECK(world.vm("b").host == HostId{"h3"});
+  CHECK(world.place("a") == "h3");
+  CHECK(world.place("b") == "h3");
 }
 
 TEST_CASE("start: a faulty host that said goodbye and never had the VM does not prevent it") {
   World world = small_hosts(2);
-  world.host("h2").wakes = false;
+  world.fail("h2", FaultKind::wake_never);
   world.give(input::MoveAsked{vm_id("b"), {"h2"}});
   REQUIRE(world.run_until([&] { return world.state("h2") == HostState::faulty; }));
   world.shut_off("a");

@@ -1,84 +1,51 @@
-// A director whose every turn is journaled and held against design.md §8, from outside.
+// Checks of a director from outside: the rules of design.md §8 after a turn, and replays.
 #pragma once
 
 #include <doctest/doctest.h>
 
-#include <map>
 #include <memory>
 #include <set>
-#include <string>
 #include <vector>
 
 #include "actors/controller/journal.h"
 #include "actors/controller/replay.h"
 
-class Witness {
+inline void check_replay(const std::vector<actors::JournalEntry>& entries, std::size_t from) {
+  actors::Replay replay;
+  for (std::size_t i = from; i < entries.size(); ++i) {
+    const auto difference = replay.feed(entries[i]);
+    REQUIRE(difference.ok());
+    if (!difference.value()) continue;
+    CAPTURE(difference.value()->turn);
+    CAPTURE(difference.value()->journal);
+    CAPTURE(difference.value()->replay);
+    FAIL(difference.value()->what);
+  }
+  CHECK(replay.holes() == 0);
+  CHECK((replay.states() > 0 || from + 1 == entries.size()));
+}
+
+/// Replays from the start, and from a few later states. The last entry must be a state.
+inline void check_replays(const std::vector<actors::JournalEntry>& entries) {
+  std::vector<std::size_t> states;
+  for (std::size_t i = 0; i < entries.size(); ++i)
+    if (entries[i].state) states.push_back(i);
+  for (std::size_t i = 0; i < states.size(); i += 1 + states.size() / 4)
+    check_replay(entries, states[i]);
+}
+
+class TurnRules {
  public:
-  explicit Witness(actors::Settings settings)
-      : director_(std::make_unique<actors::Director>(std::move(settings))) {
-    keep(journal_.state(actors::EntryKind::start, {}, {}, *director_));
-  }
+  explicit TurnRules(const actors::Director& director) : director_(director) {}
 
-  actors::Turn turn(reactor::Instant now, std::vector<actors::Input> inputs) {
-    actors::Turn out = director_->turn(now, inputs);
-    check_effects(out);
+  void check(const actors::Turn& turn) const {
+    check_effects(turn);
     check_desks();
-    check_texts(out);
-    changes_.insert(changes_.end(), out.changes.begin(), out.changes.end());
-    if (auto entry = journal_.turn(now, {}, std::move(inputs), out)) keep(*std::move(entry));
-    return out;
-  }
-  void keep_state(reactor::Instant now) {
-    keep(journal_.state(actors::EntryKind::snapshot, now, {}, *director_));
-  }
-
-  const actors::Director& director() const { return *director_; }
-  const actors::Pool& pool() const { return director_->pool(); }
-  const std::vector<actors::Change>& changes() const { return changes_; }
-  const std::vector<actors::ports::JournalFields>& journal() const { return entries_; }
-
-  /// As a replay reads it.
-  actors::JournalEntry with_samples(actors::JournalEntry entry) const {
-    for (actors::Input& input : entry.inputs)
-      if (auto* stats = std::get_if<actors::input::Stats>(&input))
-        stats->samples = stream_.at(stats->first.text);
-    return entry;
-  }
-
-  /// From the start, and from a few of the states that were kept on the way.
-  void check_replays() {
-    keep_state(last_);
-    const std::size_t every = 1 + states_.size() / 4;
-    for (std::size_t i = 0; i < states_.size(); i += every)
-      check_replay(states_[i]);
+    check_texts(turn);
   }
 
  private:
-  void keep(actors::JournalEntry entry) {
-    last_ = entry.t;
-    if (entry.state) states_.push_back(entries_.size());
-    for (const actors::Input& input : entry.inputs)
-      if (const auto* stats = std::get_if<actors::input::Stats>(&input))
-        stream_[stats->first.text] = stats->samples;
-    entries_.push_back(actors::to_fields(entry));
-  }
-
-  void check_replay(std::size_t from) const {
-    actors::Replay replay;
-    for (std::size_t i = from; i < entries_.size(); ++i) {
-      auto entry = actors::read_entry(entries_[i]);
-      REQUIRE(entry.ok());
-      const auto difference = replay.feed(with_samples(std::move(entry).value()));
-      REQUIRE(difference.ok());
-      if (!difference.value()) continue;
-      CAPTURE(difference.value()->turn);
-      CAPTURE(difference.value()->journal);
-      CAPTURE(difference.value()->replay);
-      FAIL(difference.value()->what);
-    }
-    CHECK(replay.holes() == 0);
-    CHECK((replay.states() > 0 || from + 1 == entries_.size()));
-  }
+  const actors::Pool& pool() const { return director_.pool(); }
 
   /// Whom a host is needed by, counted here anew.
   std::int64_t needed_by(const actors::HostId& host) const {
@@ -95,11 +62,11 @@ class Witness {
   void check_effects(const actors::Turn& turn) const {
     for (const actors::Effect& effect : turn.effects) {
       const bool keeps = std::holds_alternative<actors::effect::KeepDefinition>(effect);
-      REQUIRE_FALSE((keeps && director_->blind()));
+      REQUIRE_FALSE((keeps && director_.blind()));
       const auto* order = std::get_if<actors::effect::GiveOrder>(&effect);
       if (!order || order->order.kind != actors::ports::OrderKind::suspend) continue;
       CAPTURE(order->host.text);
-      REQUIRE_FALSE(director_->blind());
+      REQUIRE_FALSE(director_.blind());
       REQUIRE(needed_by(order->host) == 0);
     }
     std::set<actors::VmId> moving;
@@ -145,11 +112,41 @@ class Witness {
     }
   }
 
+  const actors::Director& director_;
+};
+
+/// A director that a test feeds by hand. Each turn is checked and journaled.
+class Witness {
+ public:
+  explicit Witness(actors::Settings settings)
+      : director_(std::make_unique<actors::Director>(std::move(settings))) {
+    keep(journal_.state(actors::EntryKind::start, {}, {}, *director_));
+  }
+
+  actors::Turn turn(reactor::Instant now, std::vector<actors::Input> inputs) {
+    actors::Turn out = director_->turn(now, inputs);
+    TurnRules{*director_}.check(out);
+    changes_.insert(changes_.end(), out.changes.begin(), out.changes.end());
+    if (auto entry = journal_.turn(now, {}, std::move(inputs), out)) keep(*entry);
+    return out;
+  }
+
+  const actors::Pool& pool() const { return director_->pool(); }
+  const std::vector<actors::Change>& changes() const { return changes_; }
+
+  void check_replays() {
+    keep(journal_.state(actors::EntryKind::snapshot, entries_.back().t, {}, *director_));
+    ::check_replays(entries_);
+  }
+
+ private:
+  /// Keeps the entry as a replay would read it from Redis.
+  void keep(const actors::JournalEntry& entry) {
+    entries_.push_back(actors::read_entry(actors::to_fields(entry)).value());
+  }
+
   std::unique_ptr<actors::Director> director_;
   actors::Journal journal_{"run1", "0"};
   std::vector<actors::Change> changes_;
-  std::vector<actors::ports::JournalFields> entries_;
-  std::vector<std::size_t> states_;  ///< entries that a replay may begin at
-  std::map<std::string, std::vector<actors::ports::HostSample>> stream_;
-  reactor::Instant last_{};
+  std::vector<actors::JournalEntry> entries_;
 };
