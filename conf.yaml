@@ -56,6 +56,8 @@ exclude: []
 #   together   true: all of them run on the same host
 #   postcopy   false: they move by precopy only. This takes longer, but a broken network cannot destroy them
 #
+# A VM can also bring its own rules, as labels such as `apart=db` (docs/by-hand.md).
+#
 # Example:
 #   rules:
 #     - vms: ["db*"]

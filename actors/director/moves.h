@@ -35,7 +35,8 @@ class Moves {
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     MoveBudget::fields(archive, self.budget_);
-    archive("drain_at", self.drain_at_)("unused_rules", self.unused_rules_)("bad_proposal", self.bad_proposal_);
+    archive("drain_at", self.drain_at_)("unused_rules", self.unused_rules_)("bad_proposal",
+                                                                            self.bad_proposal_);
   }
 
  private:

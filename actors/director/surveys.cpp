@@ -76,7 +76,8 @@ void Surveys::take(const input::Surveyed& event) {
   for (const ports::CpuVerdict& verdict : event.survey->fits)
     host->fits.insert_or_assign(verdict.cpu, verdict);
   for (const ports::VmNeeds& needs : event.survey->vms)
-    if (const auto known = pool_.vms.find(needs.vm); known != pool_.vms.end() && is_on(known->second, event.host)) {
+    if (const auto known = pool_.vms.find(needs.vm);
+        known != pool_.vms.end() && is_on(known->second, event.host)) {
       known->second.needs = needs;
       pool_.label_rules.set(needs.vm, needs.labels);
     }

@@ -83,7 +83,9 @@ class Migration {
   explicit Migration(MigrationPlan plan) : plan_(std::move(plan)) {}
   /// Follows a running migration that this controller did not start.
   /// Before its switch it may be a precopy or a postcopy. So it has the time limit of a precopy,
-  /// but with `mode: postcopy` nemuri tries to switch it. nemuri restarts a lost VM only if this or an earlier controller saw an incomplete copy of it. `ended`: the VM had already stopped on the target.
+  /// but with `mode: postcopy` nemuri tries to switch it. nemuri restarts a lost VM only if this or
+  /// an earlier controller saw an incomplete copy of it. `ended`: the VM had already stopped on the
+  /// target.
   static Migration adopted(MigrationPlan plan, Found how, reactor::Instant now, bool ended = false);
 
   MigrationOutcome on(reactor::Instant now, const MigrationSettings& settings,

@@ -36,6 +36,12 @@ std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Roo
       {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"}};
 }
 
+// Such a VM joins the queue at once, so that no other VM takes its room.
+bool follows_partner(const Rulebook& rules, const Rooms& rooms, const VmId& vm) {
+  return std::ranges::any_of(rules.group_of(vm, {}),
+                             [&](const VmId& other) { return rooms.planned().contains(other); });
+}
+
 }  // namespace
 
 // Moves only as many VMs as the targets have tickets. Later plans move the others. A VM that has no
@@ -55,7 +61,7 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
       const Host* to = stays ? nullptr : rooms.place(vm, Partners::follow);
       if (!to) {
         in_vain.emplace_back(Say{host->plan.name, std::move(need->stays)});
-      } else if (rooms.of(*to).has_ticket()) {
+      } else if (rooms.of(*to).has_ticket() || follows_partner(rules, rooms, vm)) {
         rooms.move(vm, *host, *to);
         out.emplace_back(Move{vm, to->plan.name, Motive::drain, std::move(need->leaves)});
       }

@@ -51,10 +51,10 @@ std::vector<Proposal> needless_moves(const Pool& pool) {
   return out;
 }
 
-// Costs are counted in seconds of an idle host. To copy 1 GiB takes about 4 s of a core, or 100 to
+// Costs are counted in seconds of an idle host. To copy 1 GiB takes about 4 s of a core, or 40 to
 // 200 J. To fall asleep takes about as long as to wake.
 reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
-  constexpr Duration kEachGib{2'000};
+  constexpr Duration kEachGib{1'000};
   constexpr std::int64_t kGib = 1 << 20;
   reactor::Instant last_came{};
   for (const VmId& vm : host.use.residents)

@@ -31,7 +31,8 @@ void LabelRules::set(const VmId& vm, const std::vector<std::string>& labels) {
 }
 
 void LabelRules::add(const VmId& vm, const VmRule& rule) {
-  auto group = std::ranges::find_if(groups_, [&](const Group& one) { return one.rule.vms == rule.vms; });
+  auto group =
+      std::ranges::find_if(groups_, [&](const Group& one) { return one.rule.vms == rule.vms; });
   if (group == groups_.end() && groups_.size() == kMostRules) return;
   if (group == groups_.end()) group = groups_.insert(group, {rule});
   const auto place = std::ranges::lower_bound(group->vms, vm);

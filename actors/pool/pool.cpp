@@ -172,7 +172,8 @@ ports::MigrationMode Pool::mode_of(const VmId& id) const {
   const bool precopy = std::ranges::any_of(settings.rules, [&](const VmRule& rule) {
     return !rule.postcopy && is_named(rule.vms, id, vm);
   });
-  return precopy || has_label(vm, kNoPostcopy) ? ports::MigrationMode::precopy : settings.migration.mode;
+  return precopy || has_label(vm, kNoPostcopy) ? ports::MigrationMode::precopy
+                                               : settings.migration.mode;
 }
 
 Mcores Pool::capacity(const Host& host) const {
@@ -329,9 +330,10 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 
 bool Pool::consistent() const {
   for (const LabelRules::Group& group : label_rules.all())
-    if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); })) return false;
+    if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
+      return false;
   const auto named = [](const auto& host) { return host.first == host.second.plan.name; };
-  return std::ranges::all_of(hosts, named) &&
+  return settings.memory_overcommit_pct >= 100 && std::ranges::all_of(hosts, named) &&
          std::ranges::all_of(vms, [&](const auto& v) { return consistent(v.first, v.second); }) &&
          std::ranges::all_of(migrations,
                              [&](const auto& m) { return consistent(m.first, m.second); });

@@ -33,7 +33,7 @@ struct Joules {
   std::int64_t covered_ms = 0;  ///< the time that this is known for
   std::int64_t metered_ms = 0;  ///< of it by a meter; the rest is an estimate
   std::int64_t busy_ms = 0;     ///< CPU use: as long as if all cores of the host had been busy
-  std::int64_t waited_ms = 0;  ///< time that its VMs waited for CPU, summed over their vCPUs
+  std::int64_t waited_ms = 0;   ///< time that its VMs waited for CPU, summed over their vCPUs
 
   std::int64_t total() const {
     std::int64_t sum = 0;

@@ -31,11 +31,15 @@ bool is_pattern(const std::string& word) {
 void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark,
                 const actors::VmRule& rule, const std::vector<actors::HostPlan>& hosts) {
   const std::int64_t vms = std::ssize(rule.vms) - std::ranges::count_if(rule.vms, is_pattern);
-  const std::int64_t places = rule.at_most * std::ranges::count_if(hosts, [&](const auto& host) {
-    return rule.hosts.empty() || actors::is_named(rule.hosts, host.name.text, host.labels);
-  });
+  const std::int64_t places =
+      rule.at_most * std::ranges::count_if(hosts, [&](const auto& host) {
+        return rule.hosts.empty() || actors::is_named(rule.hosts, host.name.text, host.labels);
+      });
   if (places == 0 || vms <= places) return;
-  reader.fault(mark, label + "at_most", "cannot be met: the rule names " + std::to_string(vms) + " VMs, but its hosts may take only " + std::to_string(places) + "; raise at_most, or add hosts");
+  reader.fault(mark, label + "at_most",
+               "cannot be met: the rule names " + std::to_string(vms) +
+                   " VMs, but its hosts may take only " + std::to_string(places) +
+                   "; raise at_most, or add hosts");
 }
 
 // Other patterns may overlap, too. nemuri sees this only when it knows the VMs, and then says it on

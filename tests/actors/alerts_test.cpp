@@ -185,10 +185,10 @@ TEST_CASE("alerts: as JSON on one line") {
                     .id = "uuid1",
                     .name = "web \"1\"",
                     .host = "h2",
-                    .reason = {.code = ReasonCode::arrived, .about = "h2"}};
+                    .reason = {.code = ReasonCode::looked, .about = "h2"}};
   CHECK(alert_line(alert, "lab", 1'000ms, 61'000ms) ==
         R"({"alert":"stranded","step":"repeated","times":2,"pool":"lab","since_ms":1000,)"
         R"("wall_ms":61000,"actor":"vm","id":"uuid1","name":"web \"1\"","host":"h2",)"
-        R"("text":"the broken migration was completed on h2",)"
-        R"("reason":{"code":"arrived","values":[],"about":"h2","detail":""}})");
+        R"("text":"a check of h2 shows",)"
+        R"("reason":{"code":"looked","values":[],"about":"h2","detail":""}})");
 }

@@ -34,6 +34,7 @@ TEST_CASE("migration: stranded, both ends failed: it is resumed, and completes")
   CHECK(life.phase() == recovering);
   life.after(10s, Heard{kTarget, News::resumed_migrated});
   life.on(Heard{kSource, News::stopped_migrated});
+  life.on(Counted{});
   CHECK(life.phase() == complete);
 }
 

@@ -159,7 +159,7 @@ TEST_CASE("migration: its owner pauses it on its way: given up, and paused where
   SUBCASE("too late") {
     life.on(Heard{kTarget, News::resumed_migrated});
     life.on(Heard{kSource, News::stopped_migrated});
-    CHECK(has(life.on(CallEnded{}), MigrationEffect::suspend_target));
+    CHECK(has(life.on(Counted{}), MigrationEffect::suspend_target));
     CHECK(life.phase() == complete);
   }
   SUBCASE("nobody heard that he thought better of it") {
@@ -452,7 +452,7 @@ TEST_CASE("migration: started anew, and it takes its time to come up: not destro
 TEST_CASE("migration: its last words come twice, and in any order: complete, once") {
   for (const bool source_first : {false, true}) {
     Life life = resumed_one();
-    life.on(CallEnded{});
+    life.on(Counted{});
     int completed = 0;
     for (int i = 0; i < 4; ++i) {
       const bool of_source = (i % 2 == 0) == source_first;

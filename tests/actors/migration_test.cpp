@@ -40,6 +40,12 @@ TEST_CASE("migration: precopy: complete from copying") {
   life.after(280ms, Heard{kTarget, News::resumed_migrated});
   life.on(Heard{kSource, News::stopped_migrated});
   life.on(CallEnded{});
+  SUBCASE("with statistics") {
+    life.on(Counted{});
+  }
+  SUBCASE("they never come") {
+    life.found_at_target();
+  }
   CHECK(life.phase() == complete);
   CHECK(life.migration.downtime() == 280ms);
 }

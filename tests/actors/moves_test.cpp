@@ -18,7 +18,8 @@ struct TwoHosts {
     moves.use_policy();
   }
   std::int64_t said(ReasonCode code) const {
-    return std::ranges::count(stage.out.changes, code, [](const Change& one) { return one.reason.code; });
+    return std::ranges::count(stage.out.changes, code,
+                              [](const Change& one) { return one.reason.code; });
   }
 
   Stage stage;
@@ -35,9 +36,15 @@ struct TwoHosts {
 TEST_CASE_FIXTURE(TwoHosts, "moves: a policy proposes nonsense: refused, and said once") {
   Move move{vm_id("a"), {"h2"}, Motive::drain, {}};
   ReasonCode why = ReasonCode::bad_proposal;
-  SUBCASE("an unknown VM") { move.vm = vm_id("x"); }
-  SUBCASE("an unknown host") { move.to = {"x"}; }
-  SUBCASE("a full host") { why = ReasonCode::cpu_does_not_fit; }
+  SUBCASE("an unknown VM") {
+    move.vm = vm_id("x");
+  }
+  SUBCASE("an unknown host") {
+    move.to = {"x"};
+  }
+  SUBCASE("a full host") {
+    why = ReasonCode::cpu_does_not_fit;
+  }
   moves.follow_all({move, move});
   CHECK(said(why) == 1);
   CHECK(stage.pool.waiting().empty());

@@ -121,7 +121,8 @@ std::vector<HostModel> hosts(const Random& random) {
 
 // They have the size and the role of warehouse nodes, so each begins with several VMs.
 std::vector<HostModel> equal_hosts(Random random) {
-  std::vector<HostModel> out(static_cast<std::size_t>(random.between(3, 5)), host(random.branch(1), 0, true));
+  std::vector<HostModel> out(static_cast<std::size_t>(random.between(3, 5)),
+                             host(random.branch(1), 0, true));
   for (std::size_t i = 0; i < out.size(); ++i) {
     out[i].plan.name.text = "h" + std::to_string(i);
     out[i].plan.may_sleep = random.chance(900);

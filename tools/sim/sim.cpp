@@ -63,7 +63,8 @@ void print_table(const Plan& plan, const std::vector<RunSummary>& rows) {
   fmt::print("{}, {} s, {}, policy {}\n", plan.scenario.name, plan.scenario.length.count() / 1'000,
              seeds == 1 ? fmt::format("seed {}", plan.runs.front().seed)
                         : fmt::format("{} seeds (medians)", seeds),
-             policies.empty() ? plan.scenario.settings.policy : fmt::to_string(fmt::join(policies, " or ")));
+             policies.empty() ? plan.scenario.settings.policy
+                              : fmt::to_string(fmt::join(policies, " or ")));
   fmt::print("{}", table_of(rows, plan.scenario.paper));
   std::fflush(stdout);
 }
