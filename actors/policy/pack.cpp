@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::int64_t kNowPct = 95;        // of the host's CPU: VMs begin to wait for CPU
 constexpr std::int64_t kOnAveragePct = 80;  // over the window: this is no short peak
-constexpr std::size_t kMostTries = 8;       // failed attempts to empty a host in one plan
+constexpr std::size_t kMostTries = 7;       // failed attempts to empty a host in one plan
 constexpr std::size_t kDrainsShare = 10;    // one host in ten is emptied at a time,
 constexpr std::size_t kDrainsLeast = 2;     // but at least two
 
@@ -48,7 +48,7 @@ class Packer {
   // longer full.
   void relieve(const Host& host) {
     const Room& room = rooms_.of(host);
-    if (!needs_relief(room)) return;
+    if (room.vms < 2 || room.fits({})) return;  // enough VMs are leaving already
     if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
     const auto vm = cheapest_relief(room);
     if (!vm) return say(host, figures(ReasonCode::held_back_top, host));
@@ -61,12 +61,6 @@ class Packer {
     if (pool_.short_of_memory(host)) why = memory_left(host, *vm);
     for (const VmId& each : rules_.group_of(*vm, rooms_.planned()))
       move(each, host, *to, Motive::overload, why);
-  }
-
-  // VMs that are already leaving do not count.
-  bool needs_relief(const Room& room) const {
-    const bool busy = room.used.cpu.count * 100 >= pool_.capacity(*room.host).count * kNowPct;
-    return room.vms > 1 && (busy || room.used.memory > room.most.memory);
   }
 
   Reason memory_left(const Host& host, const VmId& vm) const {

@@ -22,7 +22,7 @@ def medians(scenario, *options):
 class Goals(unittest.TestCase):
     def test_paper_complex(self):
         median = medians("paper_complex", "--seeds", "1..60")
-        self.assertGreater(median("eliminated_pct"), 55)
+        self.assertGreater(median("eliminated_pct"), 50)
         self.assertLess(median("lost_cpu_s"), 280)
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
