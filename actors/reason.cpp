@@ -100,7 +100,8 @@ constexpr auto kRows = std::to_array<Row>({
     {same_machine,
      {"same_machine",
       "left alone: this name leads to the same machine as {about}; check its libvirt_uri in "
-      "conf.yaml, and `host` in its agent.ini; if both are right, remove {about} from conf.yaml"}},
+      "conf.yaml, and `host` in its agent.ini; if {about} is an old name of this host, remove that "
+      "name from conf.yaml"}},
     {has_duties,
      {"has_duties",
       "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "

@@ -93,7 +93,8 @@ void Links::refuse(Host& host, Host& twin) {
     stage_.keep_record(host.plan.name);
     return went_down(twin);
   }
-  note_machine(host, {});  // otherwise two hosts could never swap their names
+  host.machine.clear();
+  host.record.booted({});  // otherwise two hosts could never swap their names
   const Reason why{.code = ReasonCode::same_machine, .about = twin.plan.name.text};
   if (!host.said || host.said->code != why.code) stage_.say_of(host, why);
   host.said = why;
@@ -105,7 +106,8 @@ Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
     const Host& other = entry.second;
     const bool was_seen = !other.machine.empty() || !other.record.machine().empty();
     const bool in_use = !other.link_uri.empty() || (other.order && was_seen);
-    const auto boot = other.hello ? other.hello->boot : other.record.boot();
+    const bool open = other.hello && !other.link_uri.empty();
+    const auto boot = open ? other.hello->boot : other.record.boot();
     return &other != &host && in_use && boot == hello.boot;
   });
   return twin == pool_.hosts.end() ? nullptr : &twin->second;

@@ -28,8 +28,9 @@ std::optional<ReasonCode> hands_on(const ports::DomainLook& look) {
 void Sightings::take(const input::Linked& event) {
   Host* host = pool_.find(event.host);
   if (!host || host->link_uri.empty()) return;
-  if (Host* twin = same_machine(*host, event.machine)) return links_.refuse(*host, *twin);
-  links_.note_machine(*host, event.machine);
+  Host* twin = same_machine(*host, event.machine);
+  links_.note_machine(*host, twin ? "" : event.machine);
+  if (twin) return links_.refuse(*host, *twin);
   host->linked = host->known = host->met = true;
   stage_.touch(*host);
   for (const ports::DomainLook& look : event.domains)
@@ -87,7 +88,10 @@ void Sightings::take(const input::News& event) {
 
 void Sightings::take(const input::LookDone& event) {
   if (event.look) {
+    const bool is_new = !pool_.residents(event.host).contains(event.vm);
     if (Host* host = pool_.find(event.host)) place(*host, *event.look);
+    if (is_new && pool_.residents(event.host).contains(event.vm))
+      surveys_.ask(event.host, event.vm);  // what we know of its definition is from another host
   } else if (const auto side = migrations_.side(event.host, event.vm)) {
     migrations_.tell(side->id, Looked{side->end, std::nullopt});
   } else if (Host* host = pool_.find(event.host)) {
@@ -283,6 +287,8 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
   for (const HostId& end : {ends.source, ends.target})
     pool_.hosts.at(end).passing.erase(look.vm);
   migrations_.adopt(look.vm, ends, found);
+  for (const HostId& end : {ends.source, ends.target})
+    if (pool_.hosts.at(end).linked) surveys_.ask(end, look.vm);
   surveys_.judge(look.vm);
 }
 

@@ -25,9 +25,9 @@ void look_up(const Host* host, const VmId& id, Vm& vm) {
 }
 
 std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& vm) {
-  if (is_excluded(pool.settings, id, vm)) return Reason{.code = excluded};
   if (const auto other = also_runs_on(pool, id))
     return Reason{.code = runs_on_both, .about = vm.actor.host().text, .detail = other->text};
+  if (is_excluded(pool.settings, id, vm)) return Reason{.code = excluded};
   if (vm.in_hands) return Reason{.code = *vm.in_hands};
   if (vm.unmovable) return Reason{.code = unmovable, .detail = *vm.unmovable};
   auto nowhere = pool.why_nowhere(id);
@@ -37,7 +37,7 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
 
 /// Other hosts may have an old or a false definition of the VM.
 bool is_on(const Vm& vm, const HostId& host) {
-  return vm.actor.host() == host || vm.actor.target() == host || !vm.needs;
+  return vm.actor.host() == host || (vm.actor.target() == host && !vm.needs);
 }
 
 /// False if the host can run the same VMs as before. Its free memory never forbids a migration.

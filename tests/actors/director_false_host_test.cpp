@@ -22,10 +22,10 @@ class Names {
  public:
   Names() : director_(pool_of(1, 1)) { turn({input::Leading{1}}); }
   const Pool& pool() const { return director_.pool(); }
-  void turn(std::vector<Input> inputs) {
+  Turn turn(std::vector<Input> inputs) {
     now_ += 1s;
     inputs.emplace_back(input::Ticked{});
-    director_.turn(now_, inputs);
+    return director_.turn(now_, inputs);
   }
   /// Its agent says hello, and its libvirt answers.
   void meet(const HostId& name, const std::string& machine, const std::vector<VmId>& vms) {
@@ -157,6 +157,34 @@ TEST_CASE("director: a false host: after a restart, a silent host keeps its mach
     after.meet({"wh1"}, claim, {vm_id("a")});
     CHECK(after.pool().vms.empty());
   }
+}
+
+TEST_CASE("director: a false host: it shows a new boot of another host first, but gets no more") {
+  Names names;
+  names.turn({input::RecordRead{{"s1"}, std::nullopt, std::nullopt}});
+  names.meet({"s1"}, "pc1", {});
+  names.meet({"wh1"}, "new boot", {});
+  names.meet({"s1"}, "new boot", {});
+  names.turn({input::Linked{{"wh1"}, {}, "pc1"}});
+  names.meet({"s1"}, "pc1", {});
+  CHECK(names.pool().hosts.at({"s1"}).machine == "pc1");
+}
+
+TEST_CASE("director: a false host: after its copy of a VM, the real definition is read again") {
+  using ports::DomainState;
+  Names names;
+  names.meet({"s1"}, "pc1", {vm_id("a")});
+  names.meet({"wh1"}, "pc2", {});
+  const auto shows = [&](const char* host, DomainState state) {
+    return names.turn({input::LookDone{{host}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}}});
+  };
+  shows("wh1", DomainState::running);
+  shows("wh1", DomainState::absent);
+  CHECK(std::ranges::any_of(shows("s1", DomainState::running).effects, [](const Effect& effect) {
+    const auto* survey = std::get_if<effect::Survey>(&effect);
+    return survey && survey->call.host == HostId{"s1"} &&
+           survey->call.vms == std::vector{vm_id("a")};
+  }));
 }
 
 TEST_CASE("director: two hosts swap their names: both are used again") {

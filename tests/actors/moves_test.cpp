@@ -65,6 +65,8 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: labels count only if they come from the VM's
   const auto labels_from = [&](const char* host, std::vector<std::string> labels) {
     surveys.take({{host}, ports::Survey{.vms = {{.vm = vm_id("a"), .labels = std::move(labels)}}}});
   };
+  labels_from("h2", {"hosts=h2"});
+  CHECK(stage.pool.label_rules.all().empty());
   labels_from("h1", {"manage=no", "postcopy=no", "apart=db"});
   labels_from("h2", {});
   CHECK(said(ReasonCode::excluded) == 1);
