@@ -30,7 +30,7 @@ class Explanation {
   Json of(const Host& host) {
     why_awake_now(host);
     const Instant pays_at = drain_pays_at(pool_, host);
-    if (pool_.settings.policy == "pack" && host.plan.may_sleep && now_ < pays_at)
+    if (pool_.settings.policy == "pack" && host.plan.may_sleep && host.linked && now_ < pays_at)
       say("now", wait_of(now_, {.code = ReasonCode::drain_too_early, .clears_at = pays_at}));
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
@@ -48,6 +48,7 @@ class Explanation {
           plain("somebody migrates it from " + ends->source.text + " to " + ends->target.text));
     else if (const auto why = why_fixed(actor))
       say("now", *why);
+    if (vm.needs) say_labels(vm.needs->labels);
     for (const Host* host : pool_.in_order())
       say(host->plan.name.text, host->plan.name == actor.host()     ? plain("runs here")
                                 : host->plan.name == actor.target() ? plain("it moves here")
@@ -98,6 +99,14 @@ class Explanation {
             {"state", state},
             {"for_ms", (now_ - since).count()},
             {"lines", std::move(lines_)}};
+  }
+
+  void say_labels(const std::vector<std::string>& labels) {
+    for (const std::string& label : labels) {
+      const bool is_rule = label == kLeaveAlone || label == kNoPostcopy || rule_of(label);
+      say("label", plain(in_quotes(label) +
+                         (is_rule ? " is a rule" : " counts only if conf.yaml names it")));
+    }
   }
 
   void why_awake_now(const Host& host) {

@@ -43,6 +43,11 @@ void on_pass(virConnectPtr, virDomainPtr domain, int pass, void* opaque) {
   Ear::tell(opaque, PassBegun{id_of(domain), pass});
 }
 
+// The labels of a VM are part of its definition.
+void on_metadata(virConnectPtr conn, virDomainPtr domain, int, const char*, void* opaque) {
+  on_lifecycle(conn, domain, VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED, opaque);
+}
+
 void on_job_completed(virConnectPtr, virDomainPtr domain, virTypedParameterPtr params, int count,
                       void* opaque) {
   auto stats = to_stats(params, count);
@@ -148,6 +153,7 @@ Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
       virConnectRegisterCloseCallback(conn_.get(), on_close, close_ear_.get(), nullptr) == 0;
   if (hears_close && listen_to(VIR_DOMAIN_EVENT_ID_LIFECYCLE, generic(on_lifecycle), scope, hear) &&
       listen_to(VIR_DOMAIN_EVENT_ID_MIGRATION_ITERATION, generic(on_pass), scope, hear) &&
+      listen_to(VIR_DOMAIN_EVENT_ID_METADATA_CHANGE, generic(on_metadata), scope, hear) &&
       listen_to(VIR_DOMAIN_EVENT_ID_JOB_COMPLETED, generic(on_job_completed), scope, hear))
     return Unit{};
   return failed(Errc::unreachable, "listening for domain events", last_fault(),

@@ -28,6 +28,17 @@ class Operator(PoolTest):
         self.wait(actor="vm", name="vm0", to="resting", after=there)
         self.replay()
 
+    def test_a_new_label_counts_at_once(self):
+        self.run_pool(NEVER)
+        self.settled()
+        for label, line in (("manage=no", {"to": "unmanaged"}), ("hosts=h2", {"to": "waiting", "text": "hosts=h2"})):
+            self.virsh("h1", "metadata", "vm0", "--uri", "urn:nemuri", "--key", "nemuri", "--live",
+                       "--set", f"<labels>{label}</labels>")
+            said = self.wait(actor="vm", name="vm0", **line)
+        self.wait(actor="vm", name="vm0", to="resting", after=said)
+        self.assertEqual(self.lab("where", "vm0"), "h2")
+        self.replay()
+
     def broken_file_is_not_taken(self):
         with open(self.controller.config, "a", encoding="utf-8") as conf:
             conf.write("window: soon\nno_such_setting: 1\n")
