@@ -302,7 +302,7 @@ constexpr auto kRows = std::to_array<Row>({
       "overloaded: {0p} for {1d} (limit {2p}), but no other host has room, or rules forbid it"}},
     {held_back_top,
      {"held_back_top",
-      "overloaded: {0p} for {1d} (limit {2p}), but none of its VMs may leave now"}},
+      "overloaded: {0p} for {1d} (limit {2p}), but none of its busy VMs may leave now"}},
     {leading_pool, {"leading_pool", "this controller leads the pool, epoch {0n}"}},
     {blind_pool, {"blind_pool", "{detail}; nemuri moves no VM and puts no host to sleep"}},
     {budget_spent,

@@ -12,6 +12,7 @@ namespace {
 /// Why a VM leaves, or why it cannot.
 struct Need {
   Reason leaves, stays;
+  Partners partners = Partners::follow;
 };
 
 bool start_needs_room(const Room& room) {
@@ -33,7 +34,9 @@ std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Roo
   if (!rule) return std::nullopt;
   return Need{
       {.code = ReasonCode::rule_broken, .about = there, .detail = *rule},
-      {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"}};
+      {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"},
+      // If a VM left one group to join another, it would move back and forth for ever.
+      rules.must_join(vm, rooms.planned()) ? Partners::stay : Partners::follow};
 }
 
 // Such a VM joins the queue at once, so that no other VM takes its room.
@@ -58,7 +61,7 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
       if (!stays && (actor.state() != VmState::resting || actor.fixed(now))) continue;
       auto need = why_leave(pool, rules, rooms, *host, vm);
       if (!need) continue;
-      const Host* to = stays ? nullptr : rooms.place(vm, Partners::follow);
+      const Host* to = stays ? nullptr : rooms.place(vm, need->partners);
       if (!to) {
         in_vain.emplace_back(Say{host->plan.name, std::move(need->stays)});
       } else if (rooms.of(*to).has_ticket() || follows_partner(rules, rooms, vm)) {

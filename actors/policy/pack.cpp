@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::int64_t kNowPct = 95;        // of the host's CPU: VMs begin to wait for CPU
 constexpr std::int64_t kOnAveragePct = 80;  // over the window: this is no short peak
-constexpr std::size_t kMostTries = 7;       // failed attempts to empty a host in one plan
+constexpr std::size_t kMostTries = 7;       // to empty a host, or to find a VM that can leave
 constexpr std::size_t kDrainsShare = 10;    // one host in ten is emptied at a time,
 constexpr std::size_t kDrainsLeast = 2;     // but at least two
 
@@ -50,17 +50,21 @@ class Packer {
     const Room& room = rooms_.of(host);
     if (room.vms < 2 || room.fits({})) return;  // enough VMs are leaving already
     if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
-    const auto vm = cheapest_relief(room);
-    if (!vm) return say(host, figures(ReasonCode::held_back_top, host));
-    const Host* to = rooms_.place(*vm, Partners::follow);
-    if (!to) return say(host, figures(ReasonCode::no_host_free, host));
-    const bool in_queue = pool_.vms.at(*vm).actor.state() == VmState::asking;
-    if (in_queue && !rooms_.of(*to).has_ticket()) return;
-    Reason why = figures(ReasonCode::host_overloaded, host);
-    why.values.push_back(rooms_.need(*vm).cpu.count);
-    if (pool_.short_of_memory(host)) why = memory_left(host, *vm);
-    for (const VmId& each : rules_.group_of(*vm, rooms_.planned()))
-      move(each, host, *to, Motive::overload, why);
+    const std::vector<VmId> vms = cheapest_first(room);
+    for (const VmId& vm : vms)
+      if (const Host* to = rooms_.place(vm, Partners::follow)) return send_away(vm, host, *to);
+    say(host, figures(vms.empty() ? ReasonCode::held_back_top : ReasonCode::no_host_free, host));
+  }
+
+  void send_away(const VmId& vm, const Host& from, const Host& to) {
+    const bool in_queue = pool_.vms.at(vm).actor.state() == VmState::asking;
+    if (in_queue && !rooms_.of(to).has_ticket()) return;
+    for (const VmId& each : rules_.group_of(vm, rooms_.planned())) {
+      Reason why = figures(ReasonCode::host_overloaded, from);
+      why.values.push_back(rooms_.need(each).cpu.count);
+      move(each, from, to, Motive::overload,
+           pool_.short_of_memory(from) ? memory_left(from, each) : why);
+    }
   }
 
   Reason memory_left(const Host& host, const VmId& vm) const {
@@ -86,18 +90,27 @@ class Packer {
     proposals_.emplace_back(Move{vm, to.plan.name, motive, std::move(why)});
   }
 
-  std::optional<VmId> cheapest_relief(const Room& room) const {
-    std::optional<std::pair<Cost, VmId>> best;
+  std::vector<VmId> cheapest_first(const Room& room) const {
+    std::multimap<Cost, VmId> by_cost;
     for (const VmId& vm : room.host->use.residents) {
       const std::set<VmId> group = rules_.group_of(vm, rooms_.planned());
       const auto fixed = [&](const VmId& one) {
         return pool_.vms.at(one).actor.fixed(now_).has_value();
       };
       if (std::ssize(group) >= room.vms || std::ranges::any_of(group, fixed)) continue;
-      const Cost cost = cost_of_leaving(room, rooms_.need(group));
-      if (!best || cost < best->first) best = {cost, vm};
+      const Load need = rooms_.need(group);
+      if (helps(room, need)) by_cost.emplace(cost_of_leaving(room, need), vm);
     }
-    return best ? std::optional{best->second} : std::nullopt;
+    std::vector<VmId> out;
+    for (const auto& [cost, vm] : by_cost)
+      if (out.size() < kMostTries) out.push_back(vm);
+    return out;
+  }
+
+  // An idle VM takes no CPU from the others, so nothing is gained if it leaves.
+  bool helps(const Room& room, const Load& need) const {
+    constexpr Mcores kIdle{20};
+    return need.cpu > kIdle || pool_.short_of_memory(*room.host);
   }
 
   // Of the VMs that use enough to end the overload, the one with the least memory to copy is

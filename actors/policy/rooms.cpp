@@ -109,7 +109,10 @@ const Host* Rooms::best(const Load& need, const May& may_go_to) const {
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
-  return best(need(rules_->group_of(vm, planned_)), [&](const Host& host) {
+  const std::set<VmId> group = rules_->group_of(vm, planned_);
+  const Load all = need(group);
+  return best(all, [&](const Host& host) {
+    if (group.size() > 1 && all.cpu > of(host).most.cpu) return false;  // even if the host is empty
     return !why_not(*pool_, *rules_, host, vm, partners, planned_);
   });
 }

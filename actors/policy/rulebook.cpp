@@ -116,6 +116,13 @@ std::set<VmId> Rulebook::group_of(const VmId& vm, const Planned& planned) const 
   return out;
 }
 
+bool Rulebook::must_join(const VmId& vm, const Planned& planned) const {
+  return std::ranges::any_of(entries_, [&](const Entry& entry) {
+    return entry.rule->together && entry.has(vm) &&
+           where(entry.vms.front(), planned) != where(vm, planned);
+  });
+}
+
 std::optional<std::string> Rulebook::broken_by(const VmId& vm, const Planned& planned) const {
   const HostId& here = pool_.vms.at(vm).actor.host();
   const auto host = pool_.hosts.find(here);
@@ -126,7 +133,7 @@ std::optional<std::string> Rulebook::broken_by(const VmId& vm, const Planned& pl
     const std::int64_t before = std::count_if(
         vms.begin(), self, [&](const VmId& other) { return where(other, planned) == here; });
     if (rule->at_most > 0 && before >= rule->at_most) return at_most(*rule);
-    if (rule->together && before < self - vms.begin()) return together(*rule);
+    if (rule->together && where(vms.front(), planned) != here) return together(*rule);
   }
   return std::nullopt;
 }

@@ -30,6 +30,8 @@ class Rulebook {
   std::optional<std::string> forbids(const ports::VmNeeds& vm, const Host& to) const;
   /// The VM itself, and those on its host that a rule keeps together with it.
   std::set<VmId> group_of(const VmId& vm, const Planned& planned) const;
+  /// The first VM of a group that belongs together is on another host than this member.
+  bool must_join(const VmId& vm, const Planned& planned) const;
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the
   /// first ones may stay. None: it may stay.
   std::optional<std::string> broken_by(const VmId& vm, const Planned& planned = {}) const;

@@ -82,6 +82,20 @@ TEST_CASE("pack: full: VMs that belong together leave together") {
   CHECK(leaving == std::set{vm_id("a"), vm_id("idle")});
 }
 
+TEST_CASE("pack: full: a group that fits nowhere stays together, and the idle VM stays, too") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.pool.settings.rules = {{.vms = {"a", "b"}, .together = true}};
+  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+}
+
+TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.pool.settings.rules = {{.vms = {"a"}, .hosts = {"h1"}}};
+  CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
+}
+
 TEST_CASE("pack: the overload ends while the target wakes: the VM stays") {
   Bench bench = full_host();
   bench.add(kSecond, HostState::asleep);

@@ -117,3 +117,17 @@ TEST_CASE("rules: labels such as apart=db need no rule in conf.yaml") {
   CHECK(Rulebook{bench.pool}.forbids({.labels = {"hosts=h2"}}, bench.pool.hosts.at(kFirst)));
   CHECK_FALSE(rule_of("hosts=$(evil)"));
 }
+
+TEST_CASE("rules: together: a VM does not move back and forth between partners that cannot move") {
+  for (const bool two_groups : {false, true}) {
+    std::vector<std::string> x{"x1", "x2", "x3"};
+    std::ranges::sort(x, {}, [](const std::string& name) { return vm_id(name); });
+    Bench bench = pool_with({.vms = two_groups ? std::vector{x[0], x[2]} : x, .together = true});
+    if (two_groups) bench.pool.settings.rules.push_back({.vms = {x[1], x[2]}, .together = true});
+    bench.vm(x[0], kSecond, 50);
+    bench.vm(x[1], kThird, 50);
+    bench.vm(x[2], kSecond, 50);
+    bench.tell(x[1], Movable{Reason{.code = ReasonCode::paused_by_owner}});
+    CHECK(only<Say>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
+  }
+}

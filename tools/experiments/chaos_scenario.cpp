@@ -72,16 +72,25 @@ actors::Settings settings(Random random) {
   return out;
 }
 
-// For VMs such as vm3, vm13 and vm23.
-std::vector<actors::VmRule> rules(Random random) {
-  if (random.chance(700)) return {};
-  actors::VmRule rule{.vms = {"vm*" + std::to_string(random.between(0, 9))}};
+// For up to three VMs.
+actors::VmRule draw_rule(Random& random) {
+  actors::VmRule rule{};
+  for (int i = 0; i < 3; ++i)
+    rule.vms.push_back("vm" + std::to_string(random.between(0, 7)));
   const std::int64_t kind = random.between(0, 3);
   if (kind == 0) rule.at_most = random.between(1, 2);
   if (kind == 1) rule.together = true;
   if (kind == 2) rule.hosts = {"*" + std::to_string(random.between(0, 5))};
   if (kind == 3) rule.postcopy = false;
-  return {rule};
+  return rule;
+}
+
+// The rules may contradict each other.
+std::vector<actors::VmRule> rules(Random random) {
+  std::vector<actors::VmRule> out;
+  while (out.size() < 3 && random.chance(out.empty() ? 200 : 500))
+    out.push_back(draw_rule(random));
+  return out;
 }
 
 LinkModel link(Random random) {
