@@ -121,15 +121,15 @@ constexpr auto kRows = std::to_array<Row>({
     {rule_stays_broken,
      {"rule_stays_broken", "a rule is broken, but its VM cannot go to another host now: {detail}"}},
     {rule_without_vm,
-     {"rule_without_vm",
-      "a rule in conf.yaml names no VM that runs now; check these names: {detail}"}},
+     {"rule_without_vm", "a rule in conf.yaml matches no running VM; check its `vms`: {detail}"}},
     {bad_proposal,
      {"bad_proposal",
       "the policy {about} names a VM or host that is not in the pool, so nemuri ignores this "
       "proposal: {detail}"}},
     {drain_too_early,
      {"drain_too_early",
-      "not emptied yet: a VM came recently, and a short sleep saves less energy than the "
+      "not emptied yet: a VM moved or tried to move recently, and a short sleep saves less energy "
+      "than the "
       "migrations use"}},
     {wake_failed, {"wake_failed", "wake by {about} failed: {words}"}},
     {wake_late, {"wake_late", "did not wake in time ({0n failure}): {detail}"}},

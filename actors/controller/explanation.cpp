@@ -48,7 +48,7 @@ class Explanation {
           plain("somebody migrates it from " + ends->source.text + " to " + ends->target.text));
     else if (const auto why = why_fixed(actor))
       say("now", *why);
-    if (vm.needs) say_labels(vm.needs->labels);
+    if (vm.needs) say_labels(id, vm.needs->labels);
     for (const Host* host : pool_.in_order())
       say(host->plan.name.text, host->plan.name == actor.host()     ? plain("runs here")
                                 : host->plan.name == actor.target() ? plain("it moves here")
@@ -101,9 +101,13 @@ class Explanation {
             {"lines", std::move(lines_)}};
   }
 
-  void say_labels(const std::vector<std::string>& labels) {
+  void say_labels(const VmId& vm, const std::vector<std::string>& labels) {
     for (const std::string& label : labels) {
-      const bool is_rule = label == kLeaveAlone || label == kNoPostcopy || rule_of(label);
+      const auto has_it = [&](const LabelRules::Group& group) {
+        return group.rule.vms == std::vector{label} && std::ranges::binary_search(group.vms, vm);
+      };
+      const bool is_rule = label == kLeaveAlone || label == kNoPostcopy ||
+                           std::ranges::any_of(pool_.label_rules.all(), has_it);
       say("label", plain(in_quotes(label) +
                          (is_rule ? " is a rule" : " counts only if conf.yaml names it")));
     }

@@ -93,7 +93,8 @@ void Moves::follow_all(const std::vector<Proposal>& proposals) {
 }
 
 void Moves::refuse_unknown(const std::string& name) {
-  if (std::exchange(bad_proposal_, name) == name) return;
+  if (!bad_proposal_.empty()) return;  // a faulty policy could fill the tail
+  bad_proposal_ = name;
   stage_.say_pool("running", "running",
                   {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }

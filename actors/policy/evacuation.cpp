@@ -39,7 +39,8 @@ std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Roo
       rules.must_join(vm, rooms.planned()) ? Partners::stay : Partners::follow};
 }
 
-// Such a VM joins the queue at once, so that no other VM takes its room.
+// True if this plan already moves a partner of the VM. The VM then queues at once, so that no other
+// VM takes its room.
 bool follows_partner(const Rulebook& rules, const Rooms& rooms, const VmId& vm) {
   return std::ranges::any_of(rules.group_of(vm, {}),
                              [&](const VmId& other) { return rooms.planned().contains(other); });

@@ -52,8 +52,16 @@ class Packer {
     if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
     const std::vector<VmId> vms = cheapest_first(room);
     for (const VmId& vm : vms)
-      if (const Host* to = rooms_.place(vm, Partners::follow)) return send_away(vm, host, *to);
+      if (const Host* to = place_with_partners(vm)) return send_away(vm, host, *to);
     say(host, figures(vms.empty() ? ReasonCode::held_back_top : ReasonCode::no_host_free, host));
+  }
+
+  const Host* place_with_partners(const VmId& vm) const {
+    const Host* to = rooms_.place(vm, Partners::follow);
+    for (const VmId& each : rules_.group_of(vm, rooms_.planned()))
+      if (!to || why_not(pool_, rules_, *to, each, Partners::follow, rooms_.planned()))
+        return nullptr;
+    return to;
   }
 
   void send_away(const VmId& vm, const Host& from, const Host& to) {
@@ -114,8 +122,8 @@ class Packer {
   }
 
   // Of the VMs that use enough to end the overload, the one with the least memory to copy is
-  // cheapest. If there is none, the VM that uses the most. Of only two VMs, each is enough, and the
-  // quiet one more often fits on a host that is awake.
+  // cheapest. If there is none, the VM that uses the most. If there are only two VMs, either one
+  // ends it. The quiet one more often fits on a host that is awake.
   Cost cost_of_leaving(const Room& room, const Load& need) const {
     const bool swaps = pool_.short_of_memory(*room.host);
     if (room.vms == 2 && !swaps) return {0, need.memory.count, need.cpu.count};
@@ -223,7 +231,7 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::vector<const Host*> full;
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
-  std::vector<Proposal> stays = needless_moves(pool);
+  std::vector<Proposal> stays = needless_moves(pool, kOnAveragePct);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);
 }

@@ -23,7 +23,7 @@ class Planner {
       : now_(now), pool_(pool), scope_(scope), rules_(pool) {}
 
   std::vector<Proposal> run() {
-    proposals_ = needless_moves(pool_);
+    proposals_ = needless_moves(pool_, pool_.settings.distribution_threshold_pct);
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
     for (const VmId& vm : pool_.asking(now_))

@@ -34,9 +34,8 @@ std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Hos
   return obstacle ? std::optional{cannot_take(there, *obstacle)} : std::nullopt;
 }
 
-std::vector<Proposal> needless_moves(const Pool& pool) {
+std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct) {
   std::vector<Proposal> out;
-  const std::int64_t limit = pool.settings.distribution_threshold_pct;
   for (const VmId& id : pool.waiting()) {
     const VmActor& vm = pool.vms.at(id).actor;
     const auto to = pool.hosts.find(vm.target());
@@ -44,9 +43,10 @@ std::vector<Proposal> needless_moves(const Pool& pool) {
     if (vm.motive() != Motive::overload || ready) continue;
     const Host& source = pool.hosts.at(vm.host());
     const auto pct = pool.load_pct(source);
-    if (pct && *pct < limit && !pool.short_of_memory(source))
+    if (pct && *pct < limit_pct && !pool.short_of_memory(source))
       out.emplace_back(Stay{
-          id, {.code = ReasonCode::load_fell, .values = {*pct, limit}, .about = vm.host().text}});
+          id,
+          {.code = ReasonCode::load_fell, .values = {*pct, limit_pct}, .about = vm.host().text}});
   }
   return out;
 }

@@ -15,11 +15,12 @@ std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Hos
                               const VmId& vm, Partners partners = Partners::stay,
                               const Planned& planned = {});
 
-/// Calls off the moves of VMs that wait for a host to wake, if their overload has ended.
-std::vector<Proposal> needless_moves(const Pool& pool);
+/// Calls off the moves of VMs that wait for a host to wake, if the load of their own host has
+/// fallen below the limit.
+std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct);
 
-/// From when it is worth the energy to empty this host. Nobody knows how long it will sleep, so we
-/// expect the load to last as long again as its VMs have been there.
+/// The earliest time at which it saves energy to empty this host. We estimate the length of its
+/// sleep as the time since its last VM arrived.
 reactor::Instant drain_pays_at(const Pool& pool, const Host& host);
 
 /// Computed from the settings and the host's capacity.

@@ -15,6 +15,7 @@ constexpr const char* kLetters =
 
 std::optional<VmRule> rule_of(const std::string& label) {
   if (label.size() > kLongestLabel || label.find_first_not_of(kLetters) != label.npos) return {};
+  if (label.ends_with('=')) return {};
   if (label.starts_with("apart=")) return VmRule{.vms = {label}, .at_most = 1};
   if (label.starts_with("together=")) return VmRule{.vms = {label}, .together = true};
   if (!label.starts_with("hosts=")) return {};

@@ -94,12 +94,16 @@ TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
   bench.add(kSecond);
   bench.pool.settings.rules = {{.vms = {"a"}, .hosts = {"h1"}}};
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
+  bench.pool.settings.rules = {{.vms = {"a", "idle"}, .together = true},
+                               {.vms = {"idle"}, .hosts = {"h1"}}};
+  CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
 }
 
 TEST_CASE("pack: the overload ends while the target wakes: the VM stays") {
   Bench bench = full_host();
   bench.add(kSecond, HostState::asleep);
   bench.leave("a", kSecond);
+  bench.vm("b", kFirst, 250);  // 85 %
   CHECK(bench.plan().empty());
   bench.goes_idle("a");
   CHECK(only<Stay>(bench.plan()).why.code == ReasonCode::load_fell);

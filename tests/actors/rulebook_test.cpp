@@ -115,6 +115,7 @@ TEST_CASE("rules: labels such as apart=db need no rule in conf.yaml") {
   bench.pool.forget(vm_id("web"));
   CHECK(evacuated(bench).empty());
   CHECK(Rulebook{bench.pool}.forbids({.labels = {"hosts=h2"}}, bench.pool.hosts.at(kFirst)));
+  CHECK_FALSE(rule_of("together="));
   CHECK_FALSE(rule_of("hosts=$(evil)"));
 }
 
