@@ -55,7 +55,7 @@ for driver in redis libvirt local power energy web process config xml; do
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)
-grep -rhoE --include='*.h' --include='*.cpp' '[a-z]+\.md( §[0-9]+)?' actors drivers reactor tools | sort -u >"$cited"
+grep -rhoE --include='*.h' --include='*.cpp' '[a-z-]+\.md( §[0-9]+)?' actors drivers reactor tools | sort -u >"$cited"
 while read -r page section; do
   { [ -e "docs/$page" ] && { [ -z "$section" ] || grep -q "^## ${section#§}\." "docs/$page"; }; } ||
     { echo "cited, and not in docs: $page $section" >&2; bad=1; }
