@@ -184,9 +184,8 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   stage_.touch_use(host);
   const bool taken = rests(look) && pool_.migration_of(look.vm) != nullptr;
   if ((rests(look) && look.job == ports::Job::none && !taken) || is_gone(look.state)) {
-    const bool ran_twice = also_runs_on(pool_, look.vm).has_value();
-    host.passing.erase(look.vm);
-    if (ran_twice && pool_.vms.contains(look.vm)) surveys_.judge(look.vm);
+    const bool was_there = host.passing.erase(look.vm) > 0;
+    if (was_there && is_gone(look.state) && pool_.vms.contains(look.vm)) surveys_.judge(look.vm);
     return;
   }
   Part& part = host.passing[look.vm];

@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "actors/pool/passing.h"
+
 namespace actors {
 
 namespace {
@@ -133,7 +135,9 @@ std::optional<std::string> Rulebook::broken_by(const VmId& vm, const Planned& pl
     const std::int64_t before = std::count_if(
         vms.begin(), self, [&](const VmId& other) { return where(other, planned) == here; });
     if (rule->at_most > 0 && before >= rule->at_most) return at_most(*rule);
-    if (rule->together && where(vms.front(), planned) != here) return together(*rule);
+    // A VM that two hosts show draws no partners, because one of them may have a false copy.
+    if (rule->together && where(vms.front(), planned) != here && !passes(pool_, vms.front()))
+      return together(*rule);
   }
   return std::nullopt;
 }

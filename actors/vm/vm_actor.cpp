@@ -23,6 +23,10 @@ bool has_target(VmState state) {
   return state == asking || state == waiting || state == moving || state == stranded;
 }
 
+bool says_twice(const std::optional<Reason>& why) {
+  return why && why->code == runs_on_both;
+}
+
 }  // namespace
 
 struct VmActor::Turn {
@@ -39,8 +43,11 @@ struct VmActor::Turn {
 std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, const VmEvent& event) {
   Turn turn{now, settings, event};
   if (state_ == gone) return std::nullopt;
+  const bool ran_twice = says_twice(unmovable_);
   note(turn);
   Next next = step(turn);
+  if (!next && state_ == unmanaged && unmovable_ && ran_twice != says_twice(unmovable_))
+    next = Step{unmanaged, *unmovable_};  // the state stays, but people must hear of this
   if (!next) return std::nullopt;
   INVARIANT(next->to != unmanaged || at_rest());
   VmChanged change{state_, next->to, std::move(next->reason)};

@@ -187,6 +187,25 @@ TEST_CASE("director: a false host: after its copy of a VM, the real definition i
   }));
 }
 
+TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when it is over") {
+  using ports::DomainState;
+  Names names;
+  Settings settings = pool_of(1, 1);
+  settings.excluded = {"*"};
+  names.turn({input::NewSettings{settings, ""}});
+  names.meet({"s1"}, "pc1", {vm_id("a")});
+  names.meet({"wh1"}, "pc2", {});
+  const auto says = [&](const char* host, DomainState state, ReasonCode code) {
+    const ports::DomainLook look{.vm = vm_id("a"), .state = state};
+    return std::ranges::any_of(names.turn({input::LookDone{{host}, look.vm, look}}).changes,
+                               [&](const Change& change) { return change.reason.code == code; });
+  };
+  CHECK(says("wh1", DomainState::running, ReasonCode::moved_by_operator));
+  CHECK(says("s1", DomainState::running, ReasonCode::runs_on_both));
+  CHECK_FALSE(says("s1", DomainState::paused_migrating, ReasonCode::excluded));
+  CHECK(says("s1", DomainState::absent, ReasonCode::excluded));
+}
+
 TEST_CASE("director: two hosts swap their names: both are used again") {
   Names names;
   for (const char* name : {"s1", "wh1"})

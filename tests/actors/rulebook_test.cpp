@@ -132,3 +132,11 @@ TEST_CASE("rules: together: a VM does not move back and forth between partners t
     CHECK(only<Say>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
   }
 }
+
+TEST_CASE("rules: together: nobody follows a VM that two hosts show") {
+  Bench bench = pool_with({.vms = {"db1", "web"}, .together = true});
+  REQUIRE_FALSE(evacuated(bench).empty());
+  for (const char* vm : {"db1", "web"})
+    bench.pool.hosts.at(kThird).passing[vm_id(vm)].state = ports::DomainState::running;
+  CHECK(evacuated(bench).empty());
+}
