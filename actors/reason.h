@@ -183,9 +183,9 @@ enum class ReasonCode {
   dry_run_only,
 };
 
-/// How a code reads: its name, and its text. `{0m}` is values[0] as cores, `k` as memory, `d` as a
-/// duration, `n` as a plain number, `p` as per cent; `{about}` and `{detail}` stand for themselves,
-/// and `{words}` is the detail in quotes: what a host says, so that it cannot speak as nemuri.
+/// The name and the text of a code. `{0m}` is values[0] as cores, `k` as memory, `d` as a duration,
+/// `n` as a plain number, `p` as per cent. `{about}` and `{detail}` insert these fields. `{words}`
+/// is the detail in quotes, so that a host's text cannot pass for nemuri's own.
 struct ReasonText {
   std::string_view name, text;
 };
@@ -197,7 +197,7 @@ struct Reason {
   ReasonCode code = ReasonCode::started;
   std::vector<std::int64_t> values{};  ///< in the units that the text gives them
   std::string about{};                 ///< another host that the reason names
-  std::string detail{};                ///< words of libvirt, an agent or a BMC
+  std::string detail{};                ///< text from libvirt, an agent or a BMC
   std::optional<reactor::Instant>
       clears_at{};  ///< when this ends by itself; none: only an event ends it
   template <class Archive, class Self>
@@ -208,7 +208,7 @@ struct Reason {
   friend bool operator==(const Reason&, const Reason&) = default;
 };
 
-/// The sentence for people. It goes on after the name of the VM or host.
+/// The sentence for people. It follows the name of the VM or host.
 std::string to_text(const Reason& reason);
 
 }  // namespace actors

@@ -59,11 +59,11 @@ struct MigrationSettings {
   Duration precopy_limit_per_gib{800'000};    ///< limit of a precopy; postcopy has none
   Duration look_again{1'000};                 ///< between looks at both ends while in doubt
   Duration doubt_limit{60'000};               ///< after this time in doubt, the VM is stranded
-  std::int64_t resume_tries = 5;              ///< of a broken postcopy; 0: an operator does it
-  Duration resume_wait{5'000};                ///< after a try that failed, doubling
-  Duration resume_limit{300'000};             ///< a try that takes longer is stuck
-  Duration half_open_after{20'000};           ///< then the target has not noticed the break
-  Duration preflight_wait{1'000};             ///< longest wait for a target's answer
+  std::int64_t resume_tries = 5;     ///< attempts to resume a postcopy; 0: an operator does it
+  Duration resume_wait{5'000};       ///< pause after a failed attempt; doubles
+  Duration resume_limit{300'000};    ///< a try that takes longer is stuck
+  Duration half_open_after{20'000};  ///< then the target has not noticed the break
+  Duration preflight_wait{1'000};    ///< longest wait for a target's answer
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< after a failure; doubles up to cool_down_longest
   Duration cool_down_longest{1'800'000};
@@ -92,22 +92,22 @@ constexpr auto names(Proof) {
 
 struct PowerSettings {
   Duration idle_before_sleep{0};
-  Duration awake_least{0};       ///< from a wake to the next sleep
-  Duration after_hand{600'000};  ///< a host is left awake after somebody used it; 0: not
+  Duration awake_least{0};       ///< least time from a wake to the next sleep
+  Duration after_hand{600'000};  ///< a host stays awake this long after a person used it; 0: off
   Duration silent_after{3'000};
   Duration suspend_deadline{30'000};
   Duration wake_each{60'000};                                  ///< per way of waking
-  Duration wake_resend{10'000};                                ///< by the same way
-  Duration wake_deadline{180'000};                             ///< in all
+  Duration wake_resend{10'000};                                ///< between requests of one way
+  Duration wake_deadline{180'000};                             ///< for all ways together
   Duration backoff_first{60'000}, backoff_longest{1'800'000};  ///< of a faulty host
   Duration order_ttl{10'000};
   Proof proof = Proof::required;
   Duration proof_max_age{30LL * 24 * 3'600'000};
   Duration drill_sleep{10'000};            ///< asleep in a drill, before it is woken
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
-  Duration reserve_window{3'600'000};      ///< auto: the busiest stretch of it counts
-  std::int64_t spare = 0;  ///< awake hosts have room for the VMs of so many failed ones
-  std::vector<std::string> never_sleep;  ///< hosts by their names, or by a label of theirs
+  Duration reserve_window{3'600'000};      ///< auto: the peak demand in this time counts
+  std::int64_t spare = 0;  ///< keep room on awake hosts for the VMs of this many failed hosts
+  std::vector<std::string> never_sleep;  ///< host names or labels
   bool rotate = false;                   ///< hosts sleep about equally often
   Duration dead_man{12LL * 3'600'000};   ///< its own clock wakes a host after this; 0: off
   template <class Archive, class Self>
@@ -144,7 +144,7 @@ struct FlappingSettings {
 
 /// When people are alerted (actors/director/alerts.h).
 struct AlertSettings {
-  Duration every{900'000};      ///< repeated, till it clears
+  Duration every{900'000};      ///< an alert is repeated until it ends
   Duration held_after{10'000};  ///< no alert if the pool cannot act for less than this
   Duration lost_for{86'400'000};
   template <class Archive, class Self>
@@ -157,7 +157,7 @@ struct AlertSettings {
 /// Which samples are ignored (actors/host/sample_guard.h), and when too many hosts are
 /// silent.
 struct GuardSettings {
-  std::int64_t frozen_samples = 10;    ///< the same in every figure, in a row; 0: not judged
+  std::int64_t frozen_samples = 10;    ///< identical samples in a row; 0: no check
   std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -169,8 +169,8 @@ struct GuardSettings {
 /// What an operator demands of some VMs (`rules` in conf.yaml).
 struct VmRule {
   std::vector<std::string> vms;      ///< by name or label, with * and ?
-  std::vector<std::string> hosts{};  ///< likewise: where they may run; empty: anywhere
-  std::int64_t at_most = 0;          ///< of them on one host; 0: no limit
+  std::vector<std::string> hosts{};  ///< allowed hosts, by name or label; empty: all
+  std::int64_t at_most = 0;          ///< most of these VMs on one host; 0: no limit
   bool together = false;             ///< all on one host
   bool postcopy = true;              ///< false: they move by precopy only
   template <class Archive, class Self>
@@ -189,7 +189,7 @@ struct Settings {
   std::string pool = "default";
   std::string policy = "paper2011";
   Duration window{10'000};
-  std::int64_t window_cover_pct = 80;  ///< less of it covered by samples: no decision
+  std::int64_t window_cover_pct = 80;  ///< no decision if samples cover less of the window
   std::int64_t distribution_threshold_pct = 90;
   std::int64_t distribution_min_relief_pct = 10;
   std::int64_t distribution_parallel = 1;
@@ -201,13 +201,14 @@ struct Settings {
   std::int64_t queue_limit = 1'000;
   std::int64_t admission_margin_pct = 5;
   Kib memory_reserve{512LL * 1024};
-  /// 100: VMs on a host have at most its memory together. More: what they use counts.
+  /// 100: the maximum memory of all VMs must fit in their host. Above 100: the memory that they use
+  /// counts.
   std::int64_t memory_overcommit_pct = 100;
   Duration ticket_expiry{60'000};
   Duration snapshot_every{300'000};
   Duration start_patience{20'000};  ///< how long a new controller waits for missing hosts
-  /// How libvirtd is reached on every host. ADDRESS stands for the address that the host's agent
-  /// says.
+  /// The URI of libvirtd on every host. ADDRESS is replaced by the address that the host's agent
+  /// reports.
   std::string libvirt_uri = "qemu+tls://ADDRESS/system";
   bool dry_run = false;
   MigrationSettings migration;
@@ -217,7 +218,7 @@ struct Settings {
   AlertSettings alerts;
   std::vector<HostPlan> hosts;        ///< in order of preference
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
-  std::vector<std::string> excluded;  ///< likewise: VMs that nemuri leaves alone
+  std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {

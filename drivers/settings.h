@@ -15,10 +15,10 @@
 namespace drivers {
 
 struct RedisSettings {
-  std::string url;  ///< rediss:, tcp: or unix:; empty: an own redis-server child
+  std::string url;  ///< rediss:, tcp: or unix:; empty: nemuri starts its own redis-server
   std::string user = "nemuri-controller";  ///< in nemuri's own Redis, nemuri creates it
   std::string password_file;               ///< of `url`; mode 0600
-  std::string listen;  ///< host:port of the own child, for agents; empty: unix socket only
+  std::string listen;  ///< host:port of nemuri's own Redis, for agents; empty: unix socket only
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;
   std::int64_t journal_keep_entries = 1'000'000;

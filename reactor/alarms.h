@@ -1,4 +1,5 @@
-// Work that waits for its time: by deadline, equal deadlines in the order they were set.
+// Work that waits for a deadline. It runs in order of deadline; equal deadlines run in the order
+// they were set.
 #pragma once
 
 #include <map>

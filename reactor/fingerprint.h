@@ -14,7 +14,7 @@ class Fingerprint {
     for (const char byte : text)
       add_one(static_cast<unsigned char>(byte));
   }
-  /// As a whole.
+  /// Adds the number in one step, not byte by byte.
   constexpr void add(std::int64_t number) { add_one(static_cast<std::uint64_t>(number)); }
   constexpr std::uint64_t value() const { return value_; }
 

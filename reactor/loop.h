@@ -1,8 +1,8 @@
-// The libuv loop as the rest of nemuri sees it: turns, posted work, alarms, a 100 ms tick, signals.
+// Wraps the libuv loop: turns, posted work, alarms, a 100 ms tick, signals.
 //
-// A turn is one round of the loop. Its end runs just before the loop waits for the world again, so
-// everything that came in together is handled together, at one time. All methods but post() belong
-// to the loop's thread. Source: design.md §3, §4; bench.md on timers: one tick over deadlines.
+// A turn is one round of the loop. It ends just before the loop waits for I/O again, so everything
+// that arrived together is handled together, with one timestamp. Call all methods except post() on
+// the loop's thread. Source: design.md §3, §4; bench.md on timers (one tick checks all deadlines).
 #pragma once
 
 #include <uv.h>

@@ -1,4 +1,4 @@
-// A bounded pool of threads for calls that block; what they return comes back on the loop.
+// A bounded pool of threads for blocking calls. Their results are delivered on the loop.
 //
 // The number of threads and the number of waiting calls are limited. Pools share no threads, so a
 // pool for control calls still answers while a pool for long calls is full.
@@ -34,7 +34,7 @@ class Pool {
   }
 
  private:
-  using Call = std::function<Work()>;  ///< runs on a thread; what it returns, on the loop
+  using Call = std::function<Work()>;  ///< runs on a thread; its result runs on the loop
 
   bool enqueue(Call call);
   void serve();
@@ -44,7 +44,7 @@ class Pool {
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Call> waiting_;  ///< under mutex_
-  std::size_t at_work_ = 0;   ///< threads; under mutex_
+  std::size_t at_work_ = 0;   ///< busy threads; under mutex_
   bool ending_ = false;       ///< under mutex_
   std::vector<std::thread> threads_;
 };

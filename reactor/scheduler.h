@@ -1,6 +1,5 @@
-// What code may ask of a loop: the time of this turn, and to be called later. Loop (libuv) and
-// VirtualLoop (virtual time) both implement it, so drivers, models and tests run on either
-// of them.
+// The interface of a loop: the time of this turn, and calls at a later time. Loop (libuv) and
+// VirtualLoop (virtual time) both implement it, so drivers, models and tests run on either of them.
 #pragma once
 
 #include <functional>
@@ -15,7 +14,7 @@ class Scheduler {
  public:
   virtual ~Scheduler() = default;
 
-  /// One clock read a turn: the same value for everything that happens in it. On the loop only.
+  /// The time of this turn. The clock is read once a turn. Call this only on the loop.
   virtual Instant now() const = 0;
 
   /// Runs `work` on the loop, never from inside this call, in the order posted. Any thread may

@@ -1,4 +1,4 @@
-// A timer that can be cancelled, which Loop::after() cannot. It is cancelled with its owner.
+// A timer that can be cancelled, unlike Loop::after(). Its destructor cancels it.
 #pragma once
 
 #include "reactor/loop.h"

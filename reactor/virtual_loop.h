@@ -21,7 +21,7 @@ class VirtualLoop final : public Scheduler {
   /// When the next alarm is due. For code that checks the world after each step.
   std::optional<Instant> next() const { return alarms_.next(); }
 
-  /// Runs all that is due up to and at `end`, in order, and leaves the time there.
+  /// Runs all work that is due until `end`, inclusive, in order. Afterwards the time is `end`.
   void run_until(Instant end) {
     run_posted();
     while (alarms_.next() && *alarms_.next() <= end) {

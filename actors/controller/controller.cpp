@@ -43,7 +43,7 @@ Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup se
   next_state_ = loop_.now() + director_.pool().settings.snapshot_every;
 }
 
-// The one place where texts of others come in: hosts, guests, libvirt, commands.
+// Cleans all texts from outside here: those of hosts, guests, libvirt and commands.
 void Controller::put(Input input) {
   if (!std::holds_alternative<input::NewSettings>(input))
     std::visit([](auto& known) { clean_texts(known); }, input);
@@ -192,8 +192,8 @@ void Controller::carry_out(const effect::CloseLink& effect) {
   ports_.hypervisor.close(effect.host);
 }
 
-// One look at a time for each VM and host. What is asked meanwhile causes one more, so that a flood
-// of events does not cause a flood of looks.
+// Only one look runs at a time for each VM and host. Requests that arrive meanwhile cause a single
+// further look, so that a flood of events does not cause a flood of looks.
 void Controller::carry_out(const effect::LookAt& effect) {
   const auto [look, is_first] = looks_.try_emplace({effect.host, effect.vm}, false);
   look->second = !is_first;
@@ -209,7 +209,7 @@ void Controller::carry_out(const effect::Search& effect) {
   search(effect, {effect.migration, {}});
 }
 
-// One after the other: this is rare, and a host that has no link answers at once.
+// Asks one host after the other. Searches are rare, and a host without a link answers at once.
 void Controller::search(const effect::Search& effect, input::Searched so_far) {
   if (so_far.answers.size() == effect.hosts.size()) return put(std::move(so_far));
   const HostId& host = effect.hosts[so_far.answers.size()];

@@ -1,7 +1,8 @@
 // Connects the director with the ports: collects the inputs of a turn, runs it, writes it to the
 // journal, and carries out its effects in the order that docs/design.md §5 gives.
 //
-// Knows ports, not drivers: the same controller runs live and on models. It decides nothing.
+// The controller uses ports, not drivers, so the same code runs live and on models. It decides
+// nothing.
 #pragma once
 
 #include <functional>
@@ -42,19 +43,20 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void settings_changed(Settings settings, std::string difference);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.
   void command(Input input);
-  /// The same for a new VM with this definition.
+  /// Like command(), but creates a VM with this definition.
   void create(input::CreateAsked vm, std::string xml);
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
   const Director& director() const { return director_; }
-  /// Migrations that are under way, without those that broke: these may wait for a person.
+  /// The number of running migrations. Broken ones do not count, because they may wait for a
+  /// person.
   std::size_t migrations() const {
     const Pool& pool = director_.pool();
     return pool.migrations.size() - pool.in_state(VmState::stranded).size();
   }
 
-  /// How many migrations have reached each phase since the controller started, by its name.
+  /// For each phase name: how many migrations have reached it since the controller started.
   const std::map<std::string, std::int64_t>& reached() const { return reached_; }
 
   // Listeners.
@@ -115,14 +117,14 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   Journal journal_;
   std::vector<Input> inbox_;
   std::map<std::string, std::int64_t> reached_;
-  std::map<VmId, std::string> definitions_;  ///< of VMs that are to be created
-  /// Looks under way; true: one more is wanted.
+  std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
+  /// Looks that are running. True: another look must follow this one.
   std::map<std::pair<HostId, VmId>, bool> looks_;
   bool leading_ = false;
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
-  std::vector<ports::JournalFields> backlog_;  ///< turns of a blind time
-  std::size_t backlog_length_ = 0;             ///< its bytes, bounded
+  std::vector<ports::JournalFields> backlog_;  ///< turns not written while the pool was blind
+  std::size_t backlog_length_ = 0;             ///< in bytes; limited
   reactor::Instant next_state_{};
 };
 

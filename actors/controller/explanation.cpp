@@ -171,7 +171,7 @@ class Explanation {
     if (!why) return std::nullopt;
     Json out = wait_of(now_, *why);
     const auto text = out["why"].get<std::string>();
-    const std::string about = host.plan.name.text + " ";  // which the line begins with anyway
+    const std::string about = host.plan.name.text + " ";  // the line already begins with the name
     if (text.starts_with(about)) out["why"] = text.substr(about.size());
     return out;
   }

@@ -13,7 +13,7 @@ enum class EntryKind {
   start,     ///< of a controller: version, settings and all else in the snapshot
   turn,      ///< inputs, changes, effects
   snapshot,  ///< every `snapshot_every`; a replay may begin here
-  gap        ///< turns were lost for the journal; a replay goes on at this state, or at the next
+  gap        ///< turns were not written; a replay continues at this state or the next
 };
 constexpr auto names(EntryKind) {
   return std::array{"start"sv, "turn"sv, "snapshot"sv, "gap"sv};
@@ -21,24 +21,24 @@ constexpr auto names(EntryKind) {
 
 struct JournalEntry {
   EntryKind kind = EntryKind::turn;
-  std::string run;        ///< which start of a controller: its wall time in ms
-  std::int64_t turn = 0;  ///< the last one that this entry covers
-  reactor::Instant t{};   ///< of that turn
+  std::string run;        ///< identifies the controller's start: its wall time in ms
+  std::int64_t turn = 0;  ///< the last turn that this entry covers
+  reactor::Instant t{};   ///< time of that turn
   Duration wall{};
   std::vector<reactor::Instant> idle{};  ///< earlier turns with a tick and no result
   std::vector<Input> inputs{};
   std::vector<Change> changes{};
   std::vector<Effect> effects{};
-  std::string version{};  ///< of start
+  std::string version{};  ///< only in `start`
   std::optional<std::string>
-      state{};         ///< of start, snapshot, gap: Director::snapshot() after `turn`
-  std::string lost{};  ///< of a gap without a state: what could not be written
+      state{};         ///< in start, snapshot, gap: Director::snapshot() after `turn`
+  std::string lost{};  ///< in a gap without a state: what could not be written
 };
 
 ports::JournalFields to_fields(const JournalEntry& entry);
-/// The bytes of all names and texts.
+/// The total size of all field names and values, in bytes.
 std::size_t length_of(const ports::JournalFields& fields);
-/// The fields, or those of a gap in place of an entry that no Redis takes.
+/// Returns the entry's fields. If the entry is too long for Redis, returns a gap entry instead.
 ports::JournalFields to_writable_fields(const JournalEntry& entry,
                                         std::size_t longest = ports::kLongestEntry);
 /// Errors: malformed, naming the field.

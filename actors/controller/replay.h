@@ -27,7 +27,7 @@ class Replay {
   std::int64_t turns() const { return turns_; }    ///< run so far, idle ones included
   std::int64_t states() const { return states_; }  ///< states that were compared
   std::int64_t holes() const { return holes_; }    ///< gaps where entries or samples are missing
-  std::int64_t passed_over() const { return passed_over_; }  ///< entries of turns, in holes
+  std::int64_t passed_over() const { return passed_over_; }  ///< turn entries skipped in holes
 
  private:
   reactor::Result<std::optional<Difference>> begin(const JournalEntry& entry);

@@ -140,8 +140,8 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
 
 /// Where a VM is defined that runs nowhere.
 struct Defined {
-  const Host* last = nullptr;     ///< it ran last there: the others may have old definitions
-  const Host* perhaps = nullptr;  ///< or there: nobody knows
+  const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
+  const Host* perhaps = nullptr;  ///< it may have run last there instead
   bool named = false;             ///< its name is enough for `nemuri start`
 };
 
@@ -206,7 +206,7 @@ Json alert_status(Instant now, const Alert& alert) {
 
 }  // namespace
 
-// Otherwise somebody could take a VM's place by giving its UUID to another one as a name.
+// A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 bool is_called(const Json& entry, const std::string& word) {
   const auto id = VmId::parse(word);
   return id ? entry.value("id", "") == id->text() : entry.value("name", "") == word;

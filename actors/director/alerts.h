@@ -29,12 +29,12 @@ constexpr auto names(AlertStep) {
 struct Alert {
   AlertKind kind = AlertKind::stranded;
   AlertStep step = AlertStep::raised;
-  std::int64_t times = 0;  ///< that it was told, this time included; its end is not counted
+  std::int64_t times = 0;  ///< how often it was sent, including now; its end does not count
   ActorKind actor = ActorKind::vm;
   std::string id{}, name{};  ///< of the VM, the host, or the pool
-  std::string host{};        ///< where the VM is; empty: not a VM's
+  std::string host{};        ///< the VM's host; empty: the alert is not about a VM
   reactor::Instant since{};
-  Reason reason{};  ///< the newest; of cleared: what ended it
+  Reason reason{};  ///< the newest reason; if cleared: what ended the alert
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("alert", self.kind)("step", self.step)("times", self.times)("actor", self.actor);
@@ -61,7 +61,7 @@ class Alerts {
  private:
   struct Open {
     Alert alert;
-    reactor::Instant next{};  ///< when it is told
+    reactor::Instant next{};  ///< when to send the alert next
     bool over = false;
     template <class Archive, class Self>
     static void fields(Archive& archive, Self& self) {
@@ -79,7 +79,7 @@ class Alerts {
   void raise(AlertKind kind, const Change& change, reactor::Instant now, reactor::Instant first);
   void clear(AlertKind kind, const std::string& id, const Reason& why);
 
-  std::vector<Open> open_;  ///< as they came; at most one of a kind for each VM, host or pool
+  std::vector<Open> open_;  ///< oldest first; at most one of a kind for each VM, host or pool
 };
 
 /// One JSON object without a line end, for `alert.command`. `since` and `wall` are since 1970.

@@ -22,7 +22,7 @@ struct Change {
   std::string name;      ///< for people
   std::string from, to;  ///< equal: news without a change of state
   Reason reason;
-  std::string vm, host;  ///< others that it concerns, for `nemuri tail --vm` and `--host`
+  std::string vm, host;  ///< also concerned; for `nemuri tail --vm` and `--host`
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("actor", self.kind)("id", self.id)("name", self.name)("from", self.from);

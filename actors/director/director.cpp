@@ -184,7 +184,7 @@ void Director::drop_unplanned() {
   pool.order_hosts();
 }
 
-// Before it goes.
+// Call this before the host is removed.
 void Director::forget(Host& host) {
   stage_.agenda.forget(host);
   alerts_.dropped(host.plan.name);

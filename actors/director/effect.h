@@ -1,5 +1,5 @@
-// What a turn wants to be done. An effect with consequences starts only when the turn is in the
-// journal (design.md §5); one that only looks starts at once.
+// Actions that a turn requests. An effect with consequences starts only when the turn is in the
+// journal (design.md §5). An effect that only reads starts at once.
 #pragma once
 
 #include "actors/director/alerts.h"
@@ -29,7 +29,7 @@ struct OfDomain {
   }
 };
 
-/// A migration, with what Redis keeps of it.
+/// A migration, with the data that Redis stores about it.
 struct OfMove {
   MigrationId migration;
   ports::KeptMove move;

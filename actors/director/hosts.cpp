@@ -20,7 +20,7 @@ bool fresh(reactor::Instant now, const Host& host, const PowerSettings& settings
   return now - *sampled < settings.silent_after;
 }
 
-/// Empty: the news is no sign that a person is at work.
+/// Describes what a person did to cause this news. Empty: it is no sign of a person.
 std::string work_of_people(ports::News news) {
   switch (news) {
     case ports::News::started: return "a VM was started there";
@@ -113,7 +113,7 @@ void Hosts::feed(Host& host) {
   say_why_awake(host);
 }
 
-// Nothing needs the host, and still it is not put to sleep. Each reason is said once.
+// Reports why a host stays awake although nothing needs it. Each reason is reported once.
 void Hosts::say_why_awake(Host& host) {
   const Settings& settings = pool_.settings;
   std::optional<Reason> why;
@@ -127,7 +127,7 @@ void Hosts::say_why_awake(Host& host) {
   stage_.say_of(host, *std::move(why));
 }
 
-// News of a VM that we move are our own doing.
+// Ignores news about a VM that nemuri migrates, because nemuri caused it.
 void Hosts::take(const input::News& event) {
   std::string what = work_of_people(event.news.news);
   if (!what.empty() && !pool_.migration_of(event.news.vm)) used(event.news.host, {std::move(what)});

@@ -19,7 +19,7 @@ class Hosts {
 
   /// Somebody else starts, stops or defines a VM there.
   void take(const input::News& event);
-  /// A person works there. It stays awake for power.after_hand.
+  /// Records that a person uses the host. It then stays awake for power.after_hand.
   void used(const HostId& id, UsedByHand how);
   /// Nobody uses the host any more.
   void release(const HostId& id);

@@ -1,7 +1,7 @@
-// What a turn is given: everything from outside that may change a decision, in the order it came.
+// The inputs of a turn: everything from outside that may change a decision, in order of arrival.
 //
-// Each is written to the journal as it is (fields), but for samples, which stand in their host's
-// stream `stats:H` and are named by their range. Source: design.md §5 "journal".
+// The journal stores each input completely (fields), except samples. Samples stay in their host's
+// stream `stats:H`, and the journal stores only their range. Source: design.md §5 "journal".
 #pragma once
 
 #include "actors/host/host_record.h"
@@ -29,7 +29,7 @@ struct Stats {
   StreamId first, last;
   std::int64_t malformed = 0;
   std::vector<ports::HostSample> samples;  ///< not in the journal: a replay reads first..last
-  std::optional<std::int64_t> count{};  ///< of samples, in the journal: so it sees if some are gone
+  std::optional<std::int64_t> count{};     ///< number of samples; lets a replay notice missing ones
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("first", self.first)("last", self.last);
@@ -37,7 +37,7 @@ struct Stats {
   }
 };
 
-/// What a host had written into Redis was deleted.
+/// The data that a host had written into Redis was deleted.
 struct Deleted {
   static constexpr auto kKind = "deleted"sv;
   HostId host;
@@ -51,7 +51,7 @@ struct Deleted {
 struct Hello {
   static constexpr auto kKind = "hello"sv;
   HostId host;
-  std::optional<ports::HostHello> hello;  ///< none: it has never said one, or could not be read
+  std::optional<ports::HostHello> hello;  ///< none: the host never sent one, or reading failed
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("hello", self.hello);
@@ -147,7 +147,7 @@ struct Surveyed {
   }
 };
 
-/// Something that was asked for of a migration came back.
+/// A call for a migration has returned.
 struct CallDone {
   MigrationId migration;
   std::optional<Failure> failure;
@@ -157,7 +157,7 @@ struct CallDone {
   }
 };
 
-/// A definition was kept, or what is kept of its move was marked.
+/// The call that saves a VM's definition, or the stage of its migration, has returned.
 struct DefinitionDone : CallDone {
   static constexpr auto kKind = "definition"sv;
 };
@@ -170,13 +170,13 @@ struct ResumeDone : CallDone {
   static constexpr auto kKind = "resume_returned"sv;
 };
 
-/// A domain was started, or not; or it could not be destroyed or stopped.
+/// The result of starting a domain, or a failure to destroy or stop one.
 struct ActDone {
   static constexpr auto kKind = "act_done"sv;
   HostId host;
   VmId vm;
   ports::DomainAct act = ports::DomainAct::destroy;
-  std::optional<Failure> failure;  ///< busy: it was not even tried
+  std::optional<Failure> failure;  ///< busy: the call was not made
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("vm", self.vm)("act", self.act)("failure", self.failure);
@@ -187,9 +187,9 @@ struct OrderDone {
   static constexpr auto kKind = "order_given"sv;
   HostId host;
   ports::OrderKind order = ports::OrderKind::suspend;
-  std::optional<OrderId> id;  ///< none: it did not reach the stream, or may not have
+  std::optional<OrderId> id;  ///< none: the order may not have reached the stream
   std::string detail;
-  std::optional<VmId> vm{};  ///< of the order
+  std::optional<VmId> vm{};  ///< the VM that the order names
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("order", self.order)("id", self.id)("detail", self.detail);
@@ -208,30 +208,30 @@ struct WakeDone {
   }
 };
 
-/// What an earlier controller kept of the host.
+/// The host's record, as an earlier controller saved it.
 struct RecordRead {
   static constexpr auto kKind = "record_read"sv;
   HostId host;
-  std::optional<HostRecord> record;  ///< none: none is kept
-  std::optional<Failure> failure;    ///< or it can't be told
+  std::optional<HostRecord> record;  ///< none: no record is saved
+  std::optional<Failure> failure;    ///< the record could not be read
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("record", self.record)("failure", self.failure);
   }
 };
 
-/// Moves whose definitions are kept.
+/// The migrations that are saved in Redis.
 struct MovesRead {
   static constexpr auto kKind = "moves_read"sv;
   std::vector<ports::KeptMove> moves;
-  std::optional<Failure> failure;  ///< or they can't be told
+  std::optional<Failure> failure;  ///< they could not be read
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("moves", self.moves)("failure", self.failure);
   }
 };
 
-/// An operator wants to see these hosts wake.
+/// An operator wants to test that these hosts wake.
 struct DrillAsked {
   static constexpr auto kKind = "drill_asked"sv;
   std::vector<HostId> hosts;

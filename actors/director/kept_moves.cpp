@@ -48,7 +48,7 @@ void KeptMoves::drop(const VmId& vm) {
   if (!pool_.settings.dry_run) stage_.ask(effect::DropDefinition{vm});
 }
 
-// Before that, both hosts may still show the VM.
+// Until both hosts have answered, either of them may still show the VM.
 bool KeptMoves::ends_met(const KeptMove& move) const {
   const auto met = [&](const HostId& id) {
     const auto host = pool_.hosts.find(id);
@@ -67,9 +67,9 @@ bool KeptMoves::gone_from_target(const KeptMove& move) const {
          is_gone(state_at(move.target));
 }
 
-// If the VM has left its source, and its target shows nothing of it, it ended there while no
-// controller watched. Perhaps a person ended it, unless the target has crashed: then it is in
-// another boot, and its agent says so soon.
+// If the VM has left its source and the target does not show it, it ended there while no controller
+// ran. A person may have ended it, unless the target crashed. After a crash, the target's agent
+// soon reports a new boot.
 void KeptMoves::follow_gone(const KeptMove& move) {
   constexpr Duration kSaysSoon{30'000};
   const Host& target = pool_.hosts.at(move.target);

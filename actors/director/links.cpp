@@ -59,7 +59,7 @@ void Links::take(const input::Hello& event) {
   open(*host);
 }
 
-// Whoever wants it to sleep all the same says so by name.
+// A host with duties for other machines may sleep only if conf.yaml allows it for this host.
 void Links::note_duties(Host& host) {
   const bool slept = host.plan.may_sleep;
   if (host.order) pool_.plan(host);
@@ -100,7 +100,7 @@ void Links::refuse(Host& host, Host& twin) {
   host.said = why;
 }
 
-// Two agents of one boot run on one machine. A host keeps its boot while it sleeps.
+// Two agents with the same boot id run on the same machine. A sleep does not change the boot id.
 Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
   const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
     const Host& other = entry.second;

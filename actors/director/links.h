@@ -19,8 +19,8 @@ class Links {
 
   /// Remembers which machine the host's name leads to. Empty: not known.
   void note_machine(Host& host, const std::string& machine);
-  /// Its name leads to the machine of another host: left alone, and tried again each minute. But if
-  /// conf.yaml no longer has the other name, this is the new name of that host.
+  /// Leaves the host alone because its name leads to the machine of another host, and tries again
+  /// each minute. But if conf.yaml no longer has the other name, this is the new name of that host.
   void refuse(Host& host, Host& twin);
   /// Connects to the host's libvirt. Replaces a connection that has another URI.
   void open(Host& host);

@@ -27,14 +27,14 @@ bool only_looks(MigrationEffect effect) {
          effect == MigrationEffect::search;
 }
 
-/// What may also be done for a migration that somebody else began: it brings the VM back to life,
-/// and neither ends nor starts anything.
+/// True for effects that are also allowed on somebody else's migration. They repair the migration,
+/// and never destroy or start a VM.
 bool heals(MigrationEffect effect) {
   return only_looks(effect) || effect == MigrationEffect::pause_source ||
          effect == MigrationEffect::end_incoming || effect == MigrationEffect::resume;
 }
 
-/// Where its migrations come from. Empty: not known.
+/// The source address of the host's migrations. Empty: not known.
 std::string address_of(const Host& host) {
   if (!host.hello) return {};
   const ports::HostHello& hello = *host.hello;
@@ -50,7 +50,8 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   if (const Host* source = pool.find(plan.source)) {
     out.source_uri = pool.libvirt_uri(*source);
     out.source_address = address_of(*source);
-    for (const auto& [id, other] : pool.hosts)  // a false claim would end that host's migrations
+    // A shared address could end another host's migrations.
+    for (const auto& [id, other] : pool.hosts)
       if (&other != source && address_of(other) == out.source_address) out.source_address.clear();
   }
   if (const Host* target = pool.find(plan.target)) {
@@ -74,8 +75,8 @@ ports::Order end_incoming(const Stage& stage, const MigrationPlan& plan) {
           .vm = plan.vm};
 }
 
-/// In a dry run nothing is mended: what is broken is said, with what to type. A VM that was lost in
-/// somebody else's migration is left to him.
+/// A dry run repairs nothing: it reports the problem and the commands to fix it. A VM that was lost
+/// in somebody else's migration is not restarted.
 MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settings) {
   MigrationSettings out = settings.migration;
   if (settings.dry_run) out.resume_tries = 0;
@@ -212,8 +213,8 @@ void Migrations::act(const HostId& host, const VmId& vm, DomainAct act) {
   stage_.ask(effect::Act{host, vm, act});
 }
 
-// It runs nothing. But somebody may have woken it while Redis was away, and its agent needs some
-// time to say so.
+// True if the host surely sleeps and runs no VM. Somebody may have woken it while Redis was away,
+// and its agent needs some time to report that.
 bool Migrations::surely_sleeps(const Host& host) const {
   constexpr Duration kHelloTakes{10'000};
   const bool sleeps =
@@ -221,7 +222,7 @@ bool Migrations::surely_sleeps(const Host& host) const {
   return sleeps && stage_.now - stage_.leads_since >= kHelloTakes;
 }
 
-/// Hosts beside both ends that may run the VM.
+/// The hosts other than source and target that may run the VM.
 std::vector<HostId> Migrations::others(const MigrationPlan& plan) const {
   std::vector<HostId> out;
   for (const auto& [id, host] : pool_.hosts)
@@ -295,8 +296,8 @@ void Migrations::finish(const Migration& migration, Reason why) {
   look_where_it_is(migration);
 }
 
-// Its owner may have paused the VM meanwhile, or have begun to work on it: the record of the
-// migration heard that, and nobody else.
+// The VM's owner may have paused it or started a job on it meanwhile. Only the migration's record
+// got these events, so check the VM again.
 void Migrations::look_where_it_is(const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   const HostId& end = migration.phase() == Phase::complete ? plan.target : plan.source;
@@ -305,8 +306,8 @@ void Migrations::look_where_it_is(const Migration& migration) {
 }
 
 // A lost VM is reported once, even by several controllers. Its definition stays saved, so that it
-// can be started again. The same if the VM ended, because libvirt may have removed its definition
-// from both hosts.
+// can be started again. It also stays saved if the VM ended, because libvirt may have removed the
+// definition from both hosts.
 void Migrations::close_definition(const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   const bool dry = pool_.settings.dry_run;

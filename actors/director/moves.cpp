@@ -13,7 +13,8 @@ using enum ReasonCode;
 
 namespace {
 
-// After hosts were emptied, so that the load can settle: the more VMs moved, the longer it takes.
+// The pause after hosts were emptied, so that the load can settle. It grows with the number of VMs
+// that moved.
 constexpr Duration kSettlesEach{6'000}, kSettlesMost{120'000};
 constexpr Duration kDrainsEvery{2'000};
 
@@ -68,7 +69,7 @@ void Moves::plan() {
     forget_said(pool_.hosts.at(host->plan.name));
 }
 
-// Before the policy plans, so that it knows of these moves.
+// Runs before the policy plans, so that the policy knows of these moves.
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason = host->record.in_maintenance() || !host->to_start.empty() ||
@@ -99,7 +100,7 @@ void Moves::refuse_unknown(const std::string& name) {
                   {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }
 
-// The desk and the VM's actor have the last word.
+// The desk and the VM's actor may still refuse the move.
 void Moves::follow(const Move& move) {
   const auto vm = pool_.vms.find(move.vm);
   const Host* to = pool_.find(move.to);
@@ -119,7 +120,8 @@ void Moves::follow(const Stay& stay) {
   vms_.tell(stay.vm, Refused{stay.why});
 }
 
-// The policy repeats a refused proposal each turn. The tail shows it once, and one of a host.
+// The policy repeats its message each turn. The tail shows it once, and at most one for each host
+// in a plan.
 void Moves::follow(const Say& say) {
   if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
   Host& host = pool_.hosts.at(say.host);

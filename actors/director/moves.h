@@ -23,9 +23,9 @@ class Moves {
         readiness_(readiness) {}
 
   void take(const input::MoveAsked& event);
-  /// The policy that the settings name. False: there is none of that name.
+  /// Selects the policy that the settings name. False: there is no such policy.
   bool use_policy();
-  /// Tells the changed hosts what the policy says of them.
+  /// Gives the policy's terms to the hosts that changed.
   void set_terms();
   void plan();
   /// Gives proposals to the actors, which may refuse them.
@@ -62,7 +62,7 @@ class Moves {
   std::unique_ptr<Policy> policy_;
   MoveBudget budget_;
   std::set<HostId> told_;        ///< hosts that the tail reported on in this plan
-  reactor::Instant drain_at_{};  ///< the policy may empty hosts again
+  reactor::Instant drain_at_{};  ///< when the policy may empty hosts again
   // What the tail has reported, so that it is not repeated.
   std::vector<std::string> unused_rules_;
   std::string bad_proposal_;

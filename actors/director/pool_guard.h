@@ -18,7 +18,7 @@ class PoolGuard {
   bool seen_all() const;
   bool may_act() const { return state() == PoolState::leading && surveyed_; }
   const std::optional<std::string>& why_blind() const { return blind_; }
-  /// Held or paused.
+  /// Why the pool is held or paused; none: it is neither.
   std::optional<Reason> why_held() const;
   /// Only a pool that is `leading` starts anything new.
   PoolState state() const;
@@ -28,10 +28,10 @@ class PoolGuard {
   void take(const input::PauseAsked& event);
   /// Hosts changed: count the silent ones again.
   void hosts_changed() { recount_ = true; }
-  /// The same for one of which only what stands in Redis is known.
+  /// Counts the silent hosts again if this host is known only from its hello in Redis.
   void said_hello(const HostId& host);
 
-  // In each turn.
+  // Call this in each turn.
   void wait_for_hosts();
   void weigh_silence();
   void end_pause();
@@ -49,11 +49,11 @@ class PoolGuard {
   Stage& stage_;
   std::optional<std::string> blind_{"not leading yet"};
   bool surveyed_ = false;
-  std::optional<reactor::Instant> led_since_;  ///< for the first time
+  std::optional<reactor::Instant> led_since_;  ///< when this controller first led
   std::optional<Reason> held_;
   bool paused_ = false;
   std::optional<reactor::Instant> paused_until_;  ///< none: until an operator ends it
-  bool recount_ = true;                           ///< who is silent; not part of a snapshot
+  bool recount_ = true;                           ///< count silent hosts again; not in snapshots
 };
 
 }  // namespace actors

@@ -63,7 +63,7 @@ void Readiness::take(const input::RecordRead& event) {
   host->record_read = true;
   if (event.record) {
     const HostRecord seen = std::exchange(host->record, *event.record);
-    if (host->known) host->record.take_shut_off(seen);  // libvirt's word is newer
+    if (host->known) host->record.take_shut_off(seen);  // libvirt's list is newer
   }
   find_old_definitions(*host);
   stage_.touch(*host);
@@ -79,7 +79,8 @@ void Readiness::sync_record(const Host& host) {
   }
 }
 
-// Only when it changes by a tenth, because each command of a person prolongs it.
+// Saves the time only if it grew by over a tenth of power.after_hand, because each command of a
+// person extends it.
 void Readiness::note_use(Host& host) {
   const Duration step = pool_.settings.power.after_hand / 10;
   const reactor::Instant until = host.actor.used_until();
@@ -95,7 +96,8 @@ void Readiness::take(const input::Linked& event) {
   find_old_definitions(*host);
 }
 
-// Of VMs that run elsewhere. A VM that migrates to this host may have arrived and ended already.
+// Marks the definitions of VMs that run on another host as old. A VM that migrates to this host may
+// have arrived and ended already.
 void Readiness::find_old_definitions(Host& host) {
   for (const auto& [id, name] : host.record.shut_off()) {
     const auto vm = pool_.vms.find(id);
@@ -189,7 +191,7 @@ std::set<const Host*> Readiness::best_empty(std::int64_t most) const {
       ranked.emplace_back(Rank{*place, host->plan.may_sleep, host->record.grade(),
                                rotate ? -host->record.sleeps() : 0, *host->order},
                           host);
-  std::ranges::sort(ranked);  // each rank has another place in conf.yaml
+  std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
   if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));
   std::set<const Host*> out;
   for (const auto& [rank, host] : ranked)

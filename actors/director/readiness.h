@@ -26,11 +26,11 @@ class Readiness {
 
   /// Records that a VM needs a server node.
   void demanded() { reserve_.demanded(stage_.now, pool_.settings.power); }
-  /// In each turn, before needs_of().
+  /// Call this in each turn, before needs_of().
   void choose_reserve();
   Needed needs_of(Host& host);
 
-  /// A host's actor changed its state; in the old one it was from `since` on.
+  /// Call this when a host changed its state. `since`: when the old state began.
   void changed(Host& host, const HostChanged& change, reactor::Instant since);
   /// Reads the host's record from Redis, or saves it if it was read before.
   void sync_record(const Host& host);
@@ -55,7 +55,7 @@ class Readiness {
   const PoolGuard& guard_;
   Drills drills_;
   Reserve reserve_;
-  bool reserved_ = false;  ///< some host is
+  bool reserved_ = false;  ///< at least one host is in the reserve
 };
 
 }  // namespace actors

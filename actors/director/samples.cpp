@@ -8,8 +8,9 @@ constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to 
 
 }  // namespace
 
-// Windows first, VMs after the whole batch. A host that was cut off sends what it has kept, the
-// oldest first: an average of that is no reason to act, until its newest sample is there.
+// Updates the windows first, and tells the VMs after the whole batch. A host that was cut off sends
+// its stored samples, oldest first. nemuri must not act on their average before the newest one has
+// arrived.
 void Samples::take(const input::Stats& stats) {
   Agenda::Hosts heard;
   for (const ports::HostSample& sample : stats.samples)
@@ -34,7 +35,7 @@ bool Samples::take(Host& host, const ports::HostSample& sample) {
   return true;
 }
 
-// An ignored sample only gives the reason if the host becomes silent.
+// An ignored sample is used only to explain why the host becomes silent.
 bool Samples::believed(Host& host, const ports::HostSample& sample) {
   const auto cores = host.hello ? host.hello->cores : std::nullopt;
   const auto code = [&] {

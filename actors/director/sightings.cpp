@@ -132,9 +132,9 @@ void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
   if (left && !passes(pool_, look.vm)) seek(look.vm);
 }
 
-// A VM has left its host, and no other host has shown it. Perhaps its arrival was taken for a part
-// of our own migration. Or its new host fell asleep in the same moment: then the VM is frozen, and
-// nobody reports it. So that host is woken.
+// A VM has left its host, and no other host has shown it. Perhaps nemuri mistook its arrival for a
+// part of its own migration. Or its new host fell asleep at the same moment: then the VM is frozen,
+// and nobody reports it. So wake that host.
 void Sightings::seek(const VmId& vm) {
   constexpr Duration kJustNow{60'000};
   for (auto& [id, host] : pool_.hosts) {
@@ -146,8 +146,9 @@ void Sightings::seek(const VmId& vm) {
   }
 }
 
-// A kept move has ended while no controller watched, wherever the VM runs now. libvirt alone does
-// not tell: it forgets an arrival when somebody pauses the VM, and says nothing of a failure.
+// If the VM has a saved migration, that migration ended while no controller ran. libvirt's state is
+// not enough to detect this: it forgets an arrival when somebody pauses the VM, and does not show a
+// failure.
 void Sightings::place_whole(const Host& host, const ports::DomainLook& look) {
   describe(look);
   note_left_over(host, look.vm);
@@ -156,9 +157,9 @@ void Sightings::place_whole(const Host& host, const ports::DomainLook& look) {
   surveys_.judge(look.vm);
 }
 
-// Parts of the VM that were seen on other hosts before are of no use any more. Without this, nemuri
-// could take one for the other half of a later migration, and the VM would get old memory. But two
-// halves that still migrate are a second copy, and perhaps the right one.
+// Marks parts of the VM on other hosts as left over. Otherwise nemuri could mistake one for a part
+// of a later migration, and the VM would get old memory. The exception is a migration that still
+// runs between two other hosts: it is a second copy, and perhaps the right one.
 void Sightings::note_left_over(const Host& whole, const VmId& vm) {
   if (migrates_elsewhere(pool_, vm, whole.plan.name)) return;
   for (auto& [id, host] : pool_.hosts) {
@@ -177,9 +178,8 @@ void Sightings::describe(const ports::DomainLook& look) {
   vm.migrated_away = false;
 }
 
-// A VM in the middle of a migration has pages here. One that somebody is at work on is looked at
-// until he is done; one that he moved here while we were about to move it, until our record is
-// over.
+// Tracks domains that need more looks: a VM that is migrating, a VM with a running job, and a VM
+// that somebody else moved here while our own migration of it has not ended.
 void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   stage_.touch_use(host);
   const bool taken = rests(look) && pool_.migration_of(look.vm) != nullptr;
@@ -291,10 +291,10 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
   surveys_.judge(look.vm);
 }
 
-// A VM that rests here has left the host where we knew it, so that host is looked at once more. If
-// the VM rests there too, it runs twice. Only a move of ours may have doubled it in a way that we
-// can mend: its record suspends the second one. Everything else is the work of somebody who knows
-// more than we do.
+// A VM that rests here should have left its known host, so check that host once more. If the VM
+// rests there too, it runs twice. nemuri repairs this only if its own migration may be the cause:
+// the migration's record then suspends the second copy. In all other cases, nemuri leaves the VM
+// alone.
 bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   const auto known = pool_.vms.find(look.vm);
   Host* other = known == pool_.vms.end() ? nullptr : pool_.find(known->second.actor.host());
@@ -316,7 +316,7 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   if (moved_by_us(pool_, look.vm, ends)) {
     adopt(look, ends, Found::under_way);
   } else if (!std::exchange(here->second.told, true)) {
-    surveys_.judge(look.vm);  // left alone from now on, and said so
+    surveys_.judge(look.vm);  // reports that the VM is left alone from now on
   }
   return true;
 }

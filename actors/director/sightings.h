@@ -5,12 +5,12 @@
 // when this controller started. It only watches one that somebody starts later, and keeps both
 // hosts awake until it ends.
 //
-// People and tools do other things with VMs, too: they pause, save, copy, end and start them.
-// nemuri leaves such a VM alone until it runs by itself again, and never undoes what they did. A VM
-// that runs on two hosts is only touched if a move of ours may have doubled it.
+// People and tools also pause, save, copy, stop and start VMs. nemuri leaves such a VM alone until
+// it runs normally again, and never undoes what they did. If a VM runs on two hosts, nemuri acts
+// only if one of its own migrations may be the cause.
 //
-// If the other host of such a migration does not show the VM for a long time, the tail reports it.
-// Ours are in kept_moves.h.
+// If only one host shows somebody else's migration for a long time, the tail reports it.
+// kept_moves.h handles the migrations that an earlier controller saved.
 #pragma once
 
 #include "actors/director/links.h"
@@ -38,7 +38,7 @@ class Sightings {
   void take(const input::LookDone& event);
   /// Checks the parts of VMs on a host, if it is time.
   void look_again(Host& host);
-  /// Follows a migration that an earlier controller left and whose VM is complete nowhere.
+  /// Follows a migration of an earlier controller when no host has a complete copy of the VM.
   void adopt(const ports::KeptMove& move, Found found);
 
  private:

@@ -24,17 +24,17 @@ struct Stage {
 
   Pool pool;
   std::int64_t epoch = 0;          ///< of this controller
-  reactor::Instant leads_since{};  ///< it can read Redis again
+  reactor::Instant leads_since{};  ///< since when this controller can read Redis again
 
-  // One turn's.
+  // The state of the current turn.
   reactor::Instant now{};
   Agenda agenda;
   Turn out;
   std::set<HostId> changed_records;
 
   void begin(reactor::Instant at);
-  /// For orders to this host. Its agent refuses an epoch that is lower than the one it reports, for
-  /// example after Redis has lost its data. A false report reaches no other host.
+  /// The epoch for orders to this host. Its agent refuses an epoch below the one it reports, which
+  /// can happen after Redis has lost its data. A false report affects no other host.
   std::int64_t epoch_for(const Host& host) const {
     return std::max(epoch, host.hello ? host.hello->epoch : 0);
   }

@@ -15,7 +15,7 @@ bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
          (!settings.managed.empty() && !is_named(settings.managed, id, vm));
 }
 
-/// The VM in the list of its host's agent, if it is there.
+/// Finds the VM in the list of its host's agent.
 void look_up(const Host* host, const VmId& id, Vm& vm) {
   if (!host || !host->hello) return;
   const auto found = std::ranges::find(host->hello->vms, id, &ports::InventoryVm::vm);
@@ -87,8 +87,8 @@ void Surveys::take(const input::Surveyed& event) {
     if (pool_.vms.contains(needs.vm)) judge(needs.vm);
 }
 
-// A new CPU model is checked on all hosts that answer, and on the others when they do. A host could
-// show any number of them, so only those of present VMs are kept.
+// Checks a new CPU model on all connected hosts now, and on the others when they connect. Keeps
+// only the models of existing VMs, because a host could report any number of them.
 void Surveys::learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>& cpus) {
   if (std::ranges::all_of(cpus, [&](const auto& cpu) { return pool_.cpus.contains(cpu.id); }))
     return;

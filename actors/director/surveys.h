@@ -1,9 +1,9 @@
 // Finds out which host can run which VM, long before a migration needs it.
 //
-// A host that has not answered counts as able. If that is wrong, libvirt refuses the migration
-// before anything moves, so it costs one failed attempt. Waiting for hosts that sleep would mean
-// that no VM ever moves to them. A host that has just woken is waited for, for at most
-// `migration.preflight_wait`, because its answer is on the way.
+// A host that has not answered is assumed to be able to run the VM. If that is wrong, libvirt
+// refuses the migration before anything moves, so it costs one failed attempt. If nemuri waited for
+// sleeping hosts, no VM would ever move to them. After a host has woken, nemuri waits for its
+// answer for at most `migration.preflight_wait`.
 #pragma once
 
 #include "actors/director/input.h"

@@ -24,7 +24,7 @@ class VmCommands {
 
  private:
   void want(const HostId& on, const VmId& vm, const Start& start);
-  /// `wake`: also those that sleep.
+  /// `wake`: also wakes and asks sleeping hosts.
   void ask_hosts(const Host& starts, const VmId& vm, bool wake);
   void step(Host& host, const VmId& vm, Start& start);
   void wait_for_room(Host& host, const VmId& vm, Start& start);
@@ -41,7 +41,7 @@ class VmCommands {
 
 /// Why this VM of the pool must not be stopped now. Empty: it may.
 std::string why_not_stop(const Pool& pool, const VmId& vm);
-/// The pool has a VM with this name or UUID, or may have one. Empty: it has none.
+/// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.
 std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
 
 }  // namespace actors

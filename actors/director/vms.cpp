@@ -66,7 +66,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   pool_.forget(id);
 }
 
-// What other hosts have of the VM is old now: its definition, and its saved memory.
+// The VM runs here now, so its definitions and saved memory on other hosts are outdated.
 void Vms::note_run(const VmId& id) {
   const HostId& here = pool_.vms.at(id).actor.host();
   for (auto& [name, host] : pool_.hosts)
@@ -95,8 +95,8 @@ void Vms::look_when_free(const VmActor& vm) {
   if (Host* host = pool_.find(vm.host())) stage_.agenda.touch_at(vm.free_at(), *host);
 }
 
-// Tells the desk that the VM does not come. The load of a host that a VM is about to leave is
-// measured anew, so that one overload is not answered twice.
+// Tells the desk that the VM does not come. If a VM is about to leave a host, the host's load is
+// measured again, so that one overload does not move two VMs.
 void Vms::left_state(const VmId& id, VmState from, const HostId& desk) {
   const VmActor& vm = pool_.vms.at(id).actor;
   const VmState to = vm.state();
@@ -113,7 +113,7 @@ void Vms::withdraw(const HostId& desk, const VmId& vm) {
   if (host && host->desk.state_of(vm)) tell_desk(desk, Withdrawn{vm});
 }
 
-// The same when it has left. Its reservation there ends, too.
+// Measures the host's load again after a VM has left it. The VM's reservation there ends, too.
 void Vms::changed_place(const VmId& vm, const HostId& from) {
   Host* left = pool_.find(from);
   if (!left) return;
@@ -140,7 +140,7 @@ void Vms::tell_desk(Host& host, const DeskEvent& event) {
   }
 }
 
-// A VM that withdrew knows why. One that moves, or has arrived, needs no answer.
+// A VM needs no answer if it withdrew its request, is migrating, or has arrived.
 void Vms::answer(const HostId& desk, const RequestChanged& change) {
   const bool waited = change.from != RequestState::settling && change.from != RequestState::moving;
   if (change.to == RequestState::granted)
@@ -157,7 +157,7 @@ void Vms::tick() {
     tell(vm, reactor::Tick{});
 }
 
-// A desk that another one touches meanwhile is updated in the same loop, if its name comes later.
+// If one desk touches another, this loop also updates the other one if its name sorts later.
 void Vms::measure_desks() {
   stage_.agenda.begin_looks();
   for (Host* host : stage_.agenda.hosts())

@@ -20,7 +20,7 @@ class Vms {
   void measure_desks();
   void look_when_free(const VmActor& vm);
 
-  /// For the tail and the journal.
+  /// Records the change for the tail and the journal.
   void put_on_record(const VmId& id, const VmActor& vm, const VmChanged& change);
 
  private:

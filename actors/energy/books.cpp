@@ -17,7 +17,7 @@ bool is_awake(const Host& host) {
   return host.actor.state() == HostState::awake;
 }
 
-// A host that is silent may be anything.
+// The power state of a silent host is not known.
 std::optional<Cause> cause_of(HostState state) {
   switch (state) {
     case HostState::awake: return Cause::idle;
@@ -44,7 +44,7 @@ std::string why_refused(const ports::MeterReading& reading, Duration age, bool r
 
 EnergyBooks::Book::Book() : used(kLongestPause), all_awake(kLongestPause), ideal(kLongestPause) {}
 
-// Whole joules of the sums since the beginning, so that no remainder gets lost between minutes.
+// Rounds the totals to whole joules, not each minute, so that no remainder is lost.
 ports::Joules EnergyBooks::Book::sum() const {
   ports::Joules out;
   const Energy& energy = used.energy();
@@ -118,8 +118,8 @@ void EnergyBooks::book_switch(Instant now, const std::string& name) {
   enter(now, book, {*power, *power, *power}, {.state = Cause::network});
 }
 
-// Nothing is booked while the power is not known. A host that is silent or faulty saves nothing,
-// even if it is off: that is not nemuri's doing.
+// Books nothing while the power is not known. A silent or faulty host counts as saving nothing,
+// even if it is off, because nemuri did not put it to sleep.
 void EnergyBooks::book(Instant now, const Second& second) {
   const Host& host = second.host;
   Book& book = books_[host.plan.name.text];
@@ -184,7 +184,7 @@ void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
   book.idle = idle(book) + (seen - idle(book)) * weight / book.weight;
 }
 
-// While VMs migrate, the CPU that the host itself uses counts as theirs.
+// While VMs migrate, the power for the host's own CPU use is booked to the migrations.
 Doing EnergyBooks::doing(const Book& book, const Second& second) {
   const Host& host = second.host;
   std::int64_t own = second.used;

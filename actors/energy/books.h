@@ -36,12 +36,12 @@ class EnergyBooks final : public ports::MeterListener {
     std::int64_t now = 0, all_awake = 0, ideal = 0;
   };
   const Power& power() const { return power_; }
-  /// Of one host; none: not known.
+  /// The power of one host; none: not known.
   std::optional<std::int64_t> power_of(const HostId& host) const;
-  /// True if that is what its meter said, and no estimate.
+  /// True if the host's power comes from its meter, not from an estimate.
   bool is_metered(const HostId& host) const;
 
-  /// A meter, when book() was called last.
+  /// The state of a meter at the last call of book().
   struct Gauge {
     ports::MeterReading last;
     std::optional<reactor::Instant> heard_at{};  ///< none: since the last book()
@@ -50,12 +50,13 @@ class EnergyBooks final : public ports::MeterListener {
   /// By the name of the host or switch.
   const std::map<std::string, Gauge>& meters() const { return meters_; }
 
-  /// Of all hosts, since the beginning.
+  /// The energy of all hosts since the beginning.
   ports::Joules sum() const;
 
-  /// What was booked since the last call. `at`: the beginning of the minute.
+  /// Returns the energy booked since the last call. `at`: the beginning of the minute.
   std::vector<ports::EnergyEntry> close(Duration at);
-  /// The same for each VM: what its CPU use adds to the idle power of its hosts.
+  /// Like close(), but for each VM: the energy that its CPU use adds to the idle power of its
+  /// hosts.
   std::vector<ports::EnergyEntry> close_vms(Duration at, const Pool& pool);
 
  private:
@@ -64,7 +65,7 @@ class EnergyBooks final : public ports::MeterListener {
 
     Account used, all_awake, ideal;
     Duration metered{}, busy{}, waited{};
-    ports::Joules told;  ///< by close()
+    ports::Joules told;  ///< already returned by close()
     std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said

@@ -1,6 +1,6 @@
 // The ledger: what each meter's readings add up to, and what the energy was spent on.
 //
-// Between two readings the power is taken to change evenly (trapezoid). If two readings are more
+// Power is assumed to change linearly between two readings (trapezoid). If two readings are more
 // than `longest_gap` apart, the time between them counts as not covered, and no energy is booked
 // for it. Every millijoule is booked to one cause, so the sum of all causes is the measured energy.
 // Source: paper §II-A, §III-B.2; design.md §2 "ledger".
@@ -20,7 +20,7 @@ using reactor::Duration;
 /// Millijoules and the time they were measured in. A pool of 1 MW fits for 100 000 years.
 struct Energy {
   std::array<std::int64_t, kCauses> mj{};  ///< by Cause
-  Duration covered{};                      ///< between readings near enough to each other
+  Duration covered{};                      ///< time between readings, without long gaps
 
   std::int64_t of(Cause cause) const { return mj[static_cast<std::size_t>(cause)]; }
   std::int64_t total_mj() const;
@@ -35,11 +35,11 @@ struct VmShare {
 
 /// What the host or switch did since the last reading.
 struct Doing {
-  Cause state = Cause::idle;       ///< idle: a host awake, its energy is split; else all goes there
-  std::int64_t idle_mw = 0;        ///< what it draws awake with nothing to do
-  std::int64_t migration_mw = 0;   ///< what of its power is its migrations'
+  Cause state = Cause::idle;       ///< idle: awake, split by cause; else the only cause
+  std::int64_t idle_mw = 0;        ///< its power when awake without load
+  std::int64_t migration_mw = 0;   ///< the part of its power that migrations use
   Mcores own{};                    ///< CPU used by the host itself
-  std::span<const VmShare> vms{};  ///< on it; need not be sorted
+  std::span<const VmShare> vms{};  ///< its VMs, in any order
 };
 
 /// The account of one target: a host or a switch.
@@ -48,7 +48,8 @@ class Account {
   /// `longest_gap`: 1 ms to 10 min.
   explicit Account(Duration longest_gap);
 
-  /// False, and nothing is booked: not later than the last reading, negative, or above 1 MW.
+  /// Returns false and books nothing if the reading is negative, above 1 MW, or not newer than the
+  /// last one.
   bool book(reactor::Instant t, std::int64_t milliwatts, const Doing& doing);
 
   const Energy& energy() const { return energy_; }
@@ -56,9 +57,9 @@ class Account {
     VmId vm;
     std::int64_t mj = 0;
   };
-  /// What was booked to each VM here, ascending by VM; together energy().of(Cause::vms).
+  /// The energy booked to each VM, sorted by VM. The sum is energy().of(Cause::vms).
   const std::vector<VmEnergy>& vms() const { return vms_; }
-  /// Begins these sums again, so that VMs of the past take no memory.
+  /// Resets the sums of the VMs, so that VMs that are gone use no memory.
   void forget_vms() { vms_.clear(); }
 
  private:
@@ -69,10 +70,10 @@ class Account {
   void add(const VmId& vm, std::int64_t mj);
 
   Duration longest_gap_{};
-  bool read_ = false;  ///< there was a reading: t_, milliwatts_
+  bool read_ = false;  ///< t_ and milliwatts_ hold a reading
   reactor::Instant t_{};
   std::int64_t milliwatts_ = 0;
-  std::int64_t rest_ = 0;  ///< of the integral, less than a millijoule: in half microjoules
+  std::int64_t rest_ = 0;  ///< remainder below a millijoule, in half microjoules
   Energy energy_;
   std::vector<VmEnergy> vms_;
 };

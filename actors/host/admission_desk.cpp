@@ -166,7 +166,7 @@ Load AdmissionDesk::promised() const {
   return sum;
 }
 
-// For all VMs whose migration has not started.
+// Why the desk refuses all VMs whose migration has not started. None: it is open.
 std::optional<Reason> AdmissionDesk::why_closed() const {
   return usable_ ? refuses_ : why(host_unusable);
 }

@@ -11,7 +11,7 @@ namespace actors {
 
 /// What the policy allows on a host.
 struct DeskLimits {
-  std::int64_t tickets = 1;           ///< at the same time
+  std::int64_t tickets = 1;           ///< how many may be in use at a time
   std::int64_t queue_limit = 0;       ///< requests that may wait
   Load most{};                        ///< CPU and memory for all VMs together
   std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
@@ -34,7 +34,7 @@ struct Newcomer {
 };
 struct Measured {
   std::optional<Load> used{};  ///< average CPU, maximum memory of its VMs; none: not known yet
-  std::int64_t vms = 0;        ///< that are on it
+  std::int64_t vms = 0;        ///< number of VMs on the host
   std::vector<Newcomer> newcomers{};
   bool awake = false;               ///< a ticket expires only while the host is awake
   bool usable = false;              ///< awake or may be woken: not silent, not faulty
@@ -44,7 +44,7 @@ struct Asked {
   VmId vm;
   Load need;  ///< its own average CPU, its maximum memory
   Motive motive = Motive::idle;
-  Reason why{};  ///< of the move, for people
+  Reason why{};  ///< reason for the move, for people
 };
 struct FoundComing {  ///< the VM already migrates to this host; nobody asked the desk
   VmId vm;
@@ -86,7 +86,7 @@ class AdmissionDesk {
 
   /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
   std::optional<Reason> misfit(const DeskLimits& limits, const Load& need) const;
-  /// The same, or why the host accepts no VM at all.
+  /// Like misfit(), but also returns why the host accepts no VM at all.
   std::optional<Reason> refusal(const DeskLimits& limits, const Load& need) const;
   /// When the next ticket expires; none: only an event changes anything.
   std::optional<reactor::Instant> due() const;
@@ -112,9 +112,9 @@ class AdmissionDesk {
     Mcores measured;  ///< the part of it that used_cpu_ already contains
     Kib memory;
     Motive motive = Motive::idle;
-    Reason why;  ///< of the move
+    Reason why;  ///< reason for the move
     RequestState state = RequestState::asked;
-    std::optional<reactor::Instant> expires_at{};  ///< of its ticket, from when the host is awake
+    std::optional<reactor::Instant> expires_at{};  ///< set once the host is awake
     template <class Archive, class Self>
     static void fields(Archive& archive, Self& self) {
       archive("vm", self.vm)("cpu", self.cpu)("measured", self.measured)("memory", self.memory);
@@ -123,7 +123,7 @@ class AdmissionDesk {
     }
   };
 
-  struct Turn {  ///< what one call of on() works with
+  struct Turn {  ///< the data of one call of on()
     reactor::Instant now;
     const DeskLimits& limits;
     DeskChanges out{};

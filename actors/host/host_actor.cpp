@@ -24,7 +24,7 @@ constexpr Duration kBetweenSilentReads{10'000};
 
 // The state diagram, design.md §7. tests/actors/host_actor_test.cpp has a case for every pair.
 constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
-    {silent, silent},      // nothing tells whether it sleeps: a wake is tried
+    {silent, silent},      // it may be asleep, so a wake is tried
     {silent, awake},       // agent and libvirt answer
     {silent, asleep},      // its agent's last report: it goes to sleep
     {awake, silent},       // no samples, or no libvirt
@@ -53,7 +53,7 @@ bool sleeps(ports::Power power, SuspendProof verify) {
          (power == ports::Power::off && verify == SuspendProof::s3);
 }
 
-// The host's own alarm (`power.dead_man`) was set a little before we took it for asleep.
+// The host's own alarm (`power.dead_man`) was set shortly before nemuri counted it as asleep.
 bool woke_by_clock(Duration slept, const PowerSettings& settings) {
   return settings.dead_man > Duration{} && slept + settings.suspend_deadline >= settings.dead_man;
 }
@@ -100,7 +100,7 @@ HostOutcome HostActor::on(Instant now, const HostPlan& plan, const PowerSettings
   return std::move(turn.out);
 }
 
-// Remembers levels in every state, so that none is lost when the state changes.
+// Remembers events that describe a state, so that none is lost when the actor's state changes.
 void HostActor::note(const Turn& turn) {
   const auto* answer = turn.get<OrderAnswered>();
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
@@ -167,7 +167,8 @@ HostActor::Next HostActor::on_silent(Turn& turn) {
   return {};
 }
 
-// It may sleep, and if it does not, a wake does no harm. Each way is tried once in a silence.
+// A silent host may be asleep, and a wake does no harm if it is not. Each way is tried once while
+// the host stays silent.
 HostActor::Next HostActor::wake_unseen(Turn& turn) {
   if (turn.plan.wake_ways.empty()) return {};
   const bool first = waking_.turn_since() < since_;
@@ -187,7 +188,7 @@ HostActor::Next HostActor::on_awake(Turn& turn) {
   return Step{suspending, *std::move(why)};
 }
 
-// A drill that was asked for is a person's wish, too, and the newer one.
+// A requested drill overrides a person's use of the host, because it is the newer request.
 bool HostActor::in_hands(Instant now) const {
   return hand_ && now < *hand_->clears_at && !drill_;
 }

@@ -25,8 +25,7 @@ struct Linked {
 struct Sampled {                         ///< fresh, after the agent's hello for this boot or resume
   std::optional<reactor::Instant> at{};  ///< when it was taken; none: now
 };
-struct Doubted {  ///< what is wrong with its samples, which don't count
-                  ///< (actors/host/sample_guard.h)
+struct Doubted {  ///< why its samples are ignored (sample_guard.h)
   std::optional<Reason> why;
 };
 struct SaidDown {};     ///< its agent's last report was that the host goes to sleep
@@ -41,14 +40,14 @@ struct OrderLost {  ///< the order could not be written to Redis
 struct WakeFailed {  ///< the request could not be sent
   std::int64_t attempt = 0;
 };
-struct UsedByHand {   ///< somebody else than us is at work there
+struct UsedByHand {   ///< a person or another tool uses the host
   std::string how;    ///< for people: "somebody woke it"
   bool wake = false;  ///< wants the host awake, also if it sleeps or falls asleep
   std::optional<reactor::Instant> until{};  ///< none: power.after_hand counts from now on
 };
 struct Released {};  ///< nobody uses it any more
 struct PowerSaid {
-  std::optional<ports::Power> power;  ///< none: nobody can tell
+  std::optional<ports::Power> power;  ///< none: not known
 };
 using HostEvent = std::variant<Needed, Linked, Sampled, Doubted, SaidDown, OrderAnswered, OrderLost,
                                WakeFailed, UsedByHand, Released, PowerSaid, reactor::Tick>;
@@ -64,7 +63,7 @@ struct HostChanged {
   friend bool operator==(const HostChanged&, const HostChanged&) = default;
 };
 
-// Effects; they leave once their turn is in the journal.
+// Effects. They are carried out after their turn is in the journal.
 struct TellAgent {
   ports::OrderKind kind;
   friend bool operator==(const TellAgent&, const TellAgent&) = default;
@@ -90,7 +89,7 @@ class HostActor {
   /// Why the host should go to sleep now; none: it should not. Looks only at its own state.
   std::optional<Reason> idle(reactor::Instant now, const HostPlan& plan,
                              const PowerSettings& settings) const;
-  /// Why it is not put to sleep although nothing needs it: a person used it a while ago.
+  /// Why the host stays awake although no VM needs it: a person used it recently.
   std::optional<Reason> left_awake(reactor::Instant now, const HostPlan& plan,
                                    const PowerSettings& settings) const;
   /// When idle() will have a reason if nothing changes; `max()`: never. Only for an awake
@@ -99,11 +98,11 @@ class HostActor {
   /// When the actor wants to be called again if nothing happens; may be too early.
   /// None: only after an event.
   std::optional<reactor::Instant> due(const HostPlan& plan, const PowerSettings& settings) const;
-  /// Since this controller's start.
+  /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
   /// The agent said goodbye. From now on, samples count only after a new hello.
   bool said_goodbye() const { return goodbye_at_.has_value(); }
-  /// A person uses it, so it stays awake until then.
+  /// The host stays awake until this time, because a person uses it.
   reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
   /// The host did not follow its last order to sleep.
   bool refused_sleep() const { return refused_; }
@@ -128,7 +127,7 @@ class HostActor {
     Reason reason;
   };
   using Next = std::optional<Step>;  ///< none: it stays in its state
-  struct Turn;                       ///< what one call of on() works with
+  struct Turn;                       ///< the data of one call of on()
 
   void note(const Turn& turn);
   Next step(Turn& turn);
@@ -154,7 +153,7 @@ class HostActor {
   reactor::Instant proof_at(const PowerSettings& settings) const;
 
   HostState state_ = HostState::silent;
-  reactor::Instant since_{};                 ///< when it came into its state
+  reactor::Instant since_{};                 ///< when the current state began
   reactor::Instant until_{};                 ///< deadline of suspending and waking, end of faulty
   std::optional<reactor::Instant> sampled_;  ///< last fresh sample
   std::optional<reactor::Instant> unlinked_at_;  ///< when libvirt stopped answering
@@ -164,15 +163,15 @@ class HostActor {
   bool may_suspend_ = false;
   bool stranger_ = false, drill_ = false, reserve_ = false;
   std::optional<Reason> doubt_;  ///< why its samples are ignored
-  std::int64_t failures_ = 0;    ///< in a row
+  std::int64_t failures_ = 0;    ///< failures in a row
   Waking waking_;
-  bool refused_ = false;                        ///< its last order to sleep
+  bool refused_ = false;                        ///< the host did not follow its last order to sleep
   bool down_ = false;                           ///< confirmed asleep, and no samples since
-  std::optional<reactor::Instant> goodbye_at_;  ///< heard since it came into `suspending`
+  std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
-  reactor::Instant not_before_{};  ///< the next suspend
+  reactor::Instant not_before_{};  ///< earliest time of the next suspend
   std::optional<Reason> hand_;     ///< how a person used it last, and until when it counts
-  bool wanted_ = false;            ///< it is needed since it fell asleep
+  bool wanted_ = false;            ///< the host was needed after it fell asleep
 };
 
 }  // namespace actors

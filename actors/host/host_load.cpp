@@ -13,7 +13,7 @@ namespace {
 // Clocks of two machines drift apart. Up to 200 ppm more delay counts as drift.
 constexpr Duration kDriftStep{5'000};
 
-// A VM counts with what it used over about this time.
+// A VM's usual load is its average over about this time.
 constexpr Duration kUsual{3'600'000};
 constexpr std::int64_t kUcoresPerMcore = 1'000;
 
@@ -29,7 +29,7 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   boot_ = sample.boot;
   if (offset_ && sample.t <= t_) return false;
   if (offset_ && sample.t - sample.dt - t_ >= settings.power.silent_after) {
-    window_.restart();  // what was before the gap says nothing about now
+    window_.restart();  // samples from before the gap are outdated
     vms_.clear();
   }
   const Duration delay = now.time_since_epoch() - sample.t;
@@ -104,8 +104,8 @@ Kib HostLoad::memory(const VmId& vm) const {
   return load ? load->memory : Kib{};
 }
 
-// At first the mean of all that was seen, so that a VM that has just booted does not count as busy
-// for an hour.
+// In the first hour this is the mean of all samples, so that a VM that has just booted does not
+// count as busy for an hour.
 void HostLoad::VmLoad::learn(Duration dt) {
   learnt = std::min(learnt + dt, kUsual);
   const std::int64_t now = latest.count * kUcoresPerMcore;
@@ -129,7 +129,7 @@ Mcores HostLoad::needed(const VmId& vm) const {
   return load ? load->needed() : Mcores{};
 }
 
-// With what the host uses itself.
+// Sums the CPU that the VMs need, plus the host's own use.
 void HostLoad::sum_up() {
   Mcores vms;
   needed_ = {};

@@ -12,9 +12,9 @@ namespace actors {
 
 class HostLoad {
  public:
-  /// False: an old or repeated sample, which changes nothing. `now` is when it was read. The
-  /// smallest delay seen in this boot is taken for the offset of the two clocks, so a late sample
-  /// counts as old.
+  /// Returns false and changes nothing if the sample is old or repeated. `now` is when it was read.
+  /// The smallest delay seen in this boot serves as the offset between the two clocks, so a late
+  /// sample counts as old.
   bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings,
             std::optional<Mcores> capacity = {});
 
@@ -37,18 +37,18 @@ class HostLoad {
   Mcores latest() const { return latest_; }
   /// What the VM needs now or usually needs, whichever is more.
   Mcores needed(const VmId& vm) const;
-  /// The same of all VMs here together, and of the host itself.
+  /// The sum of needed() for all VMs here, plus the host's own use.
   Mcores needed() const { return needed_; }
   /// What the VM used in the last hour or so. Times in which it used over half of the host's
   /// capacity do not count: no other host would keep so much free, so the VM has to move then
   /// anyway.
   Mcores usual(const VmId& vm) const;
-  /// The most that the VM could use in addition, on average over about the last window. Only for
+  /// The most extra CPU that the VM could use, averaged over about the last window. Only for
   /// people: no decision uses it, and snapshots do not contain it.
   Mcores cpu_wait(const VmId& vm) const;
-  /// The sum of all VMs here.
+  /// The sum of cpu_wait() for all VMs here.
   Mcores cpu_wait() const;
-  /// Memory in use in the last sample: by all of the host, or by this VM.
+  /// Memory in use in the last sample, by the whole host or by one VM.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
   /// Whether the last sample names a VM.
@@ -57,7 +57,7 @@ class HostLoad {
   /// Forgets everything, because the host's clock has jumped.
   void forget() { *this = {}; }
   void restart() { window_.restart(); }
-  /// The VM has just come. On its last host it usually needed `usual`.
+  /// Call this when the VM has arrived. `usual`: what it usually needed on its last host.
   void came(const VmId& vm, Mcores usual);
 
   template <class Archive, class Self>

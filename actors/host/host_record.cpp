@@ -152,7 +152,7 @@ void HostRecord::had_turns(const HostPlan& plan, std::int64_t way) {
     ++of(plan, i).tried;
 }
 
-// By name, because the order in conf.yaml may have changed.
+// Finds the way by name, because the order in conf.yaml may have changed.
 WayRecord& HostRecord::of(const HostPlan& plan, std::int64_t way) {
   const std::string name = way_name(plan, way);
   const auto found = std::ranges::find(ways_, name, &WayRecord::name);

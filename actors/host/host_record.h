@@ -15,9 +15,9 @@
 
 namespace actors {
 
-/// HostRecord::last_end() of a VM whose end nobody saw. Its saved memory is there, or not.
+/// Values of HostRecord::last_end() if nobody saw the VM end: with saved memory, and without.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
-/// HostRecord::last_end() of a VM that ran on another host since.
+/// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;
 
 /// Saved memory of a VM that is shut off.
@@ -32,7 +32,7 @@ constexpr auto names(SavedMemory) {
   return std::array{"fresh"sv, "in_file"sv, "outdated"sv, "old_file"sv};
 }
 
-/// The last 32 durations of something.
+/// Keeps the last 32 durations.
 class RecentTimes {
  public:
   void add(Duration took);
@@ -51,7 +51,7 @@ class RecentTimes {
 struct WayRecord {
   std::string name;
   std::int64_t tried = 0, woke = 0;  ///< wakes that tried it; wakes that succeeded by it
-  RecentTimes took;                  ///< from the beginning of its turn to the hello
+  RecentTimes took;                  ///< from the way's first request to the hello
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("name", self.name)("tried", self.tried)("woke", self.woke)("took", self.took);
@@ -68,7 +68,7 @@ class HostRecord {
   /// nemuri gave up; the ways up to `way` were tried.
   void failed(const HostPlan& plan, std::int64_t way);
 
-  /// A look at one domain, and at all of them.
+  /// Updates the record from a look at one domain, or at all domains.
   void looked(const ports::DomainLook& domain);
   void listed(const std::vector<ports::DomainLook>& domains);
   void take_shut_off(const HostRecord& newer);
@@ -84,7 +84,7 @@ class HostRecord {
   /// None: there is no saved memory, as far as we know.
   std::optional<SavedMemory> saved_memory(const VmId& vm) const;
 
-  /// A person uses the host, so it stays awake until then.
+  /// The host stays awake until this time, because a person uses it.
   void use(reactor::Instant until) { used_until_ = until; }
   reactor::Instant used_until() const { return used_until_.value_or(reactor::Instant{}); }
 
@@ -110,7 +110,7 @@ class HostRecord {
   std::int64_t tried() const { return tried_; }
   std::int64_t woken() const { return woke_; }
   std::int64_t sleeps() const { return sleeps_; }
-  /// Of the last 32 wakes; none: there was none.
+  /// The share of the last 32 wakes that succeeded; none: there was no wake.
   std::optional<std::int64_t> reliability_pct() const;
   std::optional<Duration> percentile(std::int64_t pct) const { return took_.percentile(pct); }
   const std::vector<WayRecord>& ways() const { return ways_; }
@@ -118,9 +118,10 @@ class HostRecord {
   /// in coarse steps (15 s, 30 s, 1 min, 2 min), so that small differences do not matter. A host
   /// without wakes counts as one of the best.
   std::int64_t grade() const;
-  /// As text for Redis. Its times count from 1970; that clock is `ahead` of ours.
+  /// Returns the record as text for Redis. Its times count from 1970; that clock is `ahead` of
+  /// ours.
   std::string kept(Duration ahead) const;
-  /// What kept() made; none: it does not parse.
+  /// Parses the result of kept(). None: the text is malformed.
   static std::optional<HostRecord> read(std::string_view text, Duration ahead);
 
   template <class Archive, class Self>
@@ -145,10 +146,10 @@ class HostRecord {
 
   std::optional<reactor::Instant> woke_at_;
   std::int64_t tried_ = 0, woke_ = 0, sleeps_ = 0;
-  std::string last_;  ///< of the last 32 wakes, newest last: + came, - given up
+  std::string last_;  ///< results of the last 32 wakes, newest last: + woke, - failed
   RecentTimes took_;
   std::vector<WayRecord> ways_;
-  // None: no, or an older version kept the record.
+  // These fields are none if they are not set, or if an older version saved the record.
   std::optional<Names> shut_off_;
   std::optional<bool> maintenance_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;

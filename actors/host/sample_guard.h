@@ -61,13 +61,13 @@ class SampleGuard {
   bool goes_on_elsewhere(const Mark& mark);
 
   BootId boot_;
-  Mark last_;                    ///< whose clock was good
-  reactor::Instant read_at_{};   ///< and when it was read
-  std::int64_t figures_ = 0;     ///< of the last one, as a hash
-  std::int64_t same_ = 0;        ///< in a row, up to `frozen_samples`
-  Mark elsewhere_;               ///< the last one whose clock was not
-  std::int64_t steady_ = 0;      ///< of those in a row
-  std::optional<Reason> wrong_;  ///< said till a good one comes
+  Mark last_;                    ///< the last sample with a correct time
+  reactor::Instant read_at_{};   ///< when that sample was read
+  std::int64_t figures_ = 0;     ///< hash of the last sample's figures
+  std::int64_t same_ = 0;        ///< identical samples in a row, up to `frozen_samples`
+  Mark elsewhere_;               ///< the last sample with a wrong time
+  std::int64_t steady_ = 0;      ///< such samples in a row that agree in time
+  std::optional<Reason> wrong_;  ///< kept until a good sample arrives
 };
 
 }  // namespace actors

@@ -13,8 +13,8 @@
 namespace actors {
 
 struct Wake {
-  std::int64_t way = 0;      ///< place in HostPlan::wake_ways
-  std::int64_t attempt = 0;  ///< of this wake, from 0
+  std::int64_t way = 0;      ///< index in HostPlan::wake_ways
+  std::int64_t attempt = 0;  ///< number of the request in this wake, from 0
   friend bool operator==(const Wake&, const Wake&) = default;
 };
 
@@ -23,7 +23,7 @@ std::string way_name(const HostPlan& plan, std::int64_t way);
 
 class Waking {
  public:
-  /// The first request.
+  /// Starts the wake and returns its first request.
   Wake begin(reactor::Instant now);
   /// The next request, if it is due.
   std::optional<Wake> go_on(reactor::Instant now, const HostPlan& plan,
@@ -35,7 +35,7 @@ class Waking {
 
   std::int64_t way() const { return last_.way; }  ///< of the last request
   std::int64_t requests() const { return last_.attempt + 1; }
-  reactor::Instant turn_since() const { return turn_since_; }  ///< of that way
+  reactor::Instant turn_since() const { return turn_since_; }  ///< when that way began
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -48,7 +48,7 @@ class Waking {
 
   Wake last_;
   reactor::Instant sent_at_{};
-  reactor::Instant turn_since_{};  ///< when the way's turn began
+  reactor::Instant turn_since_{};  ///< when the current way was first tried
 };
 
 }  // namespace actors

@@ -1,5 +1,5 @@
-// The average CPU of a host or a VM over the last seconds, weighted by what each sample spans, on
-// the host's own clock. Source: design.md §1 "Windows".
+// The average CPU of a host or a VM over the last seconds, on the host's own clock. Each sample is
+// weighted by its duration. Source: design.md §1 "Windows".
 #pragma once
 
 #include <optional>
@@ -11,23 +11,23 @@ namespace actors {
 
 class Window {
  public:
-  /// A sample that spans `dt` and ends at `t`, not before any earlier one. Samples that end `span`
-  /// or more before it are forgotten.
+  /// Adds a sample of length `dt` that ends at `t`. `t` must not go backwards. Drops the samples
+  /// that ended `span` or more before `t`.
   void add(reactor::Duration t, reactor::Duration dt, Mcores cpu, reactor::Duration span);
 
-  /// As if nothing had been measured yet.
+  /// Drops all samples.
   void restart() { *this = {}; }
 
   /// None while samples cover less than `cover_pct` of `span`.
   std::optional<Mcores> average(reactor::Duration span, std::int64_t cover_pct) const;
 
-  /// Of whatever is covered; none: nothing is.
+  /// The average of all samples, however few. None: there are no samples.
   std::optional<Mcores> mean() const {
     return covered_ms_ > 0 ? std::optional{Mcores{mcore_ms_ / covered_ms_}} : std::nullopt;
   }
   reactor::Duration covered() const { return reactor::Duration{covered_ms_}; }
-  /// Its part of the average of another window that has covered `time`; at most its own
-  /// average.
+  /// This window's share in the average of another window that covers `time`. It is at most this
+  /// window's own average.
   Mcores share_of(reactor::Duration time) const;
 
   template <class Archive, class Self>

@@ -58,9 +58,9 @@ class Clearing {
   Mark asked_ = Mark::none, saved_ = Mark::none;
   std::int64_t tries_ = 0;       ///< attempts to remove the remains and start the VM
   bool counts_ = false;          ///< the last attempt counts
-  bool started_ = false;         ///< on its source; it may need some time to appear
-  bool destroyed_ = false;       ///< the remains on the source, and nothing was seen there since
-  bool started_before_ = false;  ///< perhaps, by an earlier controller
+  bool started_ = false;         ///< the VM was started on its source; it may appear late
+  bool destroyed_ = false;       ///< the source's remains were destroyed; nothing seen there since
+  bool started_before_ = false;  ///< an earlier controller may have started the VM
 };
 
 }  // namespace actors

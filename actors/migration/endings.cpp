@@ -27,12 +27,13 @@ void Endings::judge(End end, Ending how, bool whole) {
   if (by_people || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }
 
-// libvirt removes the source's definition only when the target has everything, and a VM that ran on
-// the target is defined there. So a person removed a definition that is missing. Or he ended
-// the VM: on the target while nemuri was not connected, or what was left of it on the source. Or he
-// moved it on from the target to a third host, and ended it there. Or he moved it from the source
-// to a third host, which does not answer yet: then it has left the source, but never reached the
-// target. Or he ended it on the target, and only the source's libvirt noticed.
+// True in these cases. (1) A definition is missing. A person must have removed it: libvirt removes
+// it from the source only when the target has everything, and a VM that ran on the target is
+// defined there. (2) A person ended the VM on the target while nemuri was not connected, or ended
+// its remains on the source. (3) A person moved it from the target to a third host and ended it
+// there. (4) A person moved it from the source to a third host that does not answer yet, so it
+// never reached the target. (5) A person ended it on the target, and only the source's libvirt
+// noticed.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||

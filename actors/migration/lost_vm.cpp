@@ -54,7 +54,7 @@ void Migration::lose(Turn& turn) {
   if (ended_on_target()) endings_.target_was_the_vm();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
   if (has_switched(*source_) && is_gone(*target_) &&
-      phase_ != clearing)  // it may lose the next one, too
+      phase_ != clearing)  // the target may lose the next VM, too
     turn.out.effects.push_back(MigrationEffect::shun_target);
   const bool restarts = turn.settings.on_lost == OnLost::restart && phase_ != clearing;
   const auto why_not = why_not_again();

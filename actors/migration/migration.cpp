@@ -187,7 +187,7 @@ bool Migration::not_yet_switched() const {
   return !left_ && !stopped_at_ && phase_ != clearing;
 }
 
-// Another number is another domain: somebody destroyed what was there, and started the VM again.
+// A new run number means a new domain: somebody destroyed the old one and started the VM again.
 void Migration::note_run(const Looked& event) {
   std::int64_t& run = event.end == End::source ? source_run_ : target_run_;
   if (event.run != 0 && run != 0 && event.run != run) anew_ = event.end;

@@ -48,7 +48,7 @@ enum class MigrationEffect {
   end_incoming,  ///< the target's agent closes the connection
   resume,
   mark_clearing,  ///< saves the mark before anything is destroyed
-  mark_starting,  ///< the same before the VM is started
+  mark_starting,  ///< saves the mark before the VM is started
   destroy_at_source,
   destroy_at_target,
   start_at_source,
@@ -70,7 +70,7 @@ enum class Found {
   nowhere,    ///< no host shows it: the VM is lost, or was shut down
   ended,      ///< it had left its source, and is gone from its target: lost, or somebody ended it
   clearing,   ///< an earlier controller was removing the remains, to start the lost VM again
-  starting    ///< the same, and it may have started the VM
+  starting    ///< as `clearing`, and that controller may have started the VM
 };
 
 constexpr bool is_clearing(Found found) {
@@ -210,9 +210,9 @@ class Migration {
   std::optional<reactor::Instant> resumed_at_;  ///< the target started executing
   std::optional<reactor::Instant> doubt_since_;
   reactor::Instant look_at_{};  ///< while in doubt: the next look at both ends
-  std::optional<ports::DomainState> source_, target_;  ///< as last looked at, while in doubt
+  std::optional<ports::DomainState> source_, target_;  ///< states at the last look, while in doubt
   std::int64_t source_run_ = 0, target_run_ = 0;
-  bool source_job_ = false;  ///< as last looked at
+  bool source_job_ = false;  ///< the source had a job at the last look
   bool lost_once_ = false;   ///< the last look found no complete copy; the next one decides
   bool twice_once_ = false;  ///< the last look found two complete copies; the next one decides
   bool there_once_ = false;  ///< the last look found the VM only on the target

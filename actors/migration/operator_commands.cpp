@@ -43,8 +43,8 @@ std::string destroy_both(const Trouble& trouble) {
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
-// Behind a `#`, so that whoever pastes the whole line does not destroy a VM that has just been
-// saved.
+// The commands follow a `#`, so that pasting the whole line does not destroy a VM that was just
+// repaired.
 std::string give_up(const Trouble& trouble) {
   return std::string{kGiveUp} + destroy_both(trouble);
 }

@@ -62,13 +62,13 @@ struct HostSide {
   const ports::HostHello* hello = nullptr;
   const std::vector<ports::DefinedDomain>* running = nullptr;
   std::optional<std::int64_t> silent_port;         ///< this migration port did not answer
-  std::optional<reactor::Duration> clock_ahead{};  ///< compared with one clock for both hosts
+  std::optional<reactor::Duration> clock_ahead{};  ///< relative to a clock common to both hosts
 };
 
 struct Move {
   const ports::VmNeeds& vm;
   HostSide source, target;
-  const ports::GuestCpu* cpu = nullptr;    ///< the VM's
+  const ports::GuestCpu* cpu = nullptr;    ///< the VM's CPU model
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
 };

@@ -82,8 +82,8 @@ RecoveryStep Recovery::resume(Instant now) {
   return RecoveryStep::resume;
 }
 
-// Once before each attempt. If there is no old connection, the agent says so and nothing
-// happens.
+// Closes the old connection once before each attempt. If there is none, the agent says so and
+// nothing happens.
 RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
   note_order(now, settings);
   return RecoveryStep::end_incoming;

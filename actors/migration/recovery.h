@@ -116,7 +116,7 @@ class Recovery {
   bool gave_up_ = false;
   bool at_work_ = false;
   reactor::Instant not_before_{};                    ///< earliest time of the next attempt
-  std::optional<reactor::Instant> order_out_until_;  ///< the agent may close one until then
+  std::optional<reactor::Instant> order_out_until_;  ///< until when the agent may still close it
   std::optional<OrderId> order_;                     ///< id of that order; none: not known yet
   std::optional<reactor::Instant> paused_at_;        ///< the source was stopped, in this attempt
   std::optional<reactor::Instant> resuming_since_;   ///< a resume is running since then

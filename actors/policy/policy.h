@@ -20,7 +20,7 @@ struct Stay {
   VmId vm;
   Reason why;
 };
-/// No move helps this overloaded host. The tail says so once.
+/// No move helps this overloaded host. The tail reports this once.
 struct Say {
   HostId host;
   Reason why;

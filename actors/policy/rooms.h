@@ -38,7 +38,7 @@ class Rooms {
   /// The fullest host in use that has room, so that others can be emptied. Otherwise the empty host
   /// that is ready first. Null: no host can take the VM.
   const Host* place(const VmId& vm, Partners partners) const;
-  /// The same for a VM that does not exist yet.
+  /// Like place() above, for a VM that does not exist yet.
   const Host* place(const ports::VmNeeds& vm) const;
   /// How many usable hosts must be awake: those with VMs, and empty ones for `power.spare`.
   std::int64_t hosts_needed() const;

@@ -135,7 +135,7 @@ std::optional<std::string> Rulebook::broken_by(const VmId& vm, const Planned& pl
     const std::int64_t before = std::count_if(
         vms.begin(), self, [&](const VmId& other) { return where(other, planned) == here; });
     if (rule->at_most > 0 && before >= rule->at_most) return at_most(*rule);
-    // A VM that two hosts show draws no partners, because one of them may have a false copy.
+    // Partners do not follow a VM that two hosts show, because one host may have a false copy.
     if (rule->together && where(vms.front(), planned) != here && !passes(pool_, vms.front()))
       return together(*rule);
   }

@@ -26,11 +26,12 @@ class Rulebook {
   /// The rule that forbids this move; none: it is allowed.
   std::optional<std::string> forbids(const VmId& vm, const Host& to, Partners partners,
                                      const Planned& planned = {}) const;
-  /// The same for a VM that does not exist yet.
+  /// Like forbids() above, for a VM that does not exist yet.
   std::optional<std::string> forbids(const ports::VmNeeds& vm, const Host& to) const;
   /// The VM itself, and those on its host that a rule keeps together with it.
   std::set<VmId> group_of(const VmId& vm, const Planned& planned) const;
-  /// The first VM of a group that belongs together is on another host than this member.
+  /// True if the VM belongs to a group that must stay together, and the group's first VM is on
+  /// another host.
   bool must_join(const VmId& vm, const Planned& planned) const;
   /// The rule for which this VM has to leave its host. If several VMs together break a rule, the
   /// first ones may stay. None: it may stay.

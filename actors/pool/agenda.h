@@ -27,7 +27,7 @@ class Agenda {
   void begin_looks() { looking_ = true; }
   /// Adds the host to the first turn at or after `when`.
   void touch_at(reactor::Instant when, Host& host);
-  /// The same, for a deadline that is computed again each time the host is touched.
+  /// Like touch_at(), for a deadline that is computed again each time the host is touched.
   void look_again(Host& host, reactor::Instant when);
   /// Some host may have more or less room for VMs now than at the last plan.
   void room_changed() { room_changed_ = true; }

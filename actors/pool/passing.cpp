@@ -28,9 +28,9 @@ bool leaves_for_nowhere(const Pool& pool, const Host& host) {
   });
 }
 
-// A target that runs without all of its memory has a source that has switched. If the VM is
-// complete on another host, somebody started it there again, and this part is left over. Before the
-// switch, the source may not have shown itself yet: it is where the VM ran before.
+// If the target runs the VM with memory missing, the source must have switched. If another host has
+// the complete VM, somebody started it there again, and this part is left over. Before the switch,
+// the source may not have reported yet. Then the VM's last known host counts as the source.
 std::optional<Ends> ends_of(const Pool& pool, const VmId& vm) {
   HostId switched, copying, arrived;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())

@@ -14,7 +14,7 @@ struct Ends {
 std::optional<Ends> ends_of(const Pool& pool, const VmId& vm);
 /// True if a migration of ours, which is still kept in Redis, was between these hosts.
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
-/// True if this is what an earlier migration left on the host.
+/// True if this domain was left on the host by an earlier migration.
 bool is_left_over(const Host& host, const ports::DomainLook& look);
 /// The target, if the VM migrates without a fault between two hosts other than this one.
 std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const HostId& host);

@@ -41,7 +41,7 @@ struct Terms {
   }
 };
 
-/// How far an operator's order to start a VM is.
+/// The progress of an operator's order to start a VM.
 enum class StartStep {
   wanted,   ///< its host may still sleep
   checked,  ///< its host is awake, and the other hosts were asked once more
@@ -125,8 +125,8 @@ struct Host {
   HostRecord record;
   bool record_changed = false;        ///< since it was written to Redis
   reactor::Instant keep_record_at{};  ///< it is not written before this time
-  std::map<VmId, Start> to_start;     ///< by an operator
-  /// A VM was lost on its way here. Until then, the host gets no others.
+  std::map<VmId, Start> to_start;     ///< VMs that an operator wants to start here
+  /// A VM was lost on its way to this host. The host gets no other VMs until this time.
   std::optional<reactor::Instant> shunned_until{};
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
   reactor::Instant drill_not_before{};
@@ -135,7 +135,7 @@ struct Host {
   std::optional<Reason> said;           ///< the last reason that the tail showed
   std::optional<ReasonCode> said_idle;  ///< the last reason for staying awake while empty
 
-  // Derived.
+  // The fields below are derived from other data.
   Occupancy use;
   std::optional<std::size_t> order;  ///< position in conf.yaml; none: it was removed
   reactor::Instant look_at = reactor::Instant::max();  ///< used by Agenda
@@ -249,11 +249,11 @@ struct Pool {
 
   /// Memory that a host must have for the VM: its maximum, or with memory.overcommit what it uses.
   Kib memory_of(const VmId& id) const;
-  /// The same for a VM of this size that uses nothing yet.
+  /// Like memory_of(), for a VM of this size that uses no memory yet.
   Kib least_memory(Kib maximum) const;
   /// The sum for all VMs that run or start on the host. At least what the host uses now.
   Kib memory_of(const Host& host) const;
-  /// Its VMs use more memory than was expected, so the host may soon have to swap.
+  /// True if the host's VMs use more memory than expected, so the host may soon have to swap.
   bool short_of_memory(const Host& host) const;
   /// What a host must have for the VM.
   Load need_of(const VmId& id) const;
@@ -265,7 +265,7 @@ struct Pool {
   std::optional<std::int64_t> load_pct(const Host& host) const;
   bool overloaded(const Host& host) const;
   std::optional<Mcores> average(const VmId& vm) const;
-  /// Also of a VM that is shut off. Its UUID if no host knows its name.
+  /// The VM's name, also if it is shut off. Returns its UUID if no host knows the name.
   std::string name_of_vm(const VmId& vm) const;
 
   /// Why the VM cannot run on that host (actors/migration/preflight.h). None: no reason is known.

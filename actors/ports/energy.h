@@ -1,4 +1,4 @@
-// What energy is spent on, and the minutes of it that are kept.
+// The causes of energy use, and the records that are kept for each minute.
 #pragma once
 
 #include <array>
@@ -13,7 +13,7 @@ enum class Cause {
   vms,         ///< running VMs: what a host draws above its idle power, by their CPU
   idle,        ///< awake hosts: their idle power, and what they use themselves
   sleep,       ///< hosts in S3 or off
-  transition,  ///< hosts on the way down or up
+  transition,  ///< hosts that fall asleep or wake
   migration,   ///< what migrations draw at both ends
   network      ///< switches
 };
@@ -30,9 +30,9 @@ struct Joules {
   std::array<std::int64_t, kCauses> used{};  ///< by Cause
   std::int64_t all_awake = 0;                ///< if no host ever slept
   std::int64_t ideal = 0;       ///< if only as many hosts were awake as the CPU load needs
-  std::int64_t covered_ms = 0;  ///< the time that this is known for
-  std::int64_t metered_ms = 0;  ///< of it by a meter; the rest is an estimate
-  std::int64_t busy_ms = 0;     ///< CPU use: as long as if all cores of the host had been busy
+  std::int64_t covered_ms = 0;  ///< the time for which the energy is known
+  std::int64_t metered_ms = 0;  ///< the part that a meter measured; the rest is estimated
+  std::int64_t busy_ms = 0;     ///< CPU use, as time with all cores of the host busy
   std::int64_t waited_ms = 0;   ///< time that its VMs waited for CPU, summed over their vCPUs
 
   std::int64_t total() const {

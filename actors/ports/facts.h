@@ -28,15 +28,15 @@ struct VmSample {
   std::int32_t vcpus = 1;
 };
 
-/// One host-second: an entry of its stream `stats:H`.
+/// One second of one host: an entry of its stream `stats:H`.
 struct HostSample {
   HostId host;
   BootId boot;
   std::int64_t seq = 0;       ///< counts from 1 at the agent's start
-  std::int64_t revision = 0;  ///< of the inventory in the host's hash; grows at each hello
+  std::int64_t revision = 0;  ///< inventory revision in the host's hash; grows at each hello
   reactor::Duration t{};      ///< BOOTTIME of `boot` at the sample's end
   reactor::Duration wall{};   ///< since 1970; for people only
-  reactor::Duration dt{};     ///< what the sample spans, 1 s
+  reactor::Duration dt{};     ///< duration of the sample, 1 s
   Use use;
   std::vector<VmSample> vms;
 };
@@ -65,13 +65,13 @@ constexpr auto names(AgentState) {
   return std::array{"up"sv, "down"sv};
 }
 
-/// An address as it stands in a URI, or in front of a port: IPv6 gets brackets.
+/// Formats an address for a URI, or for use before a port: IPv6 gets brackets.
 inline std::string in_uri(const std::string& address) {
   return address.find(':') == address.npos ? address : '[' + address + ']';
 }
 
-/// The hash `host:H`: what an agent says of its host at its start, at each resume and whenever the
-/// inventory changed.
+/// The hash `host:H`. An agent writes it at its start, after each resume, and whenever the
+/// inventory changes.
 struct HostHello {
   HostId host;
   BootId boot;
@@ -79,16 +79,16 @@ struct HostHello {
   std::int64_t revision = 0;  ///< BOOTTIME in ms when it was written: grows within a boot
   reactor::Duration hello{};  ///< BOOTTIME of the last start or resume
   Mcores capacity;
-  std::optional<std::int64_t> cores;  ///< online; none: an agent that does not say
+  std::optional<std::int64_t> cores;  ///< online cores; none: the agent does not report them
   Kib memory;
   /// IP address or name by which the other machines reach this host.
   std::string address;
-  /// The same on the migration network. Empty: libvirt chooses.
+  /// The host's address on the migration network. Empty: libvirt chooses.
   std::string migration_address;
   std::string version;     ///< of the agent
-  std::int64_t epoch = 0;  ///< highest it has seen in an order
+  std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in an order
   std::vector<InventoryVm> vms;
-  std::optional<HostFacts> facts;  ///< none: of an agent that does not tell them yet
+  std::optional<HostFacts> facts;  ///< none: an older agent does not report them
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
@@ -111,18 +111,18 @@ constexpr auto names(RefusalKind) {
                     "not_now"sv, "person"sv, "too_late"sv};
 }
 
-/// An agent's word on an order; an entry of its host's stream `replies:H`.
+/// An agent's answer to an order: an entry of its host's stream `replies:H`.
 struct Reply {
   HostId host;
   OrderId order;
   ReplyKind kind = ReplyKind::accepted;
-  /// in_use: a domain runs, arrives or leaves there; not_now: whether one does can't be told at
-  /// present, as libvirt there does not answer; person: somebody is working at a terminal there.
-  /// too_late: a domain has come, but the host falls asleep all the same.
+  /// in_use: a domain runs, arrives or leaves on the host. not_now: the agent cannot check this,
+  /// because libvirt does not answer. person: somebody works at a terminal there. too_late: a
+  /// domain has arrived, but the host falls asleep anyway.
   RefusalKind refusal = RefusalKind::none;
-  std::string detail;         ///< of a refusal, for people
-  reactor::Duration slept{};  ///< of resumed
-  std::optional<VmId> vm{};   ///< of the order, if it named one
+  std::string detail;         ///< why the agent refused, for people
+  reactor::Duration slept{};  ///< in `resumed`: how long the host slept
+  std::optional<VmId> vm{};   ///< the VM that the order named, if any
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("host", self.host)("order", self.order)("reply", self.kind)("refusal", self.refusal);
@@ -130,26 +130,26 @@ struct Reply {
   }
 };
 
-/// What libvirt announced of a domain on one host (libvirt.md §1: the sequences seen).
+/// An event of libvirt about a domain on one host. libvirt.md §1 lists the usual sequences.
 enum class News {
   started,                 ///< booted or restored here, not by a migration
   arriving,                ///< Started Migrated: a target process exists
   suspended_migrating,     ///< Suspended Migrated: the source has stopped executing
-  suspended_postcopy,      ///< source: execution has left; never abort from here
+  suspended_postcopy,      ///< source: the VM has switched; never abort now
   postcopy_failed_source,  ///< Suspended Post-copy Error
   resumed_postcopy,        ///< target executes, pages still missing
   postcopy_failed_target,  ///< Resumed Post-copy Error
   resumed_migrated,        ///< target executes and has everything
-  stopped_migrated,        ///< source: its copy is gone for good
-  stopped_failed,          ///< target: its half copy is gone
-  shut_down,               ///< by its guest, or as its guest was asked to
-  destroyed,               ///< by hand; or by libvirt, an arrival whose source's libvirt is gone
+  stopped_migrated,        ///< source: its copy was removed
+  stopped_failed,          ///< target: its incomplete copy is gone
+  shut_down,               ///< the guest shut down, by itself or on request
+  destroyed,               ///< by hand, or by libvirt on a target that lost the source
   saved,                   ///< to a file, or by managedsave
   crashed,                 ///< its QEMU died
   stopped,                 ///< for any other reason
   suspended,               ///< by an operator, or an I/O error; also in the middle of a migration
   resumed,
-  changed,  ///< defined anew, or anything that may change what the inventory says
+  changed,  ///< redefined, or any other event that may change the inventory
 };
 constexpr auto names(News) {
   return std::array{"started"sv,
@@ -182,7 +182,7 @@ struct DomainNews {
   }
 };
 
-/// A domain as a look at one host found it (virDomainGetState with its reason).
+/// The state of a domain on one host (virDomainGetState with its reason).
 enum class DomainState {
   absent,
   running,
@@ -191,7 +191,7 @@ enum class DomainState {
   running_postcopy,  ///< executes, pages still missing
   running_postcopy_failed,
   paused_migrating,  ///< incoming, before it runs; or outgoing, just before the switch
-  paused_postcopy,   ///< source: execution has left
+  paused_postcopy,   ///< source: the VM has switched to the target
   paused_postcopy_failed,
   paused,
   shutting_down,  ///< will be gone in a moment: the guest shuts down, or its migration ends
@@ -265,11 +265,12 @@ struct DomainLook {
   /// libvirt's number of this run on this host. The VM's next start or arrival has another one.
   std::int64_t run = 0;
   DomainState state = DomainState::absent;
-  Ending ending = Ending::unknown;  ///< of one that is shut off
-  /// The same: libvirt has saved memory, which the next start would load. None: not known.
+  Ending ending = Ending::unknown;  ///< only if the domain is shut off
+  /// Only if the domain is shut off: libvirt has saved memory, which the next start would load.
+  /// None: not known.
   std::optional<bool> has_memory{};
   Job job = Job::none;
-  std::string name{};  ///< empty when absent, like the rest
+  std::string name{};  ///< empty or 0 if absent, like the fields below
   std::int32_t vcpus = 0;
   Kib max_memory{};
   template <class Archive, class Self>
@@ -280,8 +281,8 @@ struct DomainLook {
   }
 };
 
-/// libvirt gives a VM that was saved while it was paused the state of a migration when it is
-/// restored.
+/// If a paused VM is saved and then restored, libvirt reports it as migrating. This detects that
+/// case.
 constexpr bool is_restored(const DomainLook& look) {
   return look.state == DomainState::paused_migrating && look.job == Job::none;
 }

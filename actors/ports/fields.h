@@ -1,4 +1,4 @@
-// How a struct names its fields and an enum its enumerators, once, for writing and for reading.
+// Structs and enums list their names once. Both writing and reading use that list.
 //
 // A struct names its fields:
 //   template <class Archive, class Self>

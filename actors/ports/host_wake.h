@@ -1,8 +1,8 @@
 // Wakes hosts out-of-band (AMT, IPMI, Redfish, WOL, a command), and reads their power state.
 //
-// There is no suspend here: that is an order to the host's own agent (actors/ports/orders.h), who
-// looks once more at its VMs. Every implementation (drivers/, drivers/sim/) keeps this: a call
-// returns at once; its `done` runs exactly once, on the loop, never from inside the call.
+// This port cannot suspend a host. That is an order to the host's agent (actors/ports/orders.h),
+// which checks its VMs once more. In every implementation (drivers/, drivers/sim/), a call returns
+// at once. Its `done` runs exactly once, on the loop, never from inside the call.
 #pragma once
 
 #include "actors/ports/done.h"
@@ -21,13 +21,13 @@ class HostWake {
  public:
   virtual ~HostWake() = default;
 
-  /// Asks a host to come up, by the way at place `way` of its list (the last one if there are
-  /// fewer); harmless if it is up. Success means the request went out, not that the host is up: WOL
-  /// has no reply at all. Errors: refused, unreachable, outcome_unknown.
+  /// Asks a host to wake. `way` is an index into its list of ways; if it is too large, the last way
+  /// is used. This is harmless if the host is awake. Success means that the request was sent, not
+  /// that the host is awake: WOL has no reply. Errors: refused, unreachable, outcome_unknown.
   virtual void wake(const HostId& host, int way, Done<reactor::Unit> done) = 0;
 
-  /// Reads the power state. `on` never makes a host awake: only its agent's hello does.
-  /// Errors: refused (no such way to this host), unreachable, malformed.
+  /// Reads the power state. Only the agent's hello proves that a host is awake; `on` does not.
+  /// Errors: refused (no way of this host can read it), unreachable, malformed.
   virtual void read(const HostId& host, Done<Power> done) = 0;
 };
 

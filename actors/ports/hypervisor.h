@@ -1,9 +1,9 @@
-// The libvirt daemons of the pool's hosts: links to them, looks, migrations.
+// Access to libvirt on the pool's hosts: connections (links), looks at domains, and migrations.
 //
-// A call returns at once; its `done` runs exactly once, on the loop, never from inside the call,
-// and within the call's time limit. What happens to domains comes through the listener; a
-// migration's return code alone is never the truth (design.md §7). Every call to a host without a
-// link answers unreachable.
+// A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call,
+// and within the call's time limit. The listener gets the events of domains. Never trust a
+// migration's return code alone (design.md §7). A call to a host without a link fails with
+// unreachable.
 #pragma once
 
 #include "actors/ports/done.h"
@@ -13,12 +13,12 @@
 namespace actors::ports {
 
 enum class MigrationMode {
-  /// Switched at once. It copies slowly until then, so that it never ends as a precopy: after one,
-  /// libvirt may let the VM run on both hosts (docs/libvirt.md)
+  /// Switches to postcopy at once. Until the switch it copies slowly, so that it never ends as a
+  /// precopy. After a precopy, libvirt may let the VM run on both hosts (docs/libvirt.md).
   postcopy,
   postcopy_after_precopy,  ///< switched after one pass
   precopy,                 ///< the VM moves when little memory is left to copy, perhaps never
-  precopy_then_postcopy    ///< the same, but switched to postcopy at its time limit
+  precopy_then_postcopy    ///< as precopy, but switches to postcopy at its time limit
 };
 constexpr auto names(MigrationMode) {
   return std::array{"postcopy"sv, "postcopy_after_precopy"sv, "precopy"sv,
@@ -37,16 +37,15 @@ struct MigrateCall {
   VmId vm;
   HostId source, target;
   MigrationMode mode = MigrationMode::postcopy;
-  std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit; not of a `postcopy`
+  std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit; not used in mode `postcopy`
   std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
-  std::string target_uri;  ///< libvirt of the target, as the source's libvirtd reaches it
-  std::string
-      migration_address;  ///< the target's, on the migration network; empty: libvirt's choice
+  std::string target_uri;         ///< libvirt of the target, as the source's libvirtd reaches it
+  std::string migration_address;  ///< the target's address for migrations; empty: libvirt chooses
 };
 
 /// What can be done with one domain.
 enum class DomainAct {
-  suspend,         ///< stops it where it is; nothing of it is lost
+  suspend,         ///< pauses the domain; nothing is lost
   start,           ///< starts it as it is defined there
   destroy,         ///< ends what a migration left of a VM; refused if the complete VM is there
   undefine,        ///< removes its definition, if it does not run
@@ -54,7 +53,7 @@ enum class DomainAct {
   switch_over,     ///< switches a running migration to postcopy, if migrate() does not do that
   pause_postcopy,  ///< stops the source's side of a broken postcopy, so that it can be resumed
   shut_down,       ///< asks the guest to shut down; refused if the VM migrates or has no definition
-  switch_off,      ///< the same without asking the guest
+  switch_off,      ///< as shut_down, but without asking the guest
 };
 constexpr auto names(DomainAct) {
   return std::array{"suspend"sv,     "start"sv,          "destroy"sv,   "undefine"sv,  "abort"sv,
@@ -64,10 +63,10 @@ constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
 }
 
-/// What a start from XML does with the definitions of the host.
+/// Whether a start from XML also defines the domain on the host.
 enum class Definition {
-  leave,  ///< nothing
-  add     ///< the XML becomes a new one, if the VM starts
+  leave,  ///< does not define it
+  add     ///< defines it, if the VM starts
 };
 
 class HypervisorListener {
@@ -91,14 +90,15 @@ class Hypervisor {
   /// Ends the link (a host is about to sleep). No unlinked() follows.
   virtual void close(const HostId& host) = 0;
 
-  /// Looks at one domain. A domain that is not there is a look too (absent). Errors: unreachable.
+  /// Reads the state of one domain. A missing domain is no error: its state is `absent`. Errors:
+  /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) = 0;
 
-  /// The domain's XML, migratable and with what is secret in it. Errors: refused, unreachable.
+  /// Reads the domain's migratable XML, including secrets. Errors: refused, unreachable.
   virtual void describe(const HostId& host, const VmId& vm, Done<std::string> done) = 0;
 
-  /// What the host offers, what VMs on it need, whether CPUs fit it. Changes nothing. Errors:
-  /// unreachable.
+  /// Asks what the host offers, what its VMs need, and which CPU models it can run. Changes
+  /// nothing. Errors: unreachable.
   virtual void survey(const SurveyCall& call, Done<Survey> done) = 0;
 
   /// Moves a VM, peer-to-peer; answers when the call has ended, which may take for ever: no time
@@ -107,8 +107,8 @@ class Hypervisor {
   /// (all other errors). After the last two, look at both ends.
   virtual void migrate(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
-  /// Goes on with a postcopy, over a new connection, once both ends say that it failed. Answers as
-  /// migrate() does, with its errors; `call` is that of the migration.
+  /// Resumes a postcopy over a new connection, after both hosts have reported the failure. The
+  /// result and the errors are those of migrate(). `call` is the migration's original call.
   virtual void resume_postcopy(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
   /// Errors: refused (the domain is not there, or not in a state for it), unreachable,

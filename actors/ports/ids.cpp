@@ -13,7 +13,7 @@ constexpr bool is_hyphen(std::size_t place) {
   return place == 8 || place == 13 || place == 18 || place == 23;
 }
 
-// What each character stands for; 16: for nothing.
+// The value of each hex digit; 16: not a hex digit.
 constexpr auto kValues = [] {
   std::array<std::uint8_t, 256> out{};
   out.fill(kDigits.size());

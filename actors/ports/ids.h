@@ -1,4 +1,4 @@
-// Names of things, one type each, so that a host can't be passed where a VM is meant.
+// Identifiers. Each has its own type, so that a host cannot be passed where a VM is expected.
 #pragma once
 
 #include <compare>
@@ -9,7 +9,7 @@
 
 namespace actors {
 
-/// Never empty, no blanks in it: drivers refuse others where they meet them.
+/// An id is never empty and has no spaces. Drivers refuse other ids when they read them.
 template <class Tag>
 struct Id {
   std::string text;
@@ -19,13 +19,13 @@ struct Id {
 using HostId = Id<struct HostTag>;            ///< host name as in conf.yaml
 using BootId = Id<struct BootTag>;            ///< the kernel's boot_id
 using OrderId = Id<struct OrderTag>;          ///< entry id in the host's orders stream
-using MeteredId = Id<struct MeteredTag>;      ///< what a meter is on: a host's or a switch's name
+using MeteredId = Id<struct MeteredTag>;      ///< name of the metered host or switch
 using MigrationId = Id<struct MigrationTag>;  ///< "m17": the 17th since the journal began
 using StreamId = Id<struct StreamTag>;        ///< entry id of a Redis stream, "1700000000000-0"
-using CpuId = Id<struct CpuTag>;              ///< of a guest's CPU, made of what it is
+using CpuId = Id<struct CpuTag>;              ///< hash of a guest's CPU model
 
-/// A libvirt domain's UUID, by value: hundreds of thousands of them lie in samples, windows and
-/// maps, and are compared all the time (bench.md). Ordered as their texts are.
+/// A libvirt domain's UUID. It is stored by value, because samples, windows and maps hold hundreds
+/// of thousands of them and compare them all the time (bench.md). UUIDs sort like their texts.
 class VmId {
  public:
   constexpr VmId() = default;  ///< the nil UUID, which no domain has

@@ -1,7 +1,8 @@
-// Described structs and enums (actors/ports/fields.h) from the JSON that json_text.h makes of them.
+// Reads described structs and enums (actors/ports/fields.h) from the JSON that json_text.h writes.
 //
-// A key that is missing, a wrong type or a number out of range makes the whole malformed. A key
-// that is not known is passed over: another version of nemuri wrote it. Integers only, no floats.
+// A missing key, a wrong type or a number out of range makes the whole value malformed. Unknown
+// keys are ignored, because another version of nemuri may have written them. Integers only, no
+// floats.
 #pragma once
 
 #include <algorithm>
@@ -12,7 +13,7 @@
 
 namespace actors {
 
-/// As a tree, for who looks into it or changes it.
+/// Returns the value as a JSON tree, for callers that read or change it.
 template <class T>
 Json to_json(const T& value) {
   return Json::parse(json_text(value));
@@ -23,7 +24,7 @@ class Reader {
   explicit Reader(const Json& in) : in_(in), ok_(in.is_object()) {}
   template <class T>
   Reader& operator()(const char* key, T& value);
-  /// All that was asked for is there and right.
+  /// True if all requested keys were present and valid.
   bool complete() const { return ok_; }
 
  private:
@@ -31,13 +32,13 @@ class Reader {
   bool ok_;
 };
 
-/// Whether all of it was right; else `value` is not to be used.
+/// Returns false if the JSON is malformed. Then do not use `value`.
 template <class T>
 bool from_json(const Json& in, T& value);
 
 namespace fields_detail {
 
-// One of these a kind of value; from_json() calls the one that fits.
+// One overload for each kind of value; from_json() calls the right one.
 inline bool read(const Json& in, std::int64_t& value) {
   if (!in.is_number_integer()) return false;
   if (in.is_number_unsigned() && in.get<std::uint64_t>() > INT64_MAX) return false;
@@ -183,7 +184,7 @@ Reader& Reader::operator()(const char* key, T& value) {
   return *this;
 }
 
-/// What json_text() wrote. Errors: malformed, naming `what`.
+/// Parses the output of json_text(). Errors: malformed, naming `what`.
 template <class T>
 reactor::Result<T> parse(std::string_view text, std::string_view what) {
   const Json in = Json::parse(text, nullptr, false);

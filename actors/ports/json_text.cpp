@@ -13,7 +13,7 @@ bool plain(char c) {
 
 }  // namespace
 
-// Nearly all text is plain; what JSON makes of the rest is left to who knows.
+// Nearly all text needs no escapes. The JSON library escapes the rest.
 void append_quoted(std::string& out, std::string_view text) {
   if (!std::ranges::all_of(text, plain)) {
     out += Json(text).dump(-1, ' ', false, Json::error_handler_t::replace);

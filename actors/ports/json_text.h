@@ -1,7 +1,7 @@
-// Described structs and enums (actors/ports/fields.h) as JSON text, without a tree in between.
+// Writes described structs and enums (actors/ports/fields.h) as JSON text, without building a tree.
 //
-// Keys stand in the order of their description. Foreign words may not be UTF-8: what is not becomes
-// U+FFFD, in a replay as it was live. Integers only, no floats. Reading is in json.h.
+// Keys appear in the order of `fields()`. Invalid UTF-8 in texts from outside becomes U+FFFD, both
+// live and in a replay. Integers only, no floats. json.h reads the text back.
 #pragma once
 
 #include <charconv>
@@ -42,7 +42,7 @@ inline std::string id_text(const VmId& id) {
 
 }  // namespace fields_detail
 
-/// In quotes, with what JSON wants escaped.
+/// Appends the text as a JSON string, with quotes and escapes.
 void append_quoted(std::string& out, std::string_view text);
 
 template <class T>
@@ -80,7 +80,7 @@ class Writer {
 
 namespace fields_detail {
 
-// One of these a kind of value; append_json() calls the one that fits. No floats.
+// One overload for each kind of value; append_json() calls the right one. No floats.
 template <std::integral Number>
 void append(std::string& out, Number value) {
   static_assert(sizeof value <= sizeof(std::int64_t));

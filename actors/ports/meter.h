@@ -1,8 +1,8 @@
 // Watt meters on hosts and network switches, as seen from outside (BMC, PDU, plug): a sleeping host
 // is measured too (paper §III-B.2: one reading a second, ±2 %).
 //
-// Readings come on the loop, never from inside watch(), and those of one target in the order of
-// their time. A meter may also fall silent without a word.
+// Readings arrive on the loop, never from inside watch(). Readings of one target arrive in time
+// order. A meter may stop sending without any error.
 #pragma once
 
 #include "actors/ports/ids.h"
@@ -21,9 +21,9 @@ struct MeterFacts {
 struct MeterReading {
   MeteredId target;
   reactor::Instant at;  ///< when it arrived
-  Milliwatts power;     ///< mean since the reading before, or at that moment, as the meter does
+  Milliwatts power;     ///< mean since the last reading or current value, depending on the meter
   MeterFacts meter{};
-  std::string fault{};  ///< why there is no `power`; empty: there is
+  std::string fault{};  ///< why `power` is missing; empty: it is valid
 };
 
 class MeterListener {
@@ -36,7 +36,7 @@ class Meter {
  public:
   virtual ~Meter() = default;
 
-  /// Readings of all targets go there from now on; it must outlive the loop's last turn.
+  /// Sends all future readings to `listener`, which must outlive the loop's last turn.
   virtual void watch(MeterListener& listener) = 0;
 };
 

@@ -1,7 +1,7 @@
 // Orders to the agents on the hosts, through the stream `orders:H` (design.md §5).
 //
-// Every implementation (drivers/redis, drivers/sim) keeps this: a call returns at once; its `done`
-// runs exactly once, on the loop, never from inside the call.
+// In every implementation (drivers/redis, drivers/sim), a call returns at once. Its `done` runs
+// exactly once, on the loop, never from inside the call.
 #pragma once
 
 #include "actors/ports/done.h"
@@ -47,8 +47,8 @@ class Orders {
   virtual ~Orders() = default;
 
   /// Writes an order into the host's stream. Success does not mean that the agent read it. The
-  /// agent's answer comes later, as an input of a turn. Errors:
-  /// unreachable, outcome_unknown (the connection broke in mid-command: it may stand there).
+  /// agent's answer comes later, as an input of a turn. Errors: unreachable, outcome_unknown (the
+  /// connection broke during the command, so the order may have been written).
   virtual void give(const HostId& host, const Order& order, Done<OrderId> done) = 0;
 };
 

@@ -1,8 +1,8 @@
 // What a VM needs of a host, and what a host offers: facts for the preflight
 // (actors/migration/preflight.h).
 //
-// Plain data. What libvirt knows is read over its connection; what only the host itself can see
-// comes in its agent's hello (HostFacts). Source: design.md §7, libvirt.md §1.
+// Plain data. The controller asks libvirt for most facts. Facts that only the host itself can see
+// come in its agent's hello (HostFacts). Source: design.md §7, libvirt.md §1.
 #pragma once
 
 #include <optional>
@@ -51,7 +51,7 @@ struct GuestCpu {
   std::string virt;  ///< kvm, qemu
   std::string arch;
   std::string xml;       ///< <cpu>, as libvirt compares it
-  bool of_host = false;  ///< the very CPU of the VM's host (host-passthrough)
+  bool of_host = false;  ///< the VM uses its host's CPU model (host-passthrough)
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("id", self.id)("virt", self.virt)("arch", self.arch)("xml", self.xml);
@@ -68,7 +68,7 @@ struct VmNeeds {
   std::optional<CpuId> cpu;     ///< none: whatever QEMU has by default
   std::vector<Kib> page_sizes;  ///< huge pages; 0: the host's usual size
   std::vector<std::string>
-      files;  ///< of its disks, written by it alone: are they on shared storage?
+      files;  ///< disk files that only this VM writes; they must be on shared storage
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   template <class Archive, class Self>
@@ -118,7 +118,7 @@ struct DefinedDomain {
 struct HostOffers {
   std::int64_t libvirt_version = 0, qemu_version = 0;
   std::string uuid;  ///< by which libvirt tells hosts apart
-  Kib memory, free;  ///< RAM; of it unused, caches not counted as free
+  Kib memory, free;  ///< total and unused RAM; caches do not count as free
   std::vector<GuestKind> guests;
   std::vector<FreePages> huge_pages;   ///< by size
   std::vector<DefinedDomain> defined;  ///< only defined there, not running
@@ -140,7 +140,7 @@ constexpr auto names(CpuFit) {
 struct CpuVerdict {
   CpuId cpu;
   CpuFit fit = CpuFit::unknown;
-  std::string why;  ///< libvirt's words, of those that do not fit
+  std::string why;  ///< libvirt's explanation, if the CPU does not fit
   friend bool operator==(const CpuVerdict&, const CpuVerdict&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -148,7 +148,7 @@ struct CpuVerdict {
   }
 };
 
-/// What a host's libvirt is asked: about itself, these VMs on it, these CPUs on it.
+/// Questions to a host's libvirt: about the host, these VMs, and whether it can run these CPUs.
 struct SurveyCall {
   HostId host;
   std::vector<VmId> vms;
@@ -161,9 +161,9 @@ struct SurveyCall {
 
 struct Survey {
   HostOffers offers;
-  std::vector<VmNeeds> vms;      ///< of those asked for that are there
-  std::vector<GuestCpu> cpus;    ///< of these VMs, each once
-  std::vector<CpuVerdict> fits;  ///< of the CPUs asked for
+  std::vector<VmNeeds> vms;      ///< the requested VMs that are on the host
+  std::vector<GuestCpu> cpus;    ///< CPU models of these VMs, each once
+  std::vector<CpuVerdict> fits;  ///< one for each requested CPU
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("offers", self.offers)("vms", self.vms)("cpus", self.cpus)("fits", self.fits);
@@ -181,7 +181,7 @@ constexpr auto names(ClockState) {
   return std::array{"unknown"sv, "free_running"sv, "synchronized"sv};
 }
 
-/// Of migrations coming in, unless qemu.conf says otherwise.
+/// The ports for incoming migrations, unless qemu.conf sets others.
 inline constexpr std::int64_t kFirstPort = 49'152, kLastPort = 49'215;
 
 /// What only the host's agent can see.
@@ -189,10 +189,10 @@ struct HostFacts {
   std::int64_t version = 1;  ///< of this list of fields
   Userfaultfd userfaultfd = Userfaultfd::none;
   std::string qemu_user;  ///< qemu.conf; empty: not set there, or not readable
-  std::int64_t first_port = kFirstPort, last_port = kLastPort;  ///< of migrations coming in
-  std::optional<bool> address_here;  ///< the migration address is one of this host's
+  std::int64_t first_port = kFirstPort, last_port = kLastPort;  ///< ports for incoming migrations
+  std::optional<bool> address_here;  ///< the migration address belongs to this host
   ClockState clock = ClockState::unknown;
-  /// What else it does for other machines, such as "ceph-osd".
+  /// Services that the host runs for other machines, such as "ceph-osd".
   std::vector<std::string> duties{};
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {

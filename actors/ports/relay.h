@@ -8,7 +8,7 @@ namespace actors::ports {
 
 class Relay final : public HypervisorListener, public StreamListener {
  public:
-  /// Null: what comes is dropped.
+  /// With a null listener, events are dropped.
   void set(HypervisorListener* hypervisor, StreamListener* stream) {
     hypervisor_ = hypervisor;
     stream_ = stream;

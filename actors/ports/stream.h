@@ -1,8 +1,9 @@
 // Data in Redis that outlives the controller: the journal, saved definitions of VMs, and how hosts
 // woke.
 //
-// A call returns at once; its `done` runs exactly once, on the loop, never from inside the call.
-// Errors of all: unreachable (nothing was written), outcome_unknown (it may stand there).
+// A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call.
+// Every call can fail with unreachable (nothing was written) or outcome_unknown (it may have been
+// written).
 #pragma once
 
 #include <map>
@@ -15,7 +16,7 @@ namespace actors::ports {
 /// One journal entry: field -> text. Every field is JSON or a number, so that redis-cli shows it.
 using JournalFields = std::vector<std::pair<std::string, std::string>>;
 
-/// In bytes, of all its texts. Redis closes the connection on a command of 64 MB
+/// The limit for all texts of an entry, in bytes. Redis closes the connection on a command of 64 MB
 /// (drivers/redis/server.cpp).
 inline constexpr std::size_t kLongestEntry = 48 << 20;
 
@@ -66,7 +67,7 @@ class StreamListener {
   virtual ~StreamListener() = default;
   virtual void stats(StatsBatch batch) = 0;
   virtual void reply(Reply reply) = 0;
-  /// What the host had written for us was deleted: `why` is for people.
+  /// The data that the host had written was deleted. `why` is for people.
   virtual void deleted(HostId host, std::string why) = 0;
   /// This controller leads the pool now, with this epoch. Called again after each interruption.
   virtual void leading(std::int64_t epoch) = 0;
@@ -89,11 +90,11 @@ class Stream {
   virtual void drop_definition(const VmId& vm) = 0;
   /// Errors also: refused (none is kept).
   virtual void read_definition(const VmId& vm, Done<std::string> done) = 0;
-  /// All moves whose definitions are kept, by VM. What another version of us wrote, and does not
-  /// parse, is left out.
+  /// Reads all saved migrations, sorted by VM. Skips entries of other versions that cannot be
+  /// parsed.
   virtual void read_moves(Done<std::vector<KeptMove>> done) = 0;
 
-  /// What the next controller must know about a host, as text.
+  /// Saves the host's record for the next controller.
   virtual void keep_record(const HostId& host, const std::string& record,
                            Done<reactor::Unit> done) = 0;
   /// Errors also: refused (none is kept).

@@ -12,7 +12,7 @@ unsigned byte_of(std::string_view text, std::size_t i) {
   return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
 }
 
-// Of a sequence of two or three bytes: no others have marks in them that change how text is shown.
+// Decodes a sequence of two or three bytes. Only these can be marks that change how text is shown.
 unsigned code_of(std::string_view sequence) {
   const unsigned first = byte_of(sequence, 0), second = byte_of(sequence, 1) & 0x3FU;
   if (sequence.size() == 2) return (first & 0x1FU) << 6U | second;
@@ -83,7 +83,7 @@ std::string in_quotes(std::string_view text) {
 std::string as_name(std::string_view name) {
   const auto in_word = [](char c) {
     return is_plain(c) && c != ' ' && c != '"';
-  };  // Unicode has other blanks
+  };  // ASCII only, because Unicode has more kinds of spaces
   const bool one_word = !name.empty() && std::ranges::all_of(name, in_word);
   return one_word ? clean(name) : in_quotes(name);
 }

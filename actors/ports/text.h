@@ -1,5 +1,5 @@
-// Texts of others: hosts, guests, libvirt, QEMU, BMCs. They go onto terminals and into JSON, so
-// they are cleaned where they come in, and stand in quotes where nemuri repeats them.
+// Cleans texts from outside: from hosts, guests, libvirt, QEMU and BMCs. They end up on terminals
+// and in JSON. So nemuri cleans them when they come in, and quotes them when it repeats them.
 #pragma once
 
 #include <concepts>
@@ -11,25 +11,25 @@
 
 namespace actors {
 
-/// The length of the UTF-8 sequence that starts `text`; 0: none does.
+/// The length of the UTF-8 sequence at the start of `text`; 0: there is no valid sequence.
 std::size_t utf8_length(std::string_view text);
 
-/// As it can be shown to people: control characters, escape sequences, marks that change the
-/// direction of writing, and bytes that are no UTF-8 are written out ("\x1b", "\u202e"); ends of
-/// lines become blanks. Cut after `most` bytes. Cleaning a clean text changes nothing.
+/// Makes a text safe to show. Control characters, escape sequences, direction marks and invalid
+/// UTF-8 are escaped ("\x1b", "\u202e"). Line ends become spaces. The result is cut after `most`
+/// bytes. Cleaning a clean text changes nothing.
 std::string clean(std::string_view text, std::size_t most = 1'000);
 
-/// A text of somebody else within a sentence of nemuri's: in quotes that it cannot end.
+/// Quotes a text from outside for use in a message. The text cannot close the quotes.
 std::string in_quotes(std::string_view text);
 
-/// A name as it stands in a sentence: in quotes if it has more than one word.
+/// Formats a name for a message: in quotes if it has more than one word.
 std::string as_name(std::string_view name);
 
-/// All texts in a described struct (fields.h), in its lists and in what it holds.
+/// Cleans all texts in a described struct (fields.h), including its lists and nested structs.
 template <class T>
 void clean_texts(T& value);
 
-/// Visits the fields of a struct. What is XML goes back to libvirt as it came.
+/// Visits the fields of a struct. XML is not cleaned, because it must go back to libvirt unchanged.
 struct TextCleaner {
   template <class T>
   TextCleaner& operator()(std::string_view key, T& value) {

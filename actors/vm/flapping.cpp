@@ -13,7 +13,7 @@ constexpr std::int64_t kMostFlaps = 16;  // the cool-down is at its longest by t
 
 }  // namespace
 
-// No more are kept than it takes to be too often.
+// Keeps only as many trips as are needed to detect flapping.
 void Flapping::came_back(Instant now, const FlappingSettings& settings) {
   std::erase_if(trips_, [&](Instant back) { return now - back >= settings.window; });
   trips_.push_back(now);

@@ -1,6 +1,7 @@
-// Counts how often a VM moves to a server node and back (`flapping` in conf.yaml).
+// Counts how often a VM moves back and forth: out because its host is overloaded, and back because
+// it is idle or its host is emptied (`flapping` in conf.yaml).
 //
-// Pure. Ours; the paper has none of it.
+// Pure. The paper has no such limit.
 #pragma once
 
 #include <vector>
@@ -11,10 +12,10 @@ namespace actors {
 
 class Flapping {
  public:
-  /// The VM returned to a warehouse node.
+  /// The VM moved because it was idle, or because its host was emptied.
   void came_back(reactor::Instant now, const FlappingSettings& settings);
-  /// The VM moved to a server node again although it flaps. Returns how often this happened before,
-  /// within `remember`: 0 to 16.
+  /// The VM left an overloaded host again although it flaps. Returns how often this happened
+  /// before, within `remember`: 0 to 16.
   std::int64_t went_out(reactor::Instant now, const FlappingSettings& settings);
   bool too_often(reactor::Instant now, const FlappingSettings& settings) const;
 

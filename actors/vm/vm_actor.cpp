@@ -241,7 +241,7 @@ VmActor::Next VmActor::on_unmanaged() const {
   return Step{unknown, {.code = movable_again}};
 }
 
-// A flapping VM stays where it has enough CPU, at the price of an awake host.
+// A flapping VM stays where it has enough CPU, even though this keeps a host awake.
 VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   const FlappingSettings& settings = turn.settings.flapping;
   host_ = event.host;

@@ -80,7 +80,7 @@ using VmEvent =
 enum class VmState {
   unknown,    ///< seen, but its load is not known yet
   resting,    ///< runs on its host
-  asking,     ///< for a ticket to another host
+  asking,     ///< asks for a ticket to another host
   waiting,    ///< has a ticket, and waits until both hosts are ready
   moving,     ///< migrates
   stranded,   ///< its migration broke
@@ -105,11 +105,11 @@ class VmActor {
   VmState state() const { return state_; }
   reactor::Instant since() const { return since_; }
   const HostId& host() const { return host_; }  ///< where it runs
-  /// Where it goes, or in whose queue it stands. Empty: neither.
+  /// The host that the VM moves to, or in whose queue it waits. Empty: there is none.
   const HostId& target() const { return target_; }
-  /// Of the move that it asks for, waits for or makes.
+  /// The reason for the VM's requested or running move.
   Motive motive() const { return motive_; }
-  /// When it asks for a place again; none: it does not, or stands in a queue.
+  /// When the VM asks for a host again; none: it does not ask, or it waits in a queue.
   std::optional<reactor::Instant> asks_at() const;
   /// True if the actor needs its average load. Otherwise it keeps no average.
   bool listens() const;
@@ -138,8 +138,8 @@ class VmActor {
     VmState to;
     Reason reason;
   };
-  using Next = std::optional<Step>;  ///< none: nothing to say
-  struct Turn;                       ///< what one call of on() works with
+  using Next = std::optional<Step>;  ///< none: no change to report
+  struct Turn;                       ///< the data of one call of on()
 
   void note(const Turn& turn);
   Next step(Turn& turn);

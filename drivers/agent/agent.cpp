@@ -77,7 +77,7 @@ void Agent::redis_up() {
 // Reads what an earlier agent of this host wrote, so that the epoch does not fall after our
 // restart.
 void Agent::heard_own_hash(const Result<redis::Value>& before) {
-  if (!before.ok() && before.error().code != reactor::Errc::refused) return;  // lost again
+  if (!before.ok() && before.error().code != reactor::Errc::refused) return;  // disconnected
   if (before.ok() && before.value().items.size() == 3) {
     const std::vector<redis::Value>& fields = before.value().items;
     gate_.heard(redis::parse_amount(fields[0].text).value_or(0));
@@ -118,8 +118,8 @@ void Agent::have_inventory(const Result<std::vector<InventoryVm>>& inventory) {
   if (first) sampling_.start();
 }
 
-// True if the controller does not know all duties. It needs them to decide whether the host may
-// sleep.
+// True if the host's duties differ from those in the last hello. The controller needs them to
+// decide whether the host may sleep.
 bool Agent::has_new_duties() const {
   return !hello_.facts || hello_.facts->duties != other_duties(settings_);
 }

@@ -29,7 +29,7 @@ struct Fault {
 };
 using Faults = std::vector<Fault>;  ///< by line and column
 
-/// The text of a conf.yaml.
+/// Parses the text of a conf.yaml.
 std::variant<Loaded, Faults> read(std::string_view text);
 
 /// Reads a file of at most 1 MiB. An unreadable file is a fault, too.
@@ -37,7 +37,7 @@ std::variant<Loaded, Faults> load(const std::string& path);
 
 /// "conf.yaml:12:5: consolidation.return_threshold: ..."
 std::string to_text(const Fault& fault, std::string_view file);
-/// All of them.
+/// Formats all faults.
 std::string to_text(const Faults& faults, std::string_view file, std::string_view between = "\n");
 
 struct Change {

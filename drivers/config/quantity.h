@@ -11,7 +11,7 @@
 
 namespace drivers::config {
 
-/// What is measured, and what one of it counts as inside the program.
+/// The kind of a quantity, and its unit inside the program.
 enum class Measure {
   milliseconds,
   percent,

@@ -14,13 +14,13 @@
 
 namespace drivers::config {
 
-/// Key as in conf.yaml -> where it stands.
+/// The position of each key in conf.yaml.
 using Places = std::map<std::string, YAML::Mark>;
 
 class Reader {
  public:
-  /// A map of the tree and the settings that may stand in it. Keys in faults are `label` + the
-  /// setting's key; `path` is how far the walk is into sections.
+  /// A YAML map and the settings that it may contain. Faults name a key as `label` + the setting's
+  /// key. `path` is the section that is being read.
   struct Section {
     const Table& table;
     std::string label, path;
@@ -29,13 +29,13 @@ class Reader {
 
   void map(const YAML::Node& node, const Section& section);
   void fault(const YAML::Mark& mark, std::string key, std::string message);
-  /// An argument list; false: it has a fault.
+  /// Reads an argument list. False: it has a fault.
   bool command(const std::string& key, const YAML::Node& node, std::vector<std::string>& into);
 
   const Places& places() const { return places_; }
-  /// Where the key stands; `other`, if it is not there.
+  /// The position of the key, or `other` if the key is missing.
   YAML::Mark place(const std::string& key, const YAML::Mark& other = {}) const;
-  /// A host or label that was misspelt in the list at `key` is a fault.
+  /// Reports a fault for each misspelt host or label in the list at `key`.
   void check_hosts(const std::string& key, const std::vector<std::string>& words,
                    const std::vector<actors::HostPlan>& hosts);
   /// Keys with a fault. Their values are defaults.

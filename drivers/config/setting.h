@@ -1,4 +1,4 @@
-// One setting: its key, where its value goes, and what it may be.
+// One setting: its key, where its value is stored, and which values are allowed.
 //
 // A Setting points into the struct that it fills. So each struct needs its own table (table.h),
 // which must not outlive it.
@@ -49,7 +49,7 @@ struct Text {
   std::optional<std::string> (*fault)(const std::string&);
 };
 
-/// Different texts, none empty.
+/// A list of unique, non-empty texts.
 struct Names {
   std::vector<std::string>* value;
 };
@@ -59,7 +59,7 @@ struct Command {
   std::vector<std::string>* value;
 };
 
-/// Ways of waking, each a map of one key, its kind.
+/// Ways of waking. Each is a map with one key, which names its kind.
 struct Ways {
   std::vector<WaySettings>* value;
 };
@@ -95,7 +95,7 @@ std::string show(const Setting& setting);
 /// True if the value is a list.
 bool is_list(const Setting& setting);
 
-/// "a time such as 500ms, 10s, 5m or 1h": what may stand there.
+/// Describes the allowed values: "a time such as 500ms, 10s, 5m or 1h".
 std::string expected(const Setting& setting);
 
 }  // namespace drivers::config

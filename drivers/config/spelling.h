@@ -1,4 +1,4 @@
-// What somebody probably meant to write.
+// Suggests corrections for typos.
 #pragma once
 
 #include <string>

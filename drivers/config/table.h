@@ -7,13 +7,13 @@
 
 namespace drivers::config {
 
-/// All but `hosts`, in the order of conf.yaml.
+/// All settings except `hosts`, in the order of conf.yaml.
 Table settings_table(Loaded& into);
 
-/// Of one entry of `rules`.
+/// The settings of one entry of `rules`.
 Table rule_table(actors::VmRule& rule);
 
-/// Of one entry of `hosts`.
+/// The settings of one entry of `hosts`.
 Table host_table(actors::HostPlan& plan, HostPower& power);
 
 }  // namespace drivers::config

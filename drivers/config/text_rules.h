@@ -1,5 +1,5 @@
-// What may stand in settings that are text. Each says what is wrong with one and what would be
-// right, or nothing. An empty text means "the default" where there is one.
+// Checks for text settings. Each check returns what is wrong and what to write, or nothing. An
+// empty text selects the default, if there is one.
 #pragma once
 
 #include <optional>
@@ -14,7 +14,7 @@ using TextFault = std::optional<std::string>;
 /// A decimal number from 1 to 65535.
 bool is_port(std::string_view text);
 
-/// Hosts, pools, Redis users: they become parts of Redis keys and of lines that people read.
+/// Checks the name of a host, pool or Redis user. Names appear in Redis keys and in messages.
 TextFault bad_name(const std::string& text);
 TextFault bad_group(const std::string& text);           ///< or empty
 TextFault bad_path(const std::string& text);            ///< absolute, or empty
@@ -26,10 +26,10 @@ TextFault bad_price(const std::string& text);           ///< or empty
 TextFault bad_libvirt_uri(const std::string& text);     ///< or empty
 TextFault bad_uri_pattern(const std::string& text);     ///< of libvirt, with ADDRESS in it
 
-/// Of an argument list: the first argument names a program, and no secret stands among them.
+/// Checks an argument list: the first argument must name a program, and none may contain a secret.
 TextFault bad_command(const std::vector<std::string>& argv);
 
-/// Is a key of this name one that people put secrets behind?
+/// True if the key's name suggests that its value is a secret.
 bool names_a_secret(const std::string& key);
 
 }  // namespace drivers::config

@@ -123,7 +123,7 @@ class EventLoop {
   uv_loop_t* uv_;
   uv_async_t* wake_;
   std::map<int, Poll*> polls_;    ///< by the watch's id; libuv's close callback frees them
-  std::map<int, Timer*> timers_;  ///< by the timeout's id; the same
+  std::map<int, Timer*> timers_;  ///< by the timeout's id; freed like polls_
 
   // Under the mutex.
   std::map<int, Watch> watches_;

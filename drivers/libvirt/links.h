@@ -69,7 +69,7 @@ class Links {
     std::string why_down;
     int events = 0;  ///< since `counted_since`
     reactor::Instant counted_since{};
-    std::set<actors::VmId> named{};  ///< by the events of this connection
+    std::set<actors::VmId> named{};  ///< VMs named in events of this connection
   };
   using Looks = reactor::Result<actors::ports::HostLook>;
 

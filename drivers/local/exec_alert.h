@@ -13,7 +13,7 @@
 
 namespace drivers::local {
 
-/// More are refused. nemuri repeats them later, but not the end of an alert.
+/// Further alerts are refused. nemuri repeats them later, but does not repeat the end of an alert.
 inline constexpr std::size_t kMostAlertsWaiting = 100;
 
 class ExecAlert {
@@ -21,7 +21,7 @@ class ExecAlert {
   ExecAlert(reactor::Loop& loop, AlertCommand settings)
       : loop_(loop), settings_(std::move(settings)), children_(loop) {}
 
-  /// For the next alerts.
+  /// The new settings apply to the next alerts.
   void configure(AlertCommand settings) { settings_ = std::move(settings); }
 
   /// `done` runs once, on the loop, and never from inside the call. It never runs if there is no

@@ -61,7 +61,7 @@ class HttpClient {
  public:
   /// After `stop` all requests end at once, with any error.
   explicit HttpClient(std::stop_token stop);
-  /// For a client that goes on in another thread.
+  /// Sets a new stop token, for a client that continues in another thread.
   void stop_by(std::stop_token stop) { stop_ = std::move(stop); }
 
   /// Errors: unreachable (no answer, and nothing of the body was sent), outcome_unknown (no answer,

@@ -26,8 +26,8 @@ reactor::Result<std::string> secret_file(const std::string& source);
 /// What is wrong with the secrets that wake this host.
 std::set<std::string> faults_of_secrets(const HostPower& host);
 
-/// The same for all hosts and meters, but without systemd's credentials: they exist only inside the
-/// service.
+/// Like faults_of_secrets(), for all hosts and meters. Skips systemd's credentials, because they
+/// exist only inside the service.
 std::set<std::string> faults_of_secret_files(const DriverSettings& settings);
 
 }  // namespace drivers::power

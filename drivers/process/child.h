@@ -1,4 +1,4 @@
-// Child processes on the loop: run as they are, without a shell, each with a deadline.
+// Runs child processes from the loop, without a shell. Each has a deadline.
 //
 // The program is searched on PATH unless its name has a slash. Its standard input is a file in
 // memory, so it need not read it. Up to kMostOutput of its output is kept, and the rest is thrown
@@ -21,7 +21,7 @@ inline constexpr std::size_t kMostOutput = 64UL * 1024;  ///< of each of the two
 
 struct ChildResult {
   int exit_code = -1;      ///< -1: it never ran, or a signal ended it
-  int signal = 0;          ///< that ended it
+  int signal = 0;          ///< the signal that ended it
   bool timed_out = false;  ///< killed at the deadline
   std::string failure;     ///< why it never ran
   std::string out, err;    ///< each cut at kMostOutput
@@ -32,9 +32,9 @@ struct Command {
   std::vector<std::string> argv;  ///< not empty
   reactor::Duration limit{};
   std::string input{};  ///< empty: /dev/null
-  /// If set, it gets the complete lines of the output as they come, and each time `limit` begins
-  /// again. ChildResult::out is then only a last line without its end. Such a command can print
-  /// about 800 KiB a second.
+  /// If set, this gets complete lines of the output as they arrive, and each call restarts `limit`.
+  /// ChildResult::out then holds only an unfinished last line. Such a command can print about 800
+  /// KiB a second.
   std::function<void(std::string_view)> on_lines{};
 };
 
@@ -46,7 +46,7 @@ class Children {
   using Done = std::function<void(ChildResult)>;
 
   explicit Children(reactor::Loop& loop) : loop_(loop) {}
-  /// Kills what still runs; its `done` never comes. The loop must still run, or end, afterwards.
+  /// Kills running children; their `done` never runs. The loop must still run, or end, afterwards.
   ~Children();
   Children(const Children&) = delete;
   Children& operator=(const Children&) = delete;

@@ -27,12 +27,12 @@ class Process {
   Process(const Process&) = delete;
   Process& operator=(const Process&) = delete;
 
-  /// Starts a program, in a session of its own (no Ctrl-C of ours reaches it), with `output` as its
-  /// output and `kept` as its descriptor 3. Errors: refused.
+  /// Starts a program in its own session, so that our Ctrl-C does not reach it. Its output goes to
+  /// `output`, and `kept` becomes its descriptor 3. Errors: refused.
   reactor::Result<reactor::Unit> spawn(const std::vector<std::string>& argv, int output, int kept);
 
-  /// Takes over a running process if `is_it` says so of its PID. Asked after the pidfd is open, so
-  /// that the PID can't have changed hands. Errors: refused.
+  /// Takes over a running process if `is_it(pid)` is true. It opens the pidfd before this check, so
+  /// that the PID cannot be reused in between. Errors: refused.
   reactor::Result<reactor::Unit> adopt(pid_t pid, const std::function<bool(pid_t)>& is_it);
 
   bool running() const { return held_ != nullptr; }
@@ -41,7 +41,7 @@ class Process {
 
  private:
   struct Held;
-  /// uv_spawn()'s answer. `descriptors`: the program's 1, 2 and 3.
+  /// Returns the result of uv_spawn(). `descriptors` become the program's 1, 2 and 3.
   int start(const std::vector<std::string>& argv, const std::array<int, 3>& descriptors);
   void end(const std::string& how);
 

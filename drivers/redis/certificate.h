@@ -18,7 +18,7 @@ namespace drivers::redis {
 /// and writes it there, with its key. Errors: refused, malformed.
 reactor::Result<std::string> own_certificate(const std::string& path);
 
-/// The end of this password; empty if it is too short.
+/// Returns the certificate's digest at the end of this password; empty if it is too short.
 std::string certificate_in(const std::string& password);
 
 /// SHA-256, as hex digits in lower case.

@@ -26,7 +26,7 @@ namespace drivers::redis {
 
 /// The address of nemuri's own server, and the login of the controller. The server need not run.
 Endpoint endpoint_of_own(const std::string& state_dir, const std::string& user);
-/// The same, or the one of `redis.url` if that is set. Errors: malformed.
+/// Like endpoint_of_own(), but uses `redis.url` if that is set. Errors: malformed.
 reactor::Result<Endpoint> endpoint_of(const DriverSettings& settings);
 
 class Server {

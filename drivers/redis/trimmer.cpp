@@ -84,8 +84,8 @@ void Trimmer::stop() {
   journal_.stop();
 }
 
-// Hosts cause entries of the journal, and a long hello makes a long one. So a limit on their number
-// is not enough.
+// Limits the journal's size in bytes. A limit on the number of entries is not enough, because a
+// host can cause very long entries with a long hello.
 void Trimmer::trim_journal() {
   connection_.command(
       {"EVAL", kTrimJournal, "1", keys_.journal(), std::to_string(settings_.journal_bytes)},

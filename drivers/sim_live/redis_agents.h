@@ -1,5 +1,5 @@
-// Simulated agents' way to a real Redis: each with its own user, outbox and orders, the very ones
-// of the real agent.
+// Connects simulated agents to a real Redis. Each has its own user, and uses the outbox and the
+// order reader of the real agent.
 #pragma once
 
 #include <functional>
@@ -17,8 +17,8 @@
 namespace drivers::sim_live {
 
 struct RedisAccess {
-  redis::Endpoint endpoint;  ///< user and password file are each agent's own
-  std::string secrets;       ///< the folder of their files
+  redis::Endpoint endpoint;  ///< each agent uses its own user and password file
+  std::string secrets;       ///< the folder of the password files
   std::string pool;
 };
 
@@ -26,7 +26,7 @@ class RedisAgents final : public sim::AgentOutlet {
  public:
   using OnOrder = std::function<void(std::size_t host, const agent::HeardOrder& order)>;
 
-  /// Begins to connect at once. `hosts`: those of the scenario, by place.
+  /// Begins to connect at once. `hosts`: the scenario's hosts, in its order.
   RedisAgents(reactor::Loop& loop, const RedisAccess& access,
               const std::vector<actors::HostId>& hosts, const OnOrder& on_order);
 

@@ -1,5 +1,5 @@
-// A scheduler whose time begins at zero when it is made, on one whose time begins elsewhere: loads
-// and faults of a scenario are told from zero on.
+// Wraps a scheduler so that its time begins at zero, because a scenario counts the times of its
+// loads and faults from zero.
 #pragma once
 
 #include "reactor/scheduler.h"

@@ -1,9 +1,10 @@
 // A small web server in the loop, without threads: pages, and server-sent events.
 //
-// It can only be read. It answers GET and HEAD only, and lets no other web site read it: a request
-// must name this machine by its address or its host name (DNS rebinding). At most kMostClients are
-// connected. A client that does not read its events loses them, and nothing else waits for it. For
-// one more listener to events, the oldest one of the address that has the most must leave.
+// The server is read-only: it answers only GET and HEAD. A request must name this machine by its
+// address or host name, so that no other web site can read it (DNS rebinding). At most kMostClients
+// are connected. A client that does not read its events loses them, and delays nothing else. If
+// there are too many event listeners, the server closes the oldest one of the address that has the
+// most.
 #pragma once
 
 #include <functional>

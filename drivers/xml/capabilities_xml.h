@@ -1,4 +1,4 @@
-// What a host's capabilities say that the preflight wants to know. Pure.
+// Reads the facts that the preflight needs from a host's capabilities XML. Pure.
 #pragma once
 
 #include <optional>
@@ -14,10 +14,10 @@ struct Capabilities {
   std::string uuid;  ///< of the host
   std::string cpu;   ///< <cpu>, as libvirt compares it
   std::vector<actors::ports::GuestKind> guests;
-  std::vector<actors::Kib> huge_page_sizes;  ///< that the kernel has, free or not
+  std::vector<actors::Kib> huge_page_sizes;  ///< sizes that the kernel supports
 };
 
-/// None: no capabilities.
+/// None: the text is no capabilities XML.
 std::optional<Capabilities> read_capabilities(std::string_view xml);
 
 }  // namespace drivers::xml

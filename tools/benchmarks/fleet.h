@@ -1,4 +1,5 @@
-// A scenario of any size for measuring: one host in five a warehouse node, ten VMs a host.
+// A scenario of any size for benchmarks. Every fifth host is a warehouse node, and there are ten
+// VMs for each host.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// The subcommands of nemuri. Each add_X() declares one with its options, help and example; its
-// callback runs it and leaves its exit code: 0 ok, 1 failed at work, 2 bad usage or configuration.
+// The subcommands of nemuri. Each add_X() declares one, with its options, help and example. Its
+// callback runs it and sets the exit code: 0 ok, 1 failed, 2 bad usage or configuration.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -19,7 +19,7 @@ void add_all(CLI::App& app, int& exit_code);
 std::vector<std::string> without_noun(std::vector<std::string> words);
 
 void add_run(CLI::App& app, int& exit_code);
-/// Wrong options of it are a CLI::ParseError, as it has a file of options too.
+/// The agent also reads options from a file, so wrong options are a CLI::ParseError.
 void add_agent(CLI::App& app, int& exit_code);
 void add_tail(CLI::App& app, int& exit_code);
 void add_status(CLI::App& app, int& exit_code);
@@ -33,9 +33,9 @@ void add_sleep(CLI::App& app, int& exit_code);
 void add_migrate(CLI::App& app, int& exit_code);
 void add_start(CLI::App& app, int& exit_code);
 void add_stop(CLI::App& app, int& exit_code);
-/// And `place`.
+/// Also adds `place`.
 void add_create(CLI::App& app, int& exit_code);
-/// And `resume`.
+/// Also adds `resume`.
 void add_pause(CLI::App& app, int& exit_code);
 void add_join(CLI::App& app, int& exit_code);
 void add_doctor(CLI::App& app, int& exit_code);

@@ -51,7 +51,7 @@ class EnergyKeeper {
   std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Duration minute_, hour_, midnight_;
   actors::ports::Joules earlier_;      ///< today, by earlier controllers
-  actors::ports::Joules at_midnight_;  ///< what was in the books then
+  actors::ports::Joules at_midnight_;  ///< the total energy at midnight
   std::deque<Point> points_;
   std::string said_;
   reactor::Timer timer_;

@@ -1,4 +1,4 @@
-// Where a replay gets a journal and its samples from: a Redis, or a file that was saved from one.
+// The source of a replay's journal and samples: Redis, or a file that was saved from Redis.
 #pragma once
 
 #include <memory>
@@ -27,11 +27,11 @@ class JournalSource {
 /// seconds without a connection.
 reactor::Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config);
 
-/// A file that save() wrote. Errors: unreachable, malformed with the line.
+/// Opens a file that save() wrote. Errors: unreachable, malformed (with the line).
 reactor::Result<std::unique_ptr<JournalSource>> open_file(const std::string& path);
 
-/// The lines of tools/journal/lines.h. Errors: those of the source; refused (the file can't be
-/// written).
+/// Writes the journal in the format of tools/journal/lines.h. Errors: those of the source; refused
+/// (the file cannot be written).
 reactor::Result<reactor::Unit> save(JournalSource& source, const std::string& path);
 
 }  // namespace commands

@@ -7,7 +7,7 @@
 
 namespace commands {
 
-/// One line of JSON, without its end. What is not UTF-8 becomes U+FFFD.
+/// Returns one line of JSON, without a newline. Invalid UTF-8 becomes U+FFFD.
 std::string to_line(const actors::Json& json);
 
 /// "14:03:07.412  vm web1           resting -> waiting        h1 is overloaded: ..."
@@ -16,6 +16,6 @@ std::string to_terminal(const actors::Json& line, bool colour);
 /// True if a line is about this VM (name or UUID) and this host; empty: about any.
 bool is_about(const actors::Json& line, const std::string& vm, const std::string& host);
 
-/// "1m 5s", "20.1s"; the ages of status.
+/// Formats an age for the status: "1m 5s", "20.1s".
 std::string age_text(std::int64_t ms);
 }  // namespace commands

@@ -35,7 +35,7 @@ class LivePage {
   const actors::Controller& controller_;
   const EnergyKeeper& energy_;
   actors::TurnTimes turns_;
-  std::deque<std::string> lines_;  ///< the last ones, for who comes later
+  std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later
   std::string history_;            ///< built at most once a second, however many ask for it
   reactor::Instant history_at_{};
   drivers::web::HttpServer server_;

@@ -1,4 +1,4 @@
-// What the options and failures of the commands have in common.
+// Options and error handling that the commands share.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -8,19 +8,19 @@
 
 namespace commands {
 
-/// Where the pool's settings are, if nobody says.
+/// The default path of the pool's settings.
 inline constexpr const char* kConfigFile = "/etc/nemuri/conf.yaml";
 
-/// Says on stderr why `nemuri COMMAND` failed, and gives back its exit code.
+/// Prints on stderr why `nemuri COMMAND` failed, and returns the exit code.
 int fail(const char* command, const std::string& why, int code = kFailed);
 
-/// So that no log line has control characters of other machines' texts in it.
+/// Makes the log escape control characters, which texts from other machines may contain.
 void log_clean_texts();
 
 /// What is wrong with the address of a host; empty: nothing.
 std::string no_address(const std::string& text);
 
-/// Of an option that is a time: `500ms`, `10s`, `5m`, `1h`, into milliseconds. A unit is needed.
+/// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.
 CLI::AsNumberWithUnit time_with_unit();
 
 }  // namespace commands

@@ -26,7 +26,7 @@ class PoolHosts {
 std::unique_ptr<PoolHosts> real_hosts(reactor::Loop& loop, const drivers::config::Loaded& config,
                                       actors::ports::HypervisorListener& domains);
 
-/// In real time from now on; their agents write to our own Redis at `redis`.
+/// Starts simulated hosts in real time. Their agents write to nemuri's own Redis at `redis`.
 std::unique_ptr<PoolHosts> simulated_hosts(reactor::Loop& loop,
                                            const drivers::config::Loaded& config,
                                            const drivers::sim::Scenario& scenario,

@@ -1,4 +1,4 @@
-// The power of a host at any load, as a straight line through what its watt meter said.
+// Fits a straight line to a host's meter readings, to estimate its power at any load.
 #pragma once
 
 #include <optional>
@@ -30,7 +30,7 @@ class PowerFit {
  private:
   double awake_ = 0, load_ = 0, load2_ = 0, power_ = 0, power2_ = 0, both_ = 0;  ///< sums
   double asleep_ = 0, asleep_power_ = 0;
-  double last_idle_ = 0;  ///< what the books took for its idle power when it last slept
+  double last_idle_ = 0;  ///< the estimated idle power when the host last slept
 };
 
 }  // namespace commands

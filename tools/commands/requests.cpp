@@ -52,13 +52,13 @@ Error no_host(const HostId& host) {
   return {Errc::refused, "no host '" + host.text + "' in the pool"};
 }
 
-/// Somebody else already works on the host, and needs it for longer.
+/// True if the host is already in a maintenance that ends later than `until`.
 bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Instant> until) {
   const auto known = record.maintenance_until();
   return record.in_maintenance() && (!known || (until && *known > *until));
 }
 
-/// The same for two pauses, as the file keeps them.
+/// True if the pause `known` ends later than `wanted`. Both have the format of the pause file.
 bool lasts_longer(const std::string& known, const std::string& wanted) {
   const auto end = [](const std::string& text) {
     return text == kUntilResumed ? INT64_MAX : std::int64_t{std::atoll(text.c_str())};
@@ -80,7 +80,7 @@ std::string Requests::answer(const std::string& text, bool may_act) {
   return to_line(out.ok() ? out.value() : Json{{"type", "error"}, {"error", out.error().detail}});
 }
 
-// What libvirt has reported so far may change the answer to a command.
+// Ends the turn first, because pending events of libvirt may change the answer to a command.
 Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (may_act) controller_.end_turn();
   const actors::Director& director = controller_.director();
@@ -146,7 +146,7 @@ Requests::Answer Requests::want(const Request& request) {
   return Json{{"type", "want"}};
 }
 
-// Not for a host that nemuri keeps awake for another reason than its use by a person.
+// Refuses if the host stays awake for any reason other than its use by a person.
 Requests::Answer Requests::let_sleep(const Request& request) {
   const actors::Director& director = controller_.director();
   const auto hosts = request.hosts.value_or(std::vector<HostId>{});
@@ -213,7 +213,7 @@ Requests::Answer Requests::start(const Request& request) {
   const actors::VmId id = *actors::VmId::parse(vm->value("id", ""));
   const HostId host{vm->value("host", "")};
   const std::string why = vm->value("why_not", "");
-  // The memory may be gone: libvirt sends no news of that, so the director looks first.
+  // The saved memory may be gone. libvirt sends no event for that, so the director checks first.
   const auto& hosts = controller_.director().pool().hosts;
   if (!why.empty() && why != actors::why_not_without_memory(hosts.at(host), id))
     return Error{Errc::refused, "'" + vm->value("name", "") + "' is defined on " + host.text +

@@ -1,4 +1,4 @@
-// What people ask the controller by its socket, and tell it to do.
+// Handles the questions and commands that arrive on the controller's socket.
 #pragma once
 
 #include <string>

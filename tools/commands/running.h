@@ -1,4 +1,4 @@
-// A running controller: its parts put together, its signals, its end. Decides nothing.
+// A running controller: connects its parts, handles signals, and shuts down. Decides nothing.
 #pragma once
 
 #include <optional>
@@ -24,14 +24,14 @@ struct RunOptions {
   std::string config = kConfigFile;
   bool dry_run = false;
   bool check = false;
-  std::string simulate;   ///< a scenario whose hosts stand in for real ones; empty: real ones
-  std::string state_dir;  ///< of a simulation; empty: one of its own, gone at its end
+  std::string simulate;   ///< a scenario that replaces the real hosts; empty: real hosts
+  std::string state_dir;  ///< for a simulation; empty: a temporary folder
 };
 
 class Running {
  public:
-  /// `holder` and `redis` are there already: what can fail at the start has not failed. What
-  /// `hosts` say comes by `relay`.
+  /// The caller creates `holder` and `redis` first, because that can fail. Events of `hosts` arrive
+  /// through `relay`.
   Running(reactor::Loop& loop, RunOptions options, drivers::config::Loaded config,
           const drivers::redis::Holder& holder, drivers::redis::Server* own_redis,
           drivers::redis::Endpoint redis, PoolHosts& hosts, actors::ports::Relay& relay);
@@ -41,8 +41,8 @@ class Running {
 
   /// Errors: refused (the tail's socket).
   reactor::Result<reactor::Unit> open();
-  /// As SIGTERM does: no new moves; migrations that run are driven to their end, then it ends.
-  /// Called again: at once, libvirt goes on.
+  /// Acts like SIGTERM: starts no new migrations, waits for the running ones, then stops. A second
+  /// call stops at once, and libvirt continues the migrations.
   void wind_down();
 
  private:
@@ -55,7 +55,7 @@ class Running {
   reactor::Loop& loop_;
   RunOptions options_;
   drivers::config::Loaded config_;
-  drivers::redis::Server* own_redis_;  ///< none: somebody else's
+  drivers::redis::Server* own_redis_;  ///< null: Redis is external
   drivers::local::LineServer tail_, commands_;
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
@@ -65,7 +65,7 @@ class Running {
   EnergyKeeper energy_;
   LivePage page_;
   Requests requests_;
-  std::optional<reactor::Instant> leaving_at_;  ///< told to end; at the latest then
+  std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
   bool left_ = false;
 };
 

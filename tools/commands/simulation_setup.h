@@ -10,13 +10,14 @@
 
 namespace commands {
 
-/// None: its faults have been told on stderr.
+/// None: the scenario has faults, which were printed on stderr.
 std::optional<drivers::sim::Scenario> load_simulation(const RunOptions& options);
 
 class StateFolder {
  public:
-  /// Empty: one of its own under TMPDIR, gone with this. A given one stays; it may not hold an
-  /// earlier run's Redis, as simulated hosts know nothing of earlier. Errors: refused.
+  /// An empty `path` gives a temporary folder under TMPDIR, which the destructor removes. A given
+  /// folder stays. It must not contain Redis data of an earlier run, because simulated hosts always
+  /// start anew. Errors: refused.
   static reactor::Result<std::unique_ptr<StateFolder>> open(const std::string& path);
   ~StateFolder();
   StateFolder(const StateFolder&) = delete;

@@ -1,4 +1,4 @@
-// The other end of the tail socket, for commands: one request out, lines of JSON in. Blocks.
+// The client of the tail socket, for commands. It sends a request and reads lines of JSON. Blocks.
 #pragma once
 
 #include <chrono>
@@ -14,13 +14,13 @@ namespace commands {
 
 class SocketClient {
  public:
-  /// Errors: unreachable (nobody listens there), refused (no right to).
+  /// Errors: unreachable (nobody listens there), refused (no permission).
   static reactor::Result<SocketClient> connect(const std::string& path);
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
   /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: as ask().
   reactor::Result<actors::Json> ask(const actors::Json& question);
-  /// The next line without its end; none: the other side closed. Errors: unreachable.
+  /// Reads the next line, without its newline. None: the other side closed. Errors: unreachable.
   reactor::Result<std::optional<std::string>> read_line();
 
  private:
@@ -39,7 +39,7 @@ reactor::Result<SocketClient> open_tail(const std::string& socket, std::int64_t 
 
 /// `given`, or $NEMURI_SOCKET, or where `nemuri run` puts it by default.
 std::string socket_path(const std::string& given);
-/// The socket for commands, which is beside that one.
+/// The path of the socket for commands, which is next to the tail socket.
 std::string command_socket(const std::string& given);
 
 }  // namespace commands

@@ -1,5 +1,5 @@
-// Looks at a whole pool once, without its controller: agents' hashes in Redis, then libvirt of
-// every host. Nothing is changed, and nobody who is silent is waited for beyond a limit.
+// Examines a whole pool once, without its controller: first the agents' hashes in Redis, then
+// libvirt on every host. It changes nothing, and every wait has a time limit.
 #pragma once
 
 #include <functional>
@@ -19,11 +19,12 @@ namespace doctor {
 
 class Examination final : private actors::ports::HypervisorListener {
  public:
-  /// `limit`: for Redis, then for each host's libvirt. `redis`: an error is told with the rest.
+  /// `limit` applies to Redis, then to each host's libvirt. If `redis` is an error, the result
+  /// reports it.
   Examination(reactor::Loop& loop, const drivers::config::Loaded& config,
               const reactor::Result<drivers::redis::Endpoint>& redis, reactor::Duration limit);
 
-  /// `done` runs once, on the loop, after three limits at the latest.
+  /// `done` runs once, on the loop, after at most three times `limit`.
   void begin(std::function<void(PoolSeen)> done);
 
  private:
@@ -42,7 +43,7 @@ class Examination final : private actors::ports::HypervisorListener {
   void compare_cpus();
   void compared(HostSeen& host, const reactor::Result<actors::ports::Survey>& survey);
   void finish();
-  /// One less to wait for; with none left it goes on with `next_`.
+  /// Counts one answer. After the last one, it calls `next_`.
   void answered();
   HostSeen& seen(const actors::HostId& host);
 
@@ -54,7 +55,7 @@ class Examination final : private actors::ports::HypervisorListener {
   std::size_t waiting_ = 0;
   void (Examination::*next_)() = nullptr;
   std::map<actors::HostId, std::string> uris_;
-  std::set<actors::HostId> linking_;  ///< not heard of yet
+  std::set<actors::HostId> linking_;  ///< hosts that have not answered yet
   drivers::libvirt::Reach reach_;
   drivers::libvirt::Hypervisor hypervisor_;
   std::optional<RedisLook> redis_;

@@ -1,4 +1,4 @@
-// What was seen of a pool at one moment, and who can move where by it.
+// What the doctor saw of a pool at one moment, and which VM can move to which host.
 #pragma once
 
 #include <map>
@@ -13,20 +13,20 @@ using actors::HostId;
 
 struct HostSeen {
   HostId host;
-  std::string why_unseen;  ///< its libvirt said nothing: why; empty: it did
+  std::string why_unseen;  ///< why its libvirt did not answer; empty: it answered
   actors::ports::Survey survey;
   std::vector<actors::ports::DefinedDomain> running;
   std::map<actors::CpuId, actors::ports::CpuVerdict> fits;
   std::optional<actors::ports::HostHello> hello;
-  std::optional<std::int64_t> silent_port;  ///< the first and the last for migrations were tried
-  std::optional<reactor::Duration> clock_ahead;  ///< of Redis' clock
+  std::optional<std::int64_t> silent_port;  ///< only the first and last migration port are tried
+  std::optional<reactor::Duration> clock_ahead;  ///< compared with Redis' clock
 
   bool seen() const { return why_unseen.empty(); }
 };
 
 struct PoolSeen {
   std::vector<HostSeen> hosts;  ///< in the order of conf.yaml
-  std::string why_no_redis;     ///< so nothing is known of the agents; empty: it was there
+  std::string why_no_redis;     ///< why Redis did not answer; empty: it answered
 };
 
 enum class Answer { here, yes, warning, no, unseen };
@@ -35,7 +35,7 @@ constexpr auto names(Answer) {
   return std::array{"here"sv, "yes"sv, "warning"sv, "no"sv, "unseen"sv};
 }
 
-/// A VM on a host, or one that it might go to.
+/// One VM and one host: its current host, or a possible target.
 struct Cell {
   HostId host;
   Answer answer = Answer::yes;
@@ -50,7 +50,7 @@ struct Row {
   std::string name;
   actors::VmId vm;
   HostId on;
-  std::vector<Cell> cells;  ///< one a host, in the pool's order
+  std::vector<Cell> cells;  ///< one for each host, in the pool's order
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("name", self.name)("vm", self.vm)("on", self.on)("hosts", self.cells);

@@ -1,4 +1,5 @@
-// What agents have written into the pool's Redis, read once; without it too, soon.
+// Reads once what the agents have written into the pool's Redis. Ends soon if Redis does not
+// answer.
 #pragma once
 
 #include <functional>
@@ -13,9 +14,9 @@
 namespace doctor {
 
 struct AgentsSaid {
-  std::string why_not;  ///< Redis did not answer: why; empty: it did
+  std::string why_not;  ///< why Redis did not answer; empty: it answered
   std::map<actors::HostId, actors::ports::HostHello> hellos;
-  std::map<actors::HostId, reactor::Duration> clocks;  ///< ahead of Redis' clock; if samples come
+  std::map<actors::HostId, reactor::Duration> clocks;  ///< ahead of Redis' clock; needs samples
 };
 
 class RedisLook {
@@ -40,7 +41,7 @@ class RedisLook {
   AgentsSaid said_;
   std::function<void(AgentsSaid)> done_;
   std::size_t waiting_ = 0;
-  drivers::redis::Connection connection_;  ///< last: its events use the others
+  drivers::redis::Connection connection_;  ///< last member: its events use the others
 };
 
 }  // namespace doctor

@@ -1,4 +1,4 @@
-// What the doctor says: a table, then each reason with its mend; or the same as JSON.
+// The doctor's output: a table, then each problem and how to fix it. It can also be JSON.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@ namespace doctor {
 
 std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows);
 
-/// One line.
+/// Returns one line.
 std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows);
 
 }  // namespace doctor

@@ -19,7 +19,7 @@ using ReadSamples = std::function<reactor::Result<std::vector<actors::ports::Hos
 /// "HOST FIRST LAST"
 std::string name_of(const actors::input::Stats& range);
 
-/// The lines of one entry, each with its end. Errors: those of reading samples.
+/// Returns the lines of one entry, each with a newline. Errors: those of reading samples.
 reactor::Result<std::string> lines_of(const actors::ports::JournalFields& entry,
                                       const ReadSamples& read_samples);
 

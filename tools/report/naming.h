@@ -1,4 +1,5 @@
-// Which hosts and VMs a page shows by name: as many as an eye can tell apart. The rest is summed.
+// Chooses the hosts and VMs that a page shows by name. They are few enough to tell apart, and the
+// others are summed.
 #pragma once
 
 #include "tools/report/report.h"
@@ -8,12 +9,13 @@ namespace report {
 inline constexpr std::size_t kNamedVms = 9;  ///< colours that can be told apart
 inline constexpr std::size_t kNamedHosts = 24;
 
-/// Places in Pool, rising. The same ones in all pictures of a report.
+/// Indexes into Pool, ascending. All charts of a report use the same ones.
 struct Naming {
   std::vector<std::int32_t> hosts, vms;
 };
 
-/// Those that used most CPU in all recordings together; of equals the first in the pool.
+/// Chooses the hosts and VMs that used the most CPU in all recordings. In a tie, the first in the
+/// pool wins.
 Naming choose_names(const Report& report);
 
 }  // namespace report

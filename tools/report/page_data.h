@@ -1,5 +1,5 @@
-// A report as the JSON that the page's scripts read (page/data.js). Compact: only hosts and VMs
-// that are named, the others summed; numbers in a row as the differences between neighbours.
+// Writes a report as JSON for the page's scripts (page/data.js). To save space, hosts and VMs
+// without a shown name are summed, and series of numbers are stored as differences.
 #pragma once
 
 #include <nlohmann/json.hpp>

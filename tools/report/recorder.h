@@ -1,6 +1,6 @@
-// Makes a Recording of a run's seconds. A run of any length becomes at most kBuckets buckets, about
-// what a screen has room for, so memory is bounded; each keeps the mean, the lowest and the
-// highest.
+// Makes a Recording from the seconds of a run. A run of any length becomes at most kBuckets
+// buckets, about what fits on a screen, so memory is limited. Each bucket keeps the mean, the
+// minimum and the maximum.
 #pragma once
 
 #include <span>
@@ -16,23 +16,23 @@ struct HostSecond {
 };
 
 struct VmSecond {
-  std::int32_t vm = 0, host = 0;  ///< places in Pool
+  std::int32_t vm = 0, host = 0;  ///< indexes into Pool
   std::int32_t ucores = 0;
 };
 
 struct Second {
-  std::int32_t hosts_on = 0;          ///< awake, or on their way up or down
+  std::int32_t hosts_on = 0;          ///< awake, waking or falling asleep
   std::int32_t deciwatts = 0;         ///< of all hosts and switches
   std::span<const HostSecond> hosts;  ///< in the order of Pool; none: only sums are known
   std::span<const std::int32_t> switch_deciwatts;
-  std::span<const VmSecond> vms;  ///< those that run, in any order
+  std::span<const VmSecond> vms;  ///< running VMs, in any order
 };
 
 class Recorder {
  public:
   Recorder(const Pool& pool, std::int64_t seconds);
 
-  /// The next second; those beyond the length given to the constructor are left out.
+  /// Adds the next second. Ignores seconds beyond the length that the constructor got.
   void add(const Second& second);
   void add(const Move& move) { out_.moves.push_back(move); }
   /// Ends the recording.
@@ -57,7 +57,7 @@ class Recorder {
   void end_shares(std::int32_t bucket);
 
   Recording out_;
-  std::int64_t second_ = 0;  ///< that comes next
+  std::int64_t second_ = 0;  ///< number of the next second
   bool hosts_known_ = false;
   std::int64_t in_bucket_ = 0;  ///< seconds in the open bucket
   Sum on_, watts_;

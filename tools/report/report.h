@@ -1,8 +1,8 @@
-// What report.html shows, as pure data: the figures of all runs, and one run of each mode second by
-// second (recorder.h). It knows nothing of how a run came about.
-// A real pool is a report with one run, and without CPU.
+// The data that report.html shows: the figures of all runs, and one run of each mode second by
+// second (recorder.h). It does not depend on how a run was made. A real pool is a report with one
+// run, and without CPU.
 //
-// Integers but for figures: CPU in millionths of a core, power in tenths of a watt.
+// All values except Figures are integers: CPU in millionths of a core, power in tenths of a watt.
 #pragma once
 
 #include <cstdint>
@@ -33,11 +33,11 @@ struct Track {
 /// What a VM used on a host in one bucket, as its mean over the whole bucket.
 struct Share {
   std::int32_t bucket = 0;
-  std::int32_t vm = 0, host = 0;  ///< places in Pool
+  std::int32_t vm = 0, host = 0;  ///< indexes into Pool
   std::int32_t ucores = 0;
 };
 
-/// A migration, from its call till it was over, however it ended.
+/// A migration from its call to its end, with or without success.
 struct Move {
   std::int32_t vm = 0, source = 0, target = 0;
   std::int64_t from_s = 0, to_s = 0;
@@ -60,12 +60,12 @@ struct Recording {
 /// `none` saves nothing.
 using Figures = std::map<std::string, std::optional<double>>;
 
-/// 10, 50 and 90 % of the runs are below.
+/// The 10th, 50th and 90th percentile of the runs.
 struct Spread {
   double low = 0, median = 0, high = 0;
 };
 
-/// What a publication says of this mode.
+/// Published figures for this mode.
 struct Reference {
   double energy_j = 0;
   std::optional<double> saved_pct, eliminated_pct;

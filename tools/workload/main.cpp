@@ -62,7 +62,7 @@ int open_port() {
   return port;
 }
 
-// Empty if there is none.
+// Reads one order, without its newline. Empty: no order has arrived.
 std::string read_order(int port) {
   std::array<char, 256> line;
   const ssize_t size = read(port, line.data(), line.size());
