@@ -1,6 +1,6 @@
 # conf.yaml: all settings of nemuri.
 #
-# Each setting is shown with its default. Write only the settings that you change, and your `hosts`.
+# All settings but `policy` show their default. Write only the settings that you change, and your `hosts`.
 # README.md has a short example.
 #
 # `nemuri run --check` checks this file and lists all faults. After a change, type
@@ -54,7 +54,7 @@ exclude: []
 #   hosts      the only hosts for these VMs: names or labels, with * and ?
 #   at_most    how many of them may run on one host. 1 keeps them apart
 #   together   true: all of them run on the same host
-#   postcopy   false: they move by precopy only. This takes longer, but a broken network cannot destroy them
+#   postcopy   false: they move by precopy only. This is slower, but they survive a broken network better
 #
 # A VM can also bring its own rules, as labels such as `apart=db` (docs/by-hand.md).
 #
@@ -324,8 +324,8 @@ redis:
   keep: 1h
   keep_bytes: 256MiB
 
-  # How many entries of the journal are kept. It uses at most 1 KiB of memory for each of them (default: 1 GiB), or 64 MiB
-  # if that is more. If the entries are longer, nemuri keeps fewer. [1000..1000000000]
+  # How many entries of the journal are kept. Its memory limit is this number times 1 KiB (default: 1 GiB), but at
+  # least 64 MiB. If the entries are longer, nemuri keeps fewer. [1000..1000000000]
   journal_keep_entries: 1000000
 
   # If the controller fails, another one can start after this time. [1s..5m]
@@ -359,7 +359,7 @@ tail:
   socket: ""
 
   # Members of this group may read the tail and the status. Empty: only root and the user that runs nemuri.
-  # This user must be a member of both groups: `adduser nemuri GROUP`.
+  # This user must be a member of `group` and of `operators`: `adduser nemuri GROUP`.
   group: ""
 
   # Members of this group may give commands, such as `nemuri migrate`. Commands have a second socket beside the first.
@@ -385,7 +385,7 @@ energy:
   # How often nemuri reads BMCs and `meters`. [1s..1m]
   meter_every: 10s
 
-  # Price of a kilowatt-hour, such as "0.30 EUR", and grams of CO2 [0..10000]. Empty and 0: `nemuri energy` leaves them out.
+  # For each kWh: the price, such as "0.30 EUR", and grams of CO2 [0..10000]. Empty and 0: `nemuri energy` leaves them out.
   price: ""
   co2: 0
 
@@ -397,7 +397,7 @@ energy:
 #   json            only with url: where the number is in the JSON, such as /meters/0/power
 #   metric          instead of json: the text before the number in its line, such as 'watts{outlet="2"}'.
 #                   Without json and metric, the last line must be only a number.
-#   unit            what the number 1 means [1mW..1kW]. Default: 1W
+#   unit            unit of the readings [1mW..1kW]. Default: 1W
 #   accuracy        from the meter's data sheet; nemuri only shows it [0%..100%]. Default: 2%
 #   user, password_file, pin   only with url, if it needs them: as for redfish below
 meters: []
@@ -413,8 +413,8 @@ web:
 #   name           as in `host` of its /etc/nemuri/agent.ini
 #   role           only for `policy: paper2011`. warehouse: for many idle VMs; needs much memory. server: for one busy
 #                  VM. The pool needs at least one of each. (restart)
-#   may_sleep      false: the host never sleeps. true: it may always sleep. Default: it may sleep, unless it serves other
-#                  machines (Ceph, GlusterFS, DRBD, NFS exports, iSCSI targets, Corosync). Hosts that may sleep need `wake`.
+#   may_sleep      false: the host never sleeps. Default: it may sleep, unless it serves other machines (Ceph, GlusterFS,
+#                  DRBD, NFS exports, iSCSI targets, Corosync). true: even then. Hosts that may sleep need `wake`.
 #   labels         words for `rules` and power.never_sleep, for example [rack1, nfs]
 #   libvirt_uri    URI of its libvirtd, if libvirt.uri does not fit
 #   suspend.verify how nemuri checks that the host sleeps:
@@ -426,9 +426,10 @@ web:
 #   wake           how to wake it. nemuri tries the entries in this order. Two independent ones are better than one.
 #   power_command  program that prints `on`, `asleep` or `off`. Default: nemuri asks the first BMC or AMT in `wake`.
 #
-# Entries of `wake`. docs/power.md compares them and says how to prepare the hosts. None of them can switch a host off.
+# Entries of `wake`. docs/power.md compares them and says how to prepare the hosts.
 #
 # - exec: program and arguments, run without a shell. Exit status 0: the request was sent. No passwords here.
+#     It must never cut the power or reset the host, because nemuri may run it while the host runs VMs.
 #
 # - wol: a Wake-on-LAN packet
 #     mac             of the host's network card, in quotes

@@ -213,7 +213,7 @@ constexpr auto kRows = std::to_array<Row>({
     {runs_on_both,
      {"runs_on_both",
       "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "
-      "decide which copy is right, and type `virsh destroy` with the VM's UUID on the other host"}},
+      "decide which copy is wrong, and type `virsh destroy` with the VM's UUID on its host"}},
     {other_end_missing,
      {"other_end_missing",
       "{about} has an incomplete copy of it ({detail}), and no host has shown the rest for {0d}; "
@@ -222,7 +222,7 @@ constexpr auto kRows = std::to_array<Row>({
     {part_left_over,
      {"part_left_over",
       "{about} still has an incomplete copy of this VM from a broken migration. The VM runs on "
-      "another host. Delete the incomplete copy, so that {about} can sleep; NEEDS OPERATOR: "
+      "another host. Stop only the incomplete copy, so that {about} can sleep; NEEDS OPERATOR: "
       "{detail}"}},
     {ends_not_named,
      {"ends_not_named",

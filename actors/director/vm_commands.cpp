@@ -32,7 +32,7 @@ std::string why_not_stop(const Pool& pool, const VmId& vm) {
   const HostId& here = pool.vms.at(vm).actor.host();
   if (const auto other = also_runs_on(pool, vm))
     return "it runs on " + here.text + " and on " + other->text +
-           "; decide which copy is right, and type `virsh destroy` on the host of the other";
+           "; decide which copy is wrong, and type `virsh destroy` on its host";
   if (pool.migration_of(vm) || ends_of(pool, vm))
     return "the VM migrates, or its migration broke; see nemuri explain " +
            as_name(pool.name_of_vm(vm));

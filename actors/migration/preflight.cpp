@@ -118,7 +118,7 @@ void disks(const Move& move, Report& report) {
               "its host says: {}", in_quotes(*by_agent->unmovable));
   if (by_agent) return;
   for (const std::string& file : move.vm.files)
-    report.warn(Check::disk, "start `nemuri agent` there",
+    report.warn(Check::disk, "start `nemuri-agent` there",
                 "{} may not be on shared storage; only the agent of {} can tell", as_name(file),
                 move.source.host.text);
 }
@@ -314,10 +314,10 @@ void clock(const Move& move, Report& report) {
 void agent(const Move& move, Report& report) {
   const std::string& host = move.target.host.text;
   if (!move.target.hello)
-    report.warn(Check::agent, "start `nemuri agent` there",
+    report.warn(Check::agent, "start `nemuri-agent` there",
                 "no report from the agent of {}: userfaultfd, ports and clock are not known", host);
   else if (!facts_of(move.target))
-    report.warn(Check::agent, "upgrade `nemuri agent` there",
+    report.warn(Check::agent, "upgrade `nemuri-agent` there",
                 "the agent of {} is too old to report userfaultfd, ports and clock", host);
 }
 

@@ -104,7 +104,7 @@ class Places(ByHand):
         said = until(lambda: [line for line in self.tail.find(name="vm0", after=mark)
                               if "h1" in line["text"] and "h2" in line["text"]], 30, "both hosts are named")
         self.report(said[0]["text"])
-        self.refuses("decide which copy is right", "stop", "--now", "vm0")
+        self.refuses("decide which copy is wrong", "stop", "--now", "vm0")
         self.stays("vm0", {"h1": "running", "h2": "running"})
         self.assertEqual(self.tail.find(text="virsh -c"), [])  # no command to paste: its owner decides
         self.virsh("h2", "destroy", "vm0")
