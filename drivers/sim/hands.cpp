@@ -53,6 +53,11 @@ bool Hands::act(const Deed& deed) {
       if (!end_unless_moving(at, Ending::shut_down)) return false;
       world_.undefine(*host, vm);
       return true;
+    case DeedKind::rename:
+      if (!end_unless_moving(at, Ending::shut_down)) return false;
+      world_.rename(vm, world_.vms()[vm].model.name + "-new");
+      return redefine(at);
+    case DeedKind::redefine: return redefine(at);
     case DeedKind::job:
       if (migrator_.migrating(vm)) return false;
       world_.set_busy(*host, vm, true);
@@ -65,7 +70,8 @@ bool Hands::act_back(const Deed& deed) {
   const std::size_t vm = deed.vm;
   switch (deed.kind) {
     case DeedKind::migrate:
-    case DeedKind::migrate_bare: return true;
+    case DeedKind::migrate_bare:
+    case DeedKind::redefine: return true;
     case DeedKind::pause: return resume(vm);
     case DeedKind::undefine: {
       const std::size_t to = deed.to;
@@ -75,6 +81,7 @@ bool Hands::act_back(const Deed& deed) {
     }
     case DeedKind::save:
     case DeedKind::shut_down:
+    case DeedKind::rename:
     case DeedKind::destroy: return begin(vm);
     case DeedKind::job:
       for (const std::size_t host : world_.vms()[vm].on)
@@ -121,6 +128,13 @@ bool Hands::save(Spot at) {
     const Domain* here = world_.domain(at.host, at.vm);
     if (here && here->busy) end(at.vm, at.host, Ending::saved);
   });
+  return true;
+}
+
+// libvirt still knows how the last run ended.
+bool Hands::redefine(Spot at) {
+  if (!world_.hosts()[at.host].defined.contains(at.vm)) world_.define(at.host, at.vm);
+  world_.announce(at.host, at.vm, News::changed);
   return true;
 }
 

@@ -97,6 +97,7 @@ enum class FaultKind {
   link_lost,          ///< libvirt of the host cannot be reached
   agent_silent,       ///< the agent hangs: no samples, no answers to orders
   agent_dead,         ///< the agent's process has ended; it starts again at the end of the fault
+  agent_renamed,      ///< the agent restarts with name and password of the next host, and back
   samples_late,       ///< samples arrive in Redis `by` later
   samples_lost,       ///< samples do not arrive in Redis
   samples_twice,      ///< each sample is written twice, as if an answer of Redis was lost
@@ -122,13 +123,13 @@ enum class FaultKind {
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
   return std::array{
-      "wake_never"sv,        "suspend_refused"sv, "migration_refused"sv, "link_lost"sv,
-      "agent_silent"sv,      "agent_dead"sv,      "samples_late"sv,      "samples_lost"sv,
-      "samples_twice"sv,     "samples_frozen"sv,  "samples_zero"sv,      "wake_slow"sv,
-      "clock_ahead"sv,       "clock_back"sv,      "answer_lost"sv,       "request_lost"sv,
-      "migration_stalled"sv, "migration_cut"sv,   "postcopy_broken"sv,   "half_open"sv,
-      "half_told"sv,         "libvirtd_killed"sv, "guest_off"sv,         "host_crash"sv,
-      "redis_gone"sv,        "redis_emptied"sv,   "controller_killed"sv};
+      "wake_never"sv,   "suspend_refused"sv,   "migration_refused"sv, "link_lost"sv,
+      "agent_silent"sv, "agent_dead"sv,        "agent_renamed"sv,     "samples_late"sv,
+      "samples_lost"sv, "samples_twice"sv,     "samples_frozen"sv,    "samples_zero"sv,
+      "wake_slow"sv,    "clock_ahead"sv,       "clock_back"sv,        "answer_lost"sv,
+      "request_lost"sv, "migration_stalled"sv, "migration_cut"sv,     "postcopy_broken"sv,
+      "half_open"sv,    "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
+      "host_crash"sv,   "redis_gone"sv,        "redis_emptied"sv,     "controller_killed"sv};
 }
 
 struct Fault {
@@ -145,7 +146,7 @@ FaultOf fault_of(FaultKind kind);
 bool has_size(FaultKind kind);
 
 /// What somebody does to a VM with virsh, and undoes at `until`.
-/// After save, shut_down, destroy and undefine, the VM is started again.
+/// After save, shut_down, destroy, undefine and rename, the VM is started again.
 enum class DeedKind {
   migrate,       ///< to the host `to`, together with its definition
   migrate_bare,  ///< the same without options of virsh: the definition stays on the source
@@ -154,12 +155,14 @@ enum class DeedKind {
   shut_down,
   destroy,
   undefine,  ///< shut down and undefined, then defined again on `to`
+  rename,    ///< shut down and renamed; it keeps the new name
+  redefine,  ///< `virsh edit` of the running VM
   job        ///< a block copy, snapshot or backup
 };
 constexpr auto names(DeedKind) {
   using namespace std::string_view_literals;
-  return std::array{"migrate"sv,   "migrate_bare"sv, "pause"sv,    "save"sv,
-                    "shut_down"sv, "destroy"sv,      "undefine"sv, "job"sv};
+  return std::array{"migrate"sv, "migrate_bare"sv, "pause"sv,  "save"sv,     "shut_down"sv,
+                    "destroy"sv, "undefine"sv,     "rename"sv, "redefine"sv, "job"sv};
 }
 
 /// True if the deed uses `to`.

@@ -36,6 +36,7 @@ void SimAgent::start() {
 // A new process of the agent knows no earlier order. It reads the epoch from the host's hash. An
 // agent that hung reports afterwards what has changed.
 void SimAgent::check() {
+  follow_name();
   if (meets(FaultKind::agent_dead)) {
     if (!std::exchange(dead_, true)) end();
   } else if (std::exchange(dead_, false)) {
@@ -43,6 +44,16 @@ void SimAgent::check() {
   }
   const bool awake = shared_.world.hosts()[host_].power == HostPower::awake;
   if (std::exchange(was_silent_, silent()) && !silent() && awake) say_hello(false);
+}
+
+// Nobody can restart the agent of a host that sleeps, so this waits until the host is awake.
+void SimAgent::follow_name() {
+  if (shared_.world.hosts()[host_].power != HostPower::awake) return;
+  const bool renamed = meets(FaultKind::agent_renamed);
+  const std::size_t named = renamed ? (host_ + 1) % shared_.world.hosts().size() : host_;
+  if (std::exchange(named_, named) == named || dead_) return;
+  end();
+  begin_anew();
 }
 
 void SimAgent::end() {
@@ -85,7 +96,7 @@ void SimAgent::reconnected() {
 }
 
 void SimAgent::put_hello() {
-  HostHello hello{.host = model().plan.name,
+  HostHello hello{.host = name(),
                   .boot = boot_,
                   .state = state_,
                   .revision = revision_,
@@ -184,7 +195,7 @@ agent::Looked SimAgent::look(int number) const {
 
 void SimAgent::act(const agent::Say& say) {
   actors::ports::Reply reply = say.reply;
-  reply.host = model().plan.name;
+  reply.host = name();
   if (!silent()) shared_.outlet.reply(std::move(reply));
 }
 

@@ -37,6 +37,8 @@ class SimAgent {
   void power_changed();
   /// Faults have begun or ended.
   void check();
+  /// The host whose keys in Redis the agent uses.
+  const HostId& name() const { return shared_.world.hosts()[named_].model.plan.name; }
 
  private:
   const HostModel& model() const { return shared_.world.hosts()[host_].model; }
@@ -45,6 +47,7 @@ class SimAgent {
   Duration boottime() const;
 
   void end();
+  void follow_name();
   void booted();
   void begin_anew();
   void say_hello(bool fresh);
@@ -76,6 +79,7 @@ class SimAgent {
 
   AgentWorld shared_;
   const std::size_t host_;
+  std::size_t named_ = host_;
   actors::BootId boot_;
   int boots_ = 0;
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last hello

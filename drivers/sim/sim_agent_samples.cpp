@@ -59,7 +59,7 @@ void SimAgent::send_sample() {
   const std::int64_t dt_ms = before ? (now - *before).count() : 1;
   std::vector<VmSample> vms = vm_samples(host, dt_ms);
   if (!before) return;
-  HostSample sample{.host = model().plan.name,
+  HostSample sample{.host = name(),
                     .boot = boot_,
                     .seq = ++seq_,
                     .revision = revision_,

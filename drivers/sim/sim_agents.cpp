@@ -47,16 +47,23 @@ void SimAgents::reconnected() {
 }
 
 void SimAgents::give(const HostId& host, const Order& order, Done<OrderId> done) {
-  const auto place = shared_.world.find(host);
   const bool written = !stream_.gone();
   const OrderId id{stream_.next_id().text};
-  if (written && place)
-    shared_.loop.after(kReachesAgent,
-                       [this, place, id, order] { agents_[*place]->hear(id, order); });
+  if (written) shared_.loop.after(kReachesAgent, [=, this] { deliver(host, id, order); });
   shared_.loop.after(kAnswers, [written, id, host, done = std::move(done)] {
     if (written) return done(id);
     done(Error{Errc::unreachable, "XADD orders:" + host.text + ": Redis does not answer"});
   });
+}
+
+void SimAgents::deliver(const HostId& host, const OrderId& id, const Order& order) {
+  for (const auto& agent : agents_)
+    if (agent->name() == host) agent->hear(id, order);
+}
+
+void SimAgents::power_changed(std::size_t host) {
+  agents_[host]->power_changed();
+  agents_[host]->check();
 }
 
 void SimAgents::happened(std::size_t host, std::size_t /*vm*/, News news) {

@@ -28,7 +28,8 @@ class SimAgents final : public actors::ports::Orders, private WorldListener {
 
  private:
   void happened(std::size_t host, std::size_t vm, actors::ports::News news) override;
-  void power_changed(std::size_t host) override { agents_[host]->power_changed(); }
+  void power_changed(std::size_t host) override;
+  void deliver(const HostId& host, const actors::OrderId& id, const actors::ports::Order& order);
 
   AgentWorld shared_;
   SimStream& stream_;

@@ -128,6 +128,7 @@ class World {
   void end(std::size_t host, std::size_t vm, actors::ports::Ending how);
   void define(std::size_t host, std::size_t vm) { hosts_[host].defined[vm] = {}; }
   void undefine(std::size_t host, std::size_t vm) { hosts_[host].defined.erase(vm); }
+  void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   void set_busy(std::size_t host, std::size_t vm, bool busy);
   void wish(std::size_t vm, Wish wish);
   void lose(std::size_t vm) { vms_[vm].lost = true; }
