@@ -21,11 +21,7 @@ namespace {
 class Explanation {
  public:
   Explanation(Instant now, const Director& director)
-      : now_(now),
-        director_(director),
-        pool_(director.pool()),
-        rules_(pool_),
-        rooms_(pool_, rules_) {}
+      : now_(now), director_(director), pool_(director.pool()), rooms_(pool_) {}
 
   Json of(const Host& host) {
     why_awake_now(host);
@@ -103,11 +99,11 @@ class Explanation {
 
   void say_labels(const VmId& vm, const std::vector<std::string>& labels) {
     for (const std::string& label : labels) {
-      const auto has_it = [&](const LabelRules::Group& group) {
-        return group.rule.vms == std::vector{label} && std::ranges::binary_search(group.vms, vm);
+      const auto has_it = [&](const RuleGroups::Group& group) {
+        return group.from_label && group.rule.vms == std::vector{label} && group.has(vm);
       };
       const bool is_rule = label == kLeaveAlone || label == kNoPostcopy ||
-                           std::ranges::any_of(pool_.label_rules.all(), has_it);
+                           std::ranges::any_of(pool_.rules.all(), has_it);
       say("label", plain(in_quotes(label) +
                          (is_rule ? " is a rule" : " counts only if conf.yaml names it")));
     }
@@ -167,7 +163,7 @@ class Explanation {
     if (host.shunned_until)
       return wait_of(now_, {.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until});
     if (!wait_for(host)) return plain("is " + std::string{name_of(host.actor.state())});
-    const auto why = why_not(pool_, rules_, host, vm, partners);
+    const auto why = why_not(pool_, host, vm, partners);
     if (!why) return std::nullopt;
     Json out = wait_of(now_, *why);
     const auto text = out["why"].get<std::string>();
@@ -180,7 +176,7 @@ class Explanation {
     if (auto why = obstacle(host, vm, Partners::follow)) return *std::move(why);
     if (!rooms_.of(host).fits(rooms_.need(vm)))
       return plain("has room now, but not when its VMs use as much as usual");
-    if (const auto rule = rules_.forbids(vm, host, Partners::stay))
+    if (const auto rule = rule_against(pool_, vm, host, Partners::stay))
       return plain("has room for it, but it does not move alone (" + *rule + ")");
     const bool awake = host.actor.state() == HostState::awake;
     return plain(awake ? "has room"
@@ -190,7 +186,6 @@ class Explanation {
   Instant now_;
   const Director& director_;
   const Pool& pool_;
-  const Rulebook rules_;
   const Rooms rooms_;
   Json lines_ = Json::array();
 };
@@ -230,9 +225,8 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
   const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
   if (const std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return no(why);
-  const Rulebook rules{pool};
   if (host.text.empty()) {
-    if (const Host* best = Rooms{pool, rules}.place(vm)) return best->plan.name;
+    if (const Host* best = Rooms{pool}.place(vm)) return best->plan.name;
     return no(
         "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
         "room there");
@@ -242,7 +236,7 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
     return no(host.text + " is not in the pool, or cannot be used now");
   if (named->second.hello && pool.least_memory(vm.memory) > named->second.terms.desk.most.memory)
     return no(host.text + " has too little memory for this VM, even without other VMs");
-  if (const auto rule = rules.forbids(vm, named->second))
+  if (const auto rule = rule_against(pool, vm, named->second))
     return no("a rule forbids " + host.text + " (" + *rule + ")");
   return host;
 }

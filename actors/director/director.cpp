@@ -11,7 +11,7 @@ using enum ReasonCode;
 using reactor::Instant;
 
 Director::Director(Settings settings) {
-  stage_.pool.settings = std::move(settings);
+  stage_.pool.use(std::move(settings));
   const bool known = moves_.use_policy();
   INVARIANT(known);
   ensure_hosts();
@@ -127,7 +127,7 @@ void Director::take(const input::AlertDone& event) {
 }
 
 void Director::take(const input::NewSettings& event) {
-  stage_.pool.settings = event.settings;
+  stage_.pool.use(event.settings);
   moves_.use_policy();
   ensure_hosts();
   warn_of_vms_left();

@@ -46,9 +46,10 @@ HostPlan without_ways(const Host& host) {
 void Hosts::tell(Host& host, const HostEvent& event) {
   const bool heard = host.actor.heard_once();
   const reactor::Instant since = host.actor.since();
-  const bool maintained = host.record.in_maintenance();
-  const HostOutcome outcome = host.actor.on(stage_.now, maintained ? without_ways(host) : host.plan,
-                                            pool_.settings.power, event);
+  const auto on = [&](const HostPlan& plan) {
+    return host.actor.on(stage_.now, plan, pool_.settings.power, event);
+  };
+  const HostOutcome outcome = host.record.in_maintenance() ? on(without_ways(host)) : on(host.plan);
   if (outcome.change) put_on_record(host, *outcome.change);
   if (outcome.change || heard != host.actor.heard_once()) guard_.hosts_changed();
   if (outcome.change || !outcome.effects.empty()) stage_.touch_use(host);

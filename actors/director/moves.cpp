@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/policy/evacuation.h"
-#include "actors/policy/rulebook.h"
+#include "actors/policy/rules.h"
 #include "actors/pool/doubt.h"
 
 namespace actors {
@@ -72,8 +72,8 @@ void Moves::plan() {
 // Runs before the policy plans, so that the policy knows of these moves.
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
-    const bool any_reason = host->record.in_maintenance() || !host->to_start.empty() ||
-                            !pool_.settings.rules.empty() || !pool_.label_rules.all().empty();
+    const bool any_reason =
+        host->record.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
     return !any_reason || host->use.residents.empty();
   });
   if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
@@ -82,7 +82,7 @@ void Moves::clear_out(std::vector<const Host*> hosts) {
 // Right after a start, the labels of the VMs are not known yet.
 void Moves::check_rules() {
   if (stage_.now - stage_.leads_since < pool_.settings.window) return;
-  const auto before = std::exchange(unused_rules_, Rulebook{pool_}.unused());
+  const auto before = std::exchange(unused_rules_, unused_rules(pool_));
   for (const std::string& names : unused_rules_)
     if (std::ranges::count(before, names) == 0)
       stage_.say_pool("running", "running", {.code = rule_without_vm, .detail = names});
@@ -169,7 +169,7 @@ void Moves::start_or_refuse(const VmId& id) {
     why = Reason{.code = host_unusable, .about = target.text};
   const Host& there = pool_.hosts.at(target);
   if (const auto no = pool_.obstacle(there, id); no && !why) why = cannot_take(target, *no);
-  if (auto rule = Rulebook{pool_}.forbids(id, there, Partners::follow); rule && !why)
+  if (auto rule = rule_against(pool_, id, there, Partners::follow); rule && !why)
     why = Reason{.code = forbidden, .about = target.text, .detail = *std::move(rule)};
   if (why) return vms_.tell(id, Refused{*std::move(why)});
   start(id);

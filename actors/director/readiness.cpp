@@ -33,8 +33,7 @@ std::int64_t spare_hosts(const Pool& pool) {
   const auto in_use = [](const Host* host) {
     return Pool::needed_by(*host) > 0 && wait_for(*host);
   };
-  return Rooms{pool, Rulebook{pool}}.hosts_needed() -
-         std::ranges::count_if(pool.in_order(), in_use);
+  return Rooms{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
 
 }  // namespace

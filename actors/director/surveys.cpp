@@ -79,7 +79,7 @@ void Surveys::take(const input::Surveyed& event) {
     if (const auto known = pool_.vms.find(needs.vm);
         known != pool_.vms.end() && is_on(known->second, event.host)) {
       known->second.needs = needs;
-      pool_.label_rules.set(needs.vm, needs.labels);
+      pool_.regroup(needs.vm);
     }
   learn_cpus(event.host, event.survey->cpus);
   if (concerns_all) return judge_all();

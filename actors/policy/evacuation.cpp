@@ -20,8 +20,8 @@ bool start_needs_room(const Room& room) {
   return room.used.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
 }
 
-std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Rooms& rooms,
-                              const Host& host, const VmId& vm) {
+std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& host,
+                              const VmId& vm) {
   const std::string& there = host.plan.name.text;
   const std::string name = as_name(pool.name_of_vm(vm));
   if (host.record.in_maintenance())
@@ -30,19 +30,19 @@ std::optional<Need> why_leave(const Pool& pool, const Rulebook& rules, const Roo
   if (host.order && start_needs_room(rooms.of(host)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
-  const auto rule = rules.broken_by(vm, rooms.planned());
+  const auto rule = broken_rule(pool, vm, rooms.planned());
   if (!rule) return std::nullopt;
   return Need{
       {.code = ReasonCode::rule_broken, .about = there, .detail = *rule},
       {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"},
       // If a VM left one group to join another, it would move back and forth for ever.
-      rules.must_join(vm, rooms.planned()) ? Partners::stay : Partners::follow};
+      must_join(pool, vm, rooms.planned()) ? Partners::stay : Partners::follow};
 }
 
 // True if this plan already moves a partner of the VM. The VM then queues at once, so that no other
 // VM takes its room.
-bool follows_partner(const Rulebook& rules, const Rooms& rooms, const VmId& vm) {
-  return std::ranges::any_of(rules.group_of(vm, {}),
+bool follows_partner(const Pool& pool, const Rooms& rooms, const VmId& vm) {
+  return std::ranges::any_of(with_partners(pool, vm),
                              [&](const VmId& other) { return rooms.planned().contains(other); });
 }
 
@@ -52,20 +52,19 @@ bool follows_partner(const Rulebook& rules, const Rooms& rooms, const VmId& vm) 
 // place now may have one after these moves.
 std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
                                const std::vector<const Host*>& hosts) {
-  const Rulebook rules{pool};
-  Rooms rooms{pool, rules};
+  Rooms rooms{pool};
   std::vector<Proposal> out, in_vain;
   for (const Host* host : hosts)
     for (const VmId& vm : host->use.residents) {
       const VmActor& actor = pool.vms.at(vm).actor;
       const bool stays = actor.state() == VmState::unmanaged && !host->record.in_maintenance();
       if (!stays && (actor.state() != VmState::resting || actor.fixed(now))) continue;
-      auto need = why_leave(pool, rules, rooms, *host, vm);
+      auto need = why_leave(pool, rooms, *host, vm);
       if (!need) continue;
       const Host* to = stays ? nullptr : rooms.place(vm, need->partners);
       if (!to) {
         in_vain.emplace_back(Say{host->plan.name, std::move(need->stays)});
-      } else if (rooms.of(*to).has_ticket() || follows_partner(rules, rooms, vm)) {
+      } else if (rooms.of(*to).has_ticket() || follows_partner(pool, rooms, vm)) {
         rooms.move(vm, *host, *to);
         out.emplace_back(Move{vm, to->plan.name, Motive::drain, std::move(need->leaves)});
       }

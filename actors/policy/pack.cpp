@@ -31,8 +31,7 @@ bool is_full(const Pool& pool, const Host& host) {
 /// The work of one plan() call.
 class Packer {
  public:
-  Packer(Instant now, const Pool& pool)
-      : now_(now), pool_(pool), rules_(pool), rooms_(pool, rules_) {}
+  Packer(Instant now, const Pool& pool) : now_(now), pool_(pool), rooms_(pool) {}
 
   std::vector<Proposal> run(const std::vector<const Host*>& full, bool drains) {
     for (const Host* host : full)
@@ -58,16 +57,15 @@ class Packer {
 
   const Host* place_with_partners(const VmId& vm) const {
     const Host* to = rooms_.place(vm, Partners::follow);
-    for (const VmId& each : rules_.group_of(vm, rooms_.planned()))
-      if (!to || why_not(pool_, rules_, *to, each, Partners::follow, rooms_.planned()))
-        return nullptr;
+    for (const VmId& each : rooms_.group_of(vm))
+      if (!to || why_not(pool_, *to, each, Partners::follow, rooms_.planned())) return nullptr;
     return to;
   }
 
   void send_away(const VmId& vm, const Host& from, const Host& to) {
     const bool in_queue = pool_.vms.at(vm).actor.state() == VmState::asking;
     if (in_queue && !rooms_.of(to).has_ticket()) return;
-    for (const VmId& each : rules_.group_of(vm, rooms_.planned())) {
+    for (const VmId& each : rooms_.group_of(vm)) {
       Reason why = figures(ReasonCode::host_overloaded, from);
       why.values.push_back(rooms_.need(each).cpu.count);
       move(each, from, to, Motive::overload,
@@ -101,7 +99,7 @@ class Packer {
   std::vector<VmId> cheapest_first(const Room& room) const {
     std::multimap<Cost, VmId> by_cost;
     for (const VmId& vm : room.host->use.residents) {
-      const std::set<VmId> group = rules_.group_of(vm, rooms_.planned());
+      const std::set<VmId> group = rooms_.group_of(vm);
       const auto fixed = [&](const VmId& one) {
         return pool_.vms.at(one).actor.fixed(now_).has_value();
       };
@@ -216,7 +214,6 @@ class Packer {
 
   Instant now_;
   const Pool& pool_;
-  const Rulebook rules_;
   Rooms rooms_;
   std::vector<Proposal> proposals_;
 };

@@ -20,7 +20,7 @@ bool is_warehouse(const Host& host) {
 class Planner {
  public:
   Planner(Instant now, const Pool& pool, const Scope& scope)
-      : now_(now), pool_(pool), scope_(scope), rules_(pool) {}
+      : now_(now), pool_(pool), scope_(scope) {}
 
   std::vector<Proposal> run() {
     proposals_ = needless_moves(pool_, pool_.settings.distribution_threshold_pct);
@@ -90,7 +90,7 @@ class Planner {
     const Host* best = nullptr;
     for (const Host* host : pool_.in_order()) {
       if (is_warehouse(*host) || taken_.contains(host->plan.name)) continue;
-      if (why_not(pool_, rules_, *host, vm)) continue;
+      if (why_not(pool_, *host, vm)) continue;
       if (!best || merit(*host) < merit(*best)) best = host;
     }
     return best;
@@ -120,7 +120,7 @@ class Planner {
     Reason why{.code = ReasonCode::nowhere_to_go, .values = {pool_.settings.return_retry.count()}};
     for (const Host* host : pool_.in_order()) {
       if (!is_warehouse(*host)) continue;
-      if (auto no = why_not(pool_, rules_, *host, id)) {
+      if (auto no = why_not(pool_, *host, id)) {
         if (no->code == ReasonCode::end_in_doubt || no->code == ReasonCode::target_cannot_take ||
             no->code == ReasonCode::forbidden)
           why = *std::move(no);
@@ -142,7 +142,6 @@ class Planner {
   Instant now_;
   const Pool& pool_;
   const Scope& scope_;
-  const Rulebook rules_;
   std::vector<Proposal> proposals_;
   std::set<HostId> taken_;                ///< by this plan
   std::map<HostId, std::int64_t> asked_;  ///< VMs that this plan sends there

@@ -19,8 +19,8 @@ std::optional<int> wait_for(const Host& host) {
   return std::nullopt;
 }
 
-std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Host& target,
-                              const VmId& vm, Partners partners, const Planned& planned) {
+std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& vm,
+                              Partners partners, const Planned& planned) {
   const HostId& there = target.plan.name;
   const Vm& known = pool.vms.at(vm);
   if (there == known.actor.host() || !target.order || !target.hello || !wait_for(target))
@@ -28,7 +28,7 @@ std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Hos
   if (auto misfit = target.desk.misfit(target.terms.desk, pool.need_of(vm))) return misfit;
   if (auto doubt = why_in_doubt(pool, known.actor.host())) return doubt;
   if (auto doubt = why_in_doubt(pool, there)) return doubt;
-  if (auto rule = rules.forbids(vm, target, partners, planned))
+  if (auto rule = rule_against(pool, vm, target, partners, planned))
     return Reason{.code = ReasonCode::forbidden, .about = there.text, .detail = *std::move(rule)};
   const auto obstacle = pool.obstacle(target, vm);
   return obstacle ? std::optional{cannot_take(there, *obstacle)} : std::nullopt;

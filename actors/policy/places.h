@@ -2,7 +2,7 @@
 #pragma once
 
 #include "actors/policy/policy.h"
-#include "actors/policy/rulebook.h"
+#include "actors/policy/rules.h"
 
 namespace actors {
 
@@ -11,9 +11,8 @@ namespace actors {
 std::optional<int> wait_for(const Host& host);
 
 /// Why the VM cannot move to this host now; none: it can.
-std::optional<Reason> why_not(const Pool& pool, const Rulebook& rules, const Host& target,
-                              const VmId& vm, Partners partners = Partners::stay,
-                              const Planned& planned = {});
+std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& vm,
+                              Partners partners = Partners::stay, const Planned& planned = {});
 
 /// Calls off the moves of VMs that wait for a host to wake, if the load of their own host has
 /// fallen below the limit.

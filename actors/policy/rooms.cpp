@@ -48,7 +48,7 @@ std::int64_t Room::fullness(const Load& need) const {
   return std::max(share(sum.cpu.count, most.cpu.count), share(sum.memory.count, most.memory.count));
 }
 
-Rooms::Rooms(const Pool& pool, const Rulebook& rules) : pool_(&pool), rules_(&rules) {
+Rooms::Rooms(const Pool& pool) : pool_(&pool) {
   for (const Host* host : pool.in_order()) {
     const Load coming = host->desk.promised();
     rooms_.push_back({.host = host,
@@ -109,11 +109,11 @@ const Host* Rooms::best(const Load& need, const May& may_go_to) const {
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
-  const std::set<VmId> group = rules_->group_of(vm, planned_);
+  const std::set<VmId> group = group_of(vm);
   const Load all = need(group);
   return best(all, [&](const Host& host) {
     if (group.size() > 1 && all.cpu > of(host).most.cpu) return false;  // even if the host is empty
-    return !why_not(*pool_, *rules_, host, vm, partners, planned_);
+    return !why_not(*pool_, host, vm, partners, planned_);
   });
 }
 
@@ -122,7 +122,7 @@ const Host* Rooms::place(const ports::VmNeeds& vm) const {
   const auto may_go_to = [&](const Host& host) {
     const auto& most = host.terms.desk.vms;
     return host.hello && (!most || of(host).vms < *most) && !why_in_doubt(*pool_, host.plan.name) &&
-           !rules_->forbids(vm, host);
+           !rule_against(*pool_, vm, host);
   };
   const Kib memory = pool_->least_memory(vm.memory);
   const Host* with_core = best({Mcores{1'000}, memory}, may_go_to);
@@ -156,7 +156,7 @@ std::int64_t Rooms::hosts_needed() const {
 std::vector<Kib> Rooms::vms_on(const std::set<HostId>& hosts) const {
   std::vector<Kib> out;
   for (const auto& [id, vm] : pool_->vms)
-    if (hosts.contains(rules_->where(id, planned_))) out.push_back(pool_->memory_of(id));
+    if (hosts.contains(host_of(*pool_, id, planned_))) out.push_back(pool_->memory_of(id));
   return out;
 }
 

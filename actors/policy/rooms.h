@@ -5,7 +5,7 @@
 #include <array>
 #include <vector>
 
-#include "actors/policy/rulebook.h"
+#include "actors/policy/rules.h"
 
 namespace actors {
 
@@ -27,13 +27,14 @@ struct Room {
 
 class Rooms {
  public:
-  Rooms(const Pool& pool, const Rulebook& rules);
+  explicit Rooms(const Pool& pool);
 
   const std::vector<Room>& all() const { return rooms_; }  ///< in the order of conf.yaml
   const Room& of(const Host& host) const { return rooms_[*host.order]; }
   Load need(const VmId& vm) const;
   Load need(const std::set<VmId>& vms) const;
   const Planned& planned() const { return planned_; }
+  std::set<VmId> group_of(const VmId& vm) const { return with_partners(*pool_, vm, planned_); }
   void move(const VmId& vm, const Host& from, const Host& to);
   /// The fullest host in use that has room, so that others can be emptied. Otherwise the empty host
   /// that is ready first. Null: no host can take the VM.
@@ -50,8 +51,7 @@ class Rooms {
   void note_leaving();
   std::array<std::int64_t, 7> cost_of(const Room& room, const Load& need) const;
 
-  const Pool* pool_;  // pointers, so that it can be copied
-  const Rulebook* rules_;
+  const Pool* pool_;  // a pointer, so that it can be copied
   Planned planned_;
   std::vector<Room> rooms_;
 };

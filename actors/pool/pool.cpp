@@ -26,6 +26,10 @@ Place place_of(const Vm& known) {
           .asks_at = vm.asks_at()};
 }
 
+std::vector<std::string> labels_of(const Vm& vm) {
+  return vm.needs ? vm.needs->labels : std::vector<std::string>{};
+}
+
 using Domains = std::vector<ports::DefinedDomain>;
 
 /// The running domains with this name. Other domains cannot conflict.
@@ -57,7 +61,7 @@ Reason cannot_take(const HostId& target, const preflight::Finding& no) {
 
 bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm& vm) {
   if (patterns.empty()) return false;
-  std::vector<std::string> words = vm.needs ? vm.needs->labels : std::vector<std::string>{};
+  std::vector<std::string> words = labels_of(vm);
   words.push_back(id.text());
   return is_named(patterns, vm.name, words);
 }
@@ -101,11 +105,6 @@ void Pool::plan(Host& host) const {
 const std::set<VmId>& Pool::residents(const HostId& host) const {
   const auto found = hosts.find(host);
   return found == hosts.end() ? kNobody : found->second.use.residents;
-}
-
-const std::set<VmId>& Pool::in_state(VmState state) const {
-  const auto found = by_state_.find(state);
-  return found == by_state_.end() ? kNobody : found->second;
 }
 
 std::set<VmId> Pool::asking(reactor::Instant now) const {
@@ -169,8 +168,8 @@ Load Pool::need_of(const VmId& id) const {
 
 ports::MigrationMode Pool::mode_of(const VmId& id) const {
   const Vm& vm = vms.at(id);
-  const bool precopy = std::ranges::any_of(settings.rules, [&](const VmRule& rule) {
-    return !rule.postcopy && is_named(rule.vms, id, vm);
+  const bool precopy = std::ranges::any_of(rules.all(), [&](const RuleGroups::Group& group) {
+    return !group.rule.postcopy && group.has(id);
   });
   return precopy || has_label(vm, kNoPostcopy) ? ports::MigrationMode::precopy
                                                : settings.migration.mode;
@@ -266,15 +265,28 @@ bool Pool::index(const VmId& id) {
   Vm& vm = vms.at(id);
   Place place = place_of(vm);
   if (place == vm.place) return false;
+  if (vm.place.state == VmState::gone || place.name != vm.place.name) regroup(id);
   leave(id, vm.place);
   enter(id, place);
   vm.place = std::move(place);
   return true;
 }
 
+void Pool::regroup(const VmId& id) {
+  const Vm& vm = vms.at(id);
+  rules.set(id, vm.name, labels_of(vm));
+}
+
+void Pool::use(Settings next) {
+  settings = std::move(next);
+  rules.use(settings.rules);
+  for (const auto& [id, vm] : vms)
+    regroup(id);
+}
+
 void Pool::enter(const VmId& id, const Place& place) {
   if (place.state == VmState::gone) return;
-  by_state_[place.state].insert(id);
+  by_state_[slot(place.state)].insert(id);
   if (place.flaps) flapping_.insert(id);
   if (place.asks_at) asking_.emplace(*place.asks_at, id);
   if (Host* target = find(place.target)) ++target->use.coming;
@@ -288,7 +300,7 @@ void Pool::enter(const VmId& id, const Place& place) {
 
 void Pool::leave(const VmId& id, const Place& place) {
   if (place.state == VmState::gone) return;
-  by_state_[place.state].erase(id);
+  by_state_[slot(place.state)].erase(id);
   flapping_.erase(id);
   if (place.asks_at) asking_.erase({*place.asks_at, id});
   if (Host* target = find(place.target)) --target->use.coming;
@@ -308,7 +320,7 @@ void Pool::forget(const VmId& id) {
   Host* host = find(on);
   if (host && !vms.at(id).migrated_away) host->record.ended(id, last + 1);
   leave(id, vms.at(id).place);
-  label_rules.set(id, {});
+  rules.remove(id);
   vms.erase(id);
 }
 
@@ -329,7 +341,7 @@ void Pool::count_moves(const MigrationPlan& plan, std::int64_t by) {
 }
 
 bool Pool::consistent() const {
-  for (const LabelRules::Group& group : label_rules.all())
+  for (const RuleGroups::Group& group : rules.all())
     if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
       return false;
   const auto named = [](const auto& host) { return host.first == host.second.plan.name; };
@@ -358,7 +370,7 @@ bool Pool::consistent(const MigrationId& id, const Migration& migration) const {
 }
 
 void Pool::rebuild_index() {
-  by_state_.clear();
+  by_state_ = {};
   flapping_.clear();
   asking_.clear();
   for (auto& [id, host] : hosts)

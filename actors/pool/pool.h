@@ -14,7 +14,7 @@
 #include "actors/host/sample_guard.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
-#include "actors/pool/label_rules.h"
+#include "actors/pool/rule_groups.h"
 #include "actors/ports/stream.h"
 #include "actors/vm/vm_actor.h"
 
@@ -219,13 +219,13 @@ struct Pool {
   std::map<MigrationId, Migration> migrations;  ///< not ended; use add() and end()
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
-  LabelRules label_rules;
+  RuleGroups rules;  ///< see use() and regroup()
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
-    archive("label_rules", self.label_rules);
+    archive("rules", self.rules);
   }
 
   /// Null: the pool has no such host or VM (any more).
@@ -233,7 +233,7 @@ struct Pool {
   /// Hosts in the order of conf.yaml.
   const std::vector<const Host*>& in_order() const { return in_order_; }
   const std::set<VmId>& residents(const HostId& host) const;
-  const std::set<VmId>& in_state(VmState state) const;
+  const std::set<VmId>& in_state(VmState state) const { return by_state_[slot(state)]; }
   /// VMs whose migration was decided but waits until both hosts are ready.
   const std::set<VmId>& waiting() const { return in_state(VmState::waiting); }
   /// VMs that move back and forth too often.
@@ -276,6 +276,10 @@ struct Pool {
   /// Updates the indexes. Call it after an event to a VM's actor, or when its name or memory
   /// changed. False: nothing changed.
   bool index(const VmId& id);
+  /// Call this when the labels of the VM changed.
+  void regroup(const VmId& id);
+  /// Replaces `settings`.
+  void use(Settings next);
   void forget(const VmId& id);
   void add(Migration migration);
   void end(const MigrationId& id);
@@ -299,7 +303,9 @@ struct Pool {
   void leave(const VmId& id, const Place& place);
   void count_moves(const MigrationPlan& plan, std::int64_t by);
 
-  std::map<VmState, std::set<VmId>> by_state_;
+  static std::size_t slot(VmState state) { return static_cast<std::size_t>(state); }
+
+  std::array<std::set<VmId>, names(VmState{}).size()> by_state_;
   std::set<VmId> flapping_;
   std::set<std::pair<reactor::Instant, VmId>> asking_;  ///< when the VM asks again
   std::vector<const Host*> in_order_;

@@ -3,8 +3,8 @@
 #pragma once
 
 #include <algorithm>
+#include <array>
 #include <list>
-#include <map>
 #include <vector>
 
 #include "drivers/sim/scenario.h"
@@ -16,10 +16,8 @@ class Faults {
  public:
   Faults(const reactor::Scheduler& loop, std::vector<Fault> faults)
       : loop_(loop), faults_(std::move(faults)) {
-    for (const Fault& fault : faults_) {
-      of_kind_[fault.kind].push_back(&fault);
-      all_over_ = std::max(all_over_, fault.until);
-    }
+    for (const Fault& fault : faults_)
+      of_kind_[slot(fault.kind)].push_back(&fault);
   }
   Faults(const Faults&) = delete;
   Faults& operator=(const Faults&) = delete;
@@ -36,30 +34,26 @@ class Faults {
   const std::vector<Fault>& all() const { return faults_; }
 
   void add(const Fault& fault) {
-    of_kind_[fault.kind].push_back(&added_.emplace_back(fault));
-    all_over_ = std::max(all_over_, fault.until);
+    of_kind_[slot(fault.kind)].push_back(&added_.emplace_back(fault));
   }
   void remove(FaultKind kind, const actors::HostId& host) {
-    std::erase_if(of_kind_[kind], [&](const Fault* fault) { return fault->host == host; });
+    std::erase_if(of_kind_[slot(kind)], [&](const Fault* fault) { return fault->host == host; });
   }
 
  private:
+  static std::size_t slot(FaultKind kind) { return static_cast<std::size_t>(kind); }
   const Fault* in_force(FaultKind kind, const actors::HostId& host) const {
-    const Duration t = loop_.now().time_since_epoch();
-    if (t >= all_over_) return nullptr;
-    const auto kept = of_kind_.find(kind);
-    if (kept == of_kind_.end()) return nullptr;
-    const auto found = std::ranges::find_if(kept->second, [&](const Fault* fault) {
-      return fault->at <= t && t < fault->until && fault->host == host;
-    });
-    return found == kept->second.end() ? nullptr : *found;
+    for (const Fault* fault : of_kind_[slot(kind)]) {
+      const Duration t = loop_.now().time_since_epoch();
+      if (fault->at <= t && t < fault->until && fault->host == host) return fault;
+    }
+    return nullptr;
   }
 
   const reactor::Scheduler& loop_;
   std::vector<Fault> faults_;
   std::list<Fault> added_;
-  std::map<FaultKind, std::vector<const Fault*>> of_kind_;
-  Duration all_over_{};
+  std::array<std::vector<const Fault*>, names(FaultKind{}).size()> of_kind_;
 };
 
 }  // namespace drivers::sim

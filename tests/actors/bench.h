@@ -38,6 +38,17 @@ struct Bench {
     return host;
   }
 
+  void rule(VmRule rule) {
+    Settings settings = pool.settings;
+    settings.rules.push_back(std::move(rule));
+    pool.use(std::move(settings));
+  }
+
+  void label(const std::string& name, const std::string& text) {
+    pool.vms.at(vm_id(name)).needs = ports::VmNeeds{.labels = {text}};
+    pool.regroup(vm_id(name));
+  }
+
   void bring(Host& host, HostState state) {
     const auto on = [&](Instant now, const HostEvent& event) {
       host.actor.on(now, host.plan, pool.settings.power, event);

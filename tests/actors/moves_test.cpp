@@ -52,8 +52,10 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: a policy proposes nonsense: refused, and sai
 }
 
 TEST_CASE_FIXTURE(TwoHosts, "moves: each rule that names no VM is reported once") {
+  Settings settings = stage.pool.settings;
   for (const char* name : {"a", "typo", "old*"})
-    stage.pool.settings.rules.push_back({.vms = {name}, .at_most = 1});
+    settings.rules.push_back({.vms = {name}, .at_most = 1});
+  stage.pool.use(settings);
   for (const Duration later : {0min, 1min}) {
     stage.now = kNow + later;
     moves.plan();
@@ -66,10 +68,10 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: labels count only if they come from the VM's
     surveys.take({{host}, ports::Survey{.vms = {{.vm = vm_id("a"), .labels = std::move(labels)}}}});
   };
   labels_from("h2", {"hosts=h2"});
-  CHECK(stage.pool.label_rules.all().empty());
+  CHECK(stage.pool.rules.all().empty());
   labels_from("h1", {"manage=no", "postcopy=no", "apart=db"});
   labels_from("h2", {});
   CHECK(said(ReasonCode::excluded) == 1);
   CHECK(stage.pool.mode_of(vm_id("a")) == ports::MigrationMode::precopy);
-  CHECK(stage.pool.label_rules.all().size() == 1);
+  CHECK(stage.pool.rules.all().size() == 1);
 }

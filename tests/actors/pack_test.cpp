@@ -74,8 +74,8 @@ TEST_CASE("pack: full: VMs that belong together leave together") {
   Bench bench = full_host();
   bench.add(kSecond);
   bench.vm("b2", kFirst, 0);
-  bench.pool.settings.rules = {{.vms = {"a", "idle"}, .together = true},
-                               {.vms = {"b*"}, .together = true}};
+  bench.rule({.vms = {"a", "idle"}, .together = true});
+  bench.rule({.vms = {"b*"}, .together = true});
   std::set<VmId> leaving;
   for (const Proposal& move : bench.plan())
     leaving.insert(std::get<Move>(move).vm);
@@ -85,17 +85,20 @@ TEST_CASE("pack: full: VMs that belong together leave together") {
 TEST_CASE("pack: full: a group that fits nowhere stays together, and the idle VM stays, too") {
   Bench bench = full_host();
   bench.add(kSecond);
-  bench.pool.settings.rules = {{.vms = {"a", "b"}, .together = true}};
+  bench.rule({.vms = {"a", "b"}, .together = true});
   CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
 
 TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
   Bench bench = full_host();
   bench.add(kSecond);
-  bench.pool.settings.rules = {{.vms = {"a"}, .hosts = {"h1"}}};
-  CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
-  bench.pool.settings.rules = {{.vms = {"a", "idle"}, .together = true},
-                               {.vms = {"idle"}, .hosts = {"h1"}}};
+  SUBCASE("itself") {
+    bench.rule({.vms = {"a"}, .hosts = {"h1"}});
+  }
+  SUBCASE("by its partner") {
+    bench.rule({.vms = {"a", "idle"}, .together = true});
+    bench.rule({.vms = {"idle"}, .hosts = {"h1"}});
+  }
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
 }
 
@@ -239,7 +242,7 @@ TEST_CASE("pack: power.spare does not split a VM over the free memory of two hos
     bench.vm(host.text, host, 50);
     bench.memory(host.text, 9);  // of 16 GiB
   }
-  const auto needed = [&] { return Rooms{bench.pool, Rulebook{bench.pool}}.hosts_needed(); };
+  const auto needed = [&] { return Rooms{bench.pool}.hosts_needed(); };
   CHECK(needed() == 4);
   bench.memory("h3", 6);
   CHECK(needed() == 3);

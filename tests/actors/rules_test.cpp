@@ -1,5 +1,5 @@
 // The operator's rules for VMs: in the policy's plans, and where one is broken.
-#include "actors/policy/rulebook.h"
+#include "actors/policy/rules.h"
 
 #include "actors/policy/evacuation.h"
 #include "actors/policy/pack.h"
@@ -12,7 +12,7 @@ const HostId kFirst{"h1"}, kSecond{"h2"}, kThird{"h3"};
 /// h1 with `db1` and `db2`, h2 with `web`, h3 with nothing.
 Bench pool_with(VmRule rule) {
   Bench bench{std::make_unique<Pack>()};
-  bench.pool.settings.rules = {std::move(rule)};
+  bench.rule(std::move(rule));
   for (const HostId& id : {kFirst, kSecond, kThird})
     bench.add(id);
   bench.vm("db1", kFirst, 50);
@@ -54,10 +54,9 @@ TEST_CASE("rules: together: a host is emptied with all of them, and a single one
   REQUIRE(moves.size() == 2);
   for (const Proposal& move : moves)
     CHECK(std::get<Move>(move).to == kSecond);
-  const Rulebook rules{bench.pool};
   const Host& second = bench.pool.hosts.at(kSecond);
-  CHECK(rules.forbids(vm_id("db1"), second, Partners::stay));
-  CHECK_FALSE(rules.forbids(vm_id("db1"), second, Partners::follow));
+  CHECK(rule_against(bench.pool, vm_id("db1"), second, Partners::stay));
+  CHECK_FALSE(rule_against(bench.pool, vm_id("db1"), second, Partners::follow));
 }
 
 TEST_CASE("rules: together, but apart: the later ones go to the first") {
@@ -72,7 +71,7 @@ TEST_CASE("rules: together, but apart: the later ones go to the first") {
 TEST_CASE("rules: a VM that must leave its host goes to its partner, which stays") {
   for (const bool first : {true, false}) {
     Bench bench = pool_with({.vms = {"x?"}, .together = true});
-    bench.pool.settings.rules.push_back({.vms = {"x?"}, .hosts = {"h1", "h3"}});
+    bench.rule({.vms = {"x?"}, .hosts = {"h1", "h3"}});
     bench.vm("x1", first ? kSecond : kThird, 50);
     bench.vm("x2", first ? kThird : kSecond, 50);
     const auto move = only<Move>(evacuated(bench));
@@ -91,30 +90,39 @@ TEST_CASE("rules: no postcopy; by the label of a VM's definition, or its UUID") 
   Bench bench = pool_with({.vms = {"careful"}, .postcopy = false});
   Pool& pool = bench.pool;
   CHECK(pool.mode_of(vm_id("web")) == ports::MigrationMode::postcopy);
-  pool.vms.at(vm_id("web")).needs = ports::VmNeeds{.labels = {"careful"}};
+  bench.label("web", "careful");
   CHECK(pool.mode_of(vm_id("web")) == ports::MigrationMode::precopy);
-  pool.settings.rules.front().vms = {vm_id("db1").text()};
+  bench.rule({.vms = {vm_id("db1").text()}, .postcopy = false});
   CHECK(pool.mode_of(vm_id("db1")) == ports::MigrationMode::precopy);
+}
+
+TEST_CASE("rules: a VM that gets another name gets the rules of this name") {
+  Bench bench = pool_with({.vms = {"db*"}, .at_most = 1});
+  const auto rename = [&](const char* name) {
+    bench.pool.vms.at(vm_id("db2")).name = name;
+    bench.pool.index(vm_id("db2"));
+  };
+  rename("wiki");
+  CHECK(evacuated(bench).empty());
+  rename("db9");
+  CHECK(only<Move>(evacuated(bench)).why.code == ReasonCode::rule_broken);
 }
 
 TEST_CASE("rules: labels such as apart=db need no rule in conf.yaml") {
   Bench bench = pool_with({.vms = {"nobody"}, .at_most = 1});
-  const auto label = [&](const char* vm, const std::string& text) {
-    bench.pool.label_rules.set(vm_id(vm), {text});
-  };
-  label("db1", "apart=db");
-  label("db2", "apart=other");
+  bench.label("db1", "apart=db");
+  bench.label("db2", "apart=other");
   CHECK(evacuated(bench).empty());
-  label("db2", "apart=db");
+  bench.label("db2", "apart=db");
   CHECK(only<Move>(evacuated(bench)).why.detail == "apart=db: at most 1 on a host");
-  label("db2", "hosts=h3");
+  bench.label("db2", "hosts=h3");
   CHECK(only<Move>(evacuated(bench)).to == kThird);
-  label("db2", "together=shop");
-  label("web", "together=shop");
+  bench.label("db2", "together=shop");
+  bench.label("web", "together=shop");
   CHECK(only<Move>(evacuated(bench)).why.detail == "together=shop: together on one host");
   bench.pool.forget(vm_id("web"));
   CHECK(evacuated(bench).empty());
-  CHECK(Rulebook{bench.pool}.forbids({.labels = {"hosts=h2"}}, bench.pool.hosts.at(kFirst)));
+  CHECK(rule_against(bench.pool, {.labels = {"hosts=h2"}}, bench.pool.hosts.at(kFirst)));
   CHECK_FALSE(rule_of("together="));
   CHECK_FALSE(rule_of("hosts=$(evil)"));
 }
@@ -124,7 +132,7 @@ TEST_CASE("rules: together: a VM does not move back and forth between partners t
     std::vector<std::string> x{"x1", "x2", "x3"};
     std::ranges::sort(x, {}, [](const std::string& name) { return vm_id(name); });
     Bench bench = pool_with({.vms = two_groups ? std::vector{x[0], x[2]} : x, .together = true});
-    if (two_groups) bench.pool.settings.rules.push_back({.vms = {x[1], x[2]}, .together = true});
+    if (two_groups) bench.rule({.vms = {x[1], x[2]}, .together = true});
     bench.vm(x[0], kSecond, 50);
     bench.vm(x[1], kThird, 50);
     bench.vm(x[2], kSecond, 50);

@@ -1,0 +1,141 @@
+#include "actors/policy/rules.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "actors/pool/passing.h"
+
+namespace actors {
+
+namespace {
+
+using Group = RuleGroups::Group;
+
+bool allows(const VmRule& rule, const HostPlan& host) {
+  return rule.hosts.empty() || is_named(rule.hosts, host.name.text, host.labels);
+}
+
+std::string only_there(const VmRule& rule) {
+  return fmt::format("{}: only on {}", fmt::join(rule.vms, ", "), fmt::join(rule.hosts, ", "));
+}
+
+std::string at_most(const VmRule& rule) {
+  return fmt::format("{}: at most {} on a host", fmt::join(rule.vms, ", "), rule.at_most);
+}
+
+std::string together(const VmRule& rule) {
+  return fmt::format("{}: together on one host", fmt::join(rule.vms, ", "));
+}
+
+// The VMs of the group that are on the host or on their way to it. A group can have thousands of
+// VMs, so this looks only at those that can be there.
+std::set<VmId> members_on(const Pool& pool, const HostId& host, const Group& group,
+                          const Planned& planned) {
+  std::set<VmId> out;
+  const auto count = [&](const VmId& vm) {
+    if (group.has(vm) && host_of(pool, vm, planned) == host) out.insert(vm);
+  };
+  std::ranges::for_each(pool.residents(host), count);
+  std::ranges::for_each(pool.in_state(VmState::waiting), count);
+  std::ranges::for_each(pool.in_state(VmState::moving), count);
+  std::ranges::for_each(planned, count, &Planned::value_type::first);
+  return out;
+}
+
+// All partners go to the host of the first one that is on another host. Null: any host will do.
+const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners, const Group& group,
+                            const Planned& planned) {
+  const HostId& here = pool.vms.at(vm).actor.host();
+  for (const VmId& other : group.vms) {
+    const HostId& there = host_of(pool, other, planned);
+    if (other != vm && (partners == Partners::stay || there != here)) return &there;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+const HostId& host_of(const Pool& pool, const VmId& vm, const Planned& planned) {
+  if (const auto moved = planned.find(vm); moved != planned.end()) return moved->second;
+  const Place& place = pool.vms.at(vm).place;
+  return place.target.text.empty() ? place.host : place.target;
+}
+
+std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const Host& to,
+                                        Partners partners, const Planned& planned) {
+  for (const Group& group : pool.rules.all()) {
+    const VmRule& rule = group.rule;
+    if (!group.has(vm)) continue;
+    if (!allows(rule, to.plan)) return only_there(rule);
+    if (rule.at_most > 0) {
+      std::set<VmId> others = members_on(pool, to.plan.name, group, planned);
+      others.erase(vm);
+      if (std::ssize(others) >= rule.at_most) return at_most(rule);
+    }
+    const HostId* all = rule.together ? meeting_place(pool, vm, partners, group, planned) : nullptr;
+    if (all && *all != to.plan.name) return together(rule);
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm,
+                                        const Host& to) {
+  for (const std::string& label : vm.labels)
+    if (const auto rule = rule_of(label); rule && !allows(*rule, to.plan)) return only_there(*rule);
+  std::vector<std::string> words = vm.labels;
+  words.push_back(vm.vm.text());
+  for (const Group& group : pool.rules.all()) {
+    const VmRule& rule = group.rule;
+    if (!is_named(rule.vms, vm.name, words)) continue;
+    const std::int64_t there = std::ssize(members_on(pool, to.plan.name, group, {}));
+    if (!allows(rule, to.plan)) return only_there(rule);
+    if (rule.at_most > 0 && there >= rule.at_most) return at_most(rule);
+    if (rule.together && there == 0 && !group.vms.empty()) return together(rule);
+  }
+  return std::nullopt;
+}
+
+std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned) {
+  std::set<VmId> out{vm};
+  for (const Group& group : pool.rules.all())
+    if (group.rule.together && group.has(vm))
+      out.merge(members_on(pool, host_of(pool, vm, planned), group, planned));
+  return out;
+}
+
+bool must_join(const Pool& pool, const VmId& vm, const Planned& planned) {
+  return std::ranges::any_of(pool.rules.all(), [&](const Group& group) {
+    return group.rule.together && group.has(vm) &&
+           host_of(pool, group.vms.front(), planned) != host_of(pool, vm, planned);
+  });
+}
+
+std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const Planned& planned) {
+  const HostId& here = pool.vms.at(vm).actor.host();
+  for (const Group& group : pool.rules.all()) {
+    const VmRule& rule = group.rule;
+    if (!group.has(vm) || !pool.hosts.contains(here)) continue;
+    if (!allows(rule, pool.hosts.at(here).plan)) return only_there(rule);
+    if (rule.at_most > 0) {
+      const std::set<VmId> members = members_on(pool, here, group, planned);
+      if (std::distance(members.begin(), members.lower_bound(vm)) >= rule.at_most)
+        return at_most(rule);
+    }
+    // A VM that two hosts show draws no partners, because one of them may have a false copy.
+    const VmId& first = group.vms.front();
+    if (rule.together && host_of(pool, first, planned) != here && !passes(pool, first))
+      return together(rule);
+  }
+  return std::nullopt;
+}
+
+std::vector<std::string> unused_rules(const Pool& pool) {
+  std::vector<std::string> out;
+  for (const Group& group : pool.rules.all())
+    if (group.vms.empty()) out.push_back(fmt::format("{}", fmt::join(group.rule.vms, ", ")));
+  return out;
+}
+
+}  // namespace actors

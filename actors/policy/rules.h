@@ -1,0 +1,38 @@
+// Whether the operator's rules let a VM run on a host (`rules` in conf.yaml, and labels).
+#pragma once
+
+#include <map>
+#include <vector>
+
+#include "actors/pool/pool.h"
+
+namespace actors {
+
+/// Where VMs will be after the moves of a plan. The others stay where they are.
+using Planned = std::map<VmId, HostId>;
+
+/// What other VMs do if a rule keeps them together with a VM that leaves.
+enum class Partners {
+  stay,   ///< they stay, so the VM must not leave them
+  follow  ///< they leave the host, too
+};
+
+/// The host of a VM. A migrating VM counts as arrived.
+const HostId& host_of(const Pool& pool, const VmId& vm, const Planned& planned = {});
+/// The rule that forbids this move; none: it is allowed.
+std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const Host& to,
+                                        Partners partners, const Planned& planned = {});
+/// The same for a VM that does not exist yet.
+std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm, const Host& to);
+/// The VM itself, and those on its host that a rule keeps together with it.
+std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned = {});
+/// The first VM of a group that belongs together is on another host than this member.
+bool must_join(const Pool& pool, const VmId& vm, const Planned& planned);
+/// The rule for which this VM has to leave its host. If several VMs together break a rule, the
+/// first ones may stay. None: it may stay.
+std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm,
+                                       const Planned& planned = {});
+/// The `vms` of each rule that names no VM.
+std::vector<std::string> unused_rules(const Pool& pool);
+
+}  // namespace actors

@@ -1,0 +1,52 @@
+// The operator's rules, each with the VMs that it is about. A rule comes from conf.yaml, or from a
+// label in a VM's definition, such as `apart=db` (docs/by-hand.md).
+//
+// Matching names is slow. So it is done when a VM or a rule changes, and not for each plan.
+#pragma once
+
+#include "actors/settings.h"
+
+namespace actors {
+
+/// Labels about one VM alone. They need no list of other VMs.
+inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
+
+/// None: the label has no meaning of its own.
+std::optional<VmRule> rule_of(const std::string& label);
+
+class RuleGroups {
+ public:
+  struct Group {
+    VmRule rule;
+    bool from_label = false;  ///< then the group ends with its last VM
+    std::vector<VmId> vms{};  ///< sorted
+
+    bool has(const VmId& vm) const;
+    template <class Archive, class Self>
+    static void fields(Archive& archive, Self& self) {
+      archive("rule", self.rule)("from_label", self.from_label)("vms", self.vms);
+    }
+  };
+
+  /// Replaces the rules of conf.yaml. They have no VMs until you call set() for each VM.
+  void use(const std::vector<VmRule>& rules);
+  /// Puts the VM into the groups that match, and takes it out of all others.
+  void set(const VmId& vm, const std::string& name, const std::vector<std::string>& labels);
+  void remove(const VmId& vm);
+  /// The rules of conf.yaml come first.
+  const std::vector<Group>& all() const { return groups_; }
+
+  template <class Archive, class Self>
+  static void fields(Archive& archive, Self& self) {
+    archive("groups", self.groups_);
+  }
+
+ private:
+  void join(const VmId& vm, const VmRule& rule_of_label);
+  void leave_all(const VmId& vm);
+  void drop_unused_labels();
+
+  std::vector<Group> groups_;
+};
+
+}  // namespace actors
