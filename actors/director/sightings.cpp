@@ -150,7 +150,7 @@ void Sightings::seek(const VmId& vm) {
 // not enough to detect this: it forgets an arrival when somebody pauses the VM, and does not show a
 // failure.
 void Sightings::place_whole(const Host& host, const ports::DomainLook& look) {
-  describe(look);
+  if (!pool_.migration_of(look.vm)) describe(look);  // else this may be a false copy
   note_left_over(host, look.vm);
   const bool moved = look.state == DomainState::running_migrated || pool_.kept.contains(look.vm);
   vms_.tell(look.vm, Placed{host.plan.name, host.terms.stay, moved});

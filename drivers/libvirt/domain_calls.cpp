@@ -88,7 +88,7 @@ std::optional<DomainLook> look(virDomainPtr domain) {
   out.state = to_state(state, reason);
   out.name = virDomainGetName(domain);
   out.vcpus = info.nrVirtCpu;
-  out.max_memory = {static_cast<std::int64_t>(info.maxMem)};
+  out.max_memory = {to_figure(info.maxMem)};
   if (out.state == DomainState::shut_off) {
     add_ending(domain, reason, out);
   } else {

@@ -75,10 +75,10 @@ std::int64_t number(const virTypedParameter& param) {
   switch (param.type) {
     case VIR_TYPED_PARAM_INT: return param.value.i;
     case VIR_TYPED_PARAM_UINT: return param.value.ui;
-    case VIR_TYPED_PARAM_LLONG: return param.value.l;
+    case VIR_TYPED_PARAM_LLONG:
+      return std::clamp<std::int64_t>(param.value.l, -1, actors::kMostAmount);
     case VIR_TYPED_PARAM_ULLONG:
-      return std::in_range<std::int64_t>(param.value.ul) ? static_cast<std::int64_t>(param.value.ul)
-                                                         : -1;
+      return param.value.ul <= actors::kMostAmount ? static_cast<std::int64_t>(param.value.ul) : -1;
     default: return -1;
   }
 }
@@ -91,6 +91,10 @@ std::int64_t find(const virTypedParameter* params, int count, std::string_view f
 }
 
 }  // namespace
+
+std::int64_t to_figure(unsigned long long value) {
+  return static_cast<std::int64_t>(std::min(value, 1ULL << 36U));
+}
 
 std::optional<News> to_news(int event, int detail) {
   switch (event) {

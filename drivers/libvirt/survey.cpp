@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "drivers/libvirt/domain_calls.h"
+#include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "drivers/xml/domain_xml.h"
 
@@ -37,15 +38,14 @@ std::vector<FreePages> free_pages(const Conn& conn, const std::vector<Kib>& size
                                       -1, 1, counts.data(), 0);  // -1: sum of all NUMA cells
   std::vector<FreePages> out;
   for (std::size_t i = 0; i < sizes.size(); ++i)
-    out.push_back({sizes[i], got < 0 ? 0 : static_cast<std::int64_t>(counts[i])});
+    out.push_back({sizes[i], got < 0 ? 0 : to_figure(counts[i])});
   return out;
 }
 
 void read_memory(const Conn& conn, HostOffers& into) {
   virNodeInfo info{};
-  if (virNodeGetInfo(conn.get(), &info) == 0)
-    into.memory = {static_cast<std::int64_t>(info.memory)};
-  into.free = {static_cast<std::int64_t>(virNodeGetFreeMemory(conn.get()) / 1024)};
+  if (virNodeGetInfo(conn.get(), &info) == 0) into.memory = {to_figure(info.memory)};
+  into.free = {to_figure(virNodeGetFreeMemory(conn.get()) / 1024)};
 }
 
 void read_defined(const Conn& conn, HostOffers& into) {
@@ -64,10 +64,8 @@ void read_defined(const Conn& conn, HostOffers& into) {
 HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) {
   HostOffers out;
   unsigned long version = 0;
-  if (virConnectGetLibVersion(conn.get(), &version) == 0)
-    out.libvirt_version = static_cast<std::int64_t>(version);
-  if (virConnectGetVersion(conn.get(), &version) == 0)
-    out.qemu_version = static_cast<std::int64_t>(version);
+  if (virConnectGetLibVersion(conn.get(), &version) == 0) out.libvirt_version = to_figure(version);
+  if (virConnectGetVersion(conn.get(), &version) == 0) out.qemu_version = to_figure(version);
   out.uuid = capabilities.uuid;
   out.guests = capabilities.guests;
   out.huge_pages = free_pages(conn, capabilities.huge_page_sizes);

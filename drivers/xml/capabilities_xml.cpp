@@ -16,7 +16,9 @@ using pugi::xml_node;
 
 constexpr int kUsualPageKib = 4;
 
-// Those of the architecture, and where an accelerator has machines of its own, these.
+// A real host needs about 100 KB for all architectures of QEMU.
+constexpr std::size_t kMostGuestBytes = 512 << 10, kMostPageSizes = 16;
+
 std::vector<std::string> machines_of(const xml_node& node) {
   std::set<std::string> out;
   for (const xml_node& machine : node.children("machine")) {
@@ -26,12 +28,30 @@ std::vector<std::string> machines_of(const xml_node& node) {
   return {out.begin(), out.end()};
 }
 
-void read_guest(const xml_node& arch, std::vector<GuestKind>& into) {
-  for (const xml_node& domain : arch.children("domain")) {
-    const auto own = machines_of(domain);
-    into.push_back({domain.attribute("type").as_string(), arch.attribute("name").as_string(),
-                    own.empty() ? machines_of(arch) : own});
+std::size_t bytes_of(const GuestKind& guest) {
+  std::size_t bytes = sizeof(guest) + guest.virt.size() + guest.arch.size();
+  for (const std::string& machine : guest.machines)
+    bytes += sizeof(std::string) + machine.size();
+  return bytes;
+}
+
+// An accelerator without machines of its own gets a copy of those of its architecture. So a short
+// text could fill the memory, and the result needs a limit.
+std::vector<GuestKind> guests_of(const xml_node& capabilities) {
+  std::vector<GuestKind> out;
+  std::size_t bytes = 0;
+  for (const xml_node& guest : capabilities.children("guest")) {
+    const xml_node arch = guest.child("arch");
+    const auto common = machines_of(arch);
+    for (const xml_node& domain : arch.children("domain")) {
+      const auto own = machines_of(domain);
+      GuestKind kind{domain.attribute("type").as_string(), arch.attribute("name").as_string(),
+                     own.empty() ? common : own};
+      if ((bytes += bytes_of(kind)) > kMostGuestBytes) return out;
+      out.push_back(std::move(kind));
+    }
   }
+  return out;
 }
 
 // Its page sizes and its microcode are in it too, and tell nothing of what guests see.
@@ -56,10 +76,9 @@ std::optional<Capabilities> read_capabilities(std::string_view xml) {
     if (const int size = pages.attribute("size").as_int(); size > kUsualPageKib)
       out.huge_page_sizes.push_back({size});
   std::ranges::sort(out.huge_page_sizes);
+  out.huge_page_sizes.resize(std::min(out.huge_page_sizes.size(), kMostPageSizes));
   out.cpu = cpu_of(host.child("cpu"));
-  for (const xml_node& guest : document.child("capabilities").children("guest"))
-    for (const xml_node& arch : guest.children("arch"))
-      read_guest(arch, out.guests);
+  out.guests = guests_of(document.child("capabilities"));
   return out;
 }
 

@@ -137,3 +137,10 @@ TEST_CASE("libvirt: a completed job: statistics of migrations only, -1 where not
   CHECK(stats->dirty_pages_s == -1);
   CHECK(stats->passes == -1);
 }
+
+TEST_CASE("libvirt: an absurd size stays positive, and the sum of a host's VMs fits the journal") {
+  using drivers::libvirt::to_figure;
+  CHECK(to_figure(2'097'152) == 2'097'152);
+  CHECK(to_figure(~0ULL) > 0);
+  CHECK(to_figure(~0ULL) * 4'096 <= actors::kMostAmount);
+}

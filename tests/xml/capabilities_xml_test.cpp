@@ -51,3 +51,14 @@ TEST_CASE("capabilities: garbage: nothing") {
   CHECK_FALSE(read_capabilities("<capabilities>"));
   CHECK_FALSE(read_capabilities("<domain/>"));
 }
+
+TEST_CASE("capabilities: thousands of machines for thousands of accelerators: the list is cut") {
+  std::string text = "<capabilities><host/><guest><arch name='x86_64'>";
+  for (int n = 0; n < 2'000; ++n)
+    text += "<machine>m" + std::to_string(n) + "</machine><domain type='kvm'/>";
+  const auto read = read_capabilities(text + "</arch></guest></capabilities>");
+  REQUIRE(read);
+  REQUIRE_FALSE(read->guests.empty());
+  CHECK(read->guests.size() < 10);
+  CHECK(read->guests.front().machines.size() == 2'000);
+}
