@@ -106,6 +106,15 @@ void Director::take(const input::Leading& event) {
     links_.ask_hello(host);
 }
 
+// A hello can close the link. Migrations then miss the events of this host.
+void Director::take(const input::Hello& event) {
+  const Host* host = stage_.pool.find(event.host);
+  const bool was_linked = host && host->linked;
+  links_.take(event);
+  guard_.said_hello(event.host);
+  if (was_linked && !host->linked) migrations_.unlinked(event.host);
+}
+
 void Director::meet(Host& host) {
   readiness_.sync_record(host);
   links_.ask_hello(host);

@@ -42,10 +42,7 @@ class Director {
   // Gives each input to the part that handles it.
   void take(const input::Stats& event) { samples_.take(event); }
   void take(const input::Deleted& event) { samples_.take(event); }
-  void take(const input::Hello& event) {
-    links_.take(event);
-    guard_.said_hello(event.host);
-  }
+  void take(const input::Hello& event);
   void take(const input::AgentReply& event) {
     event.reply.vm ? migrations_.take(event) : hosts_.take(event);
   }

@@ -98,6 +98,16 @@ void Links::refuse(Host& host, Host& twin) {
   const Reason why{.code = ReasonCode::same_machine, .about = twin.plan.name.text};
   if (!host.said || host.said->code != why.code) stage_.say_of(host, why);
   host.said = why;
+  doubt_hello(twin);
+}
+
+// The last hello of a sleeping host says `down`. Otherwise the agent of another machine may have
+// written it. A host without a hello is woken, and then its own agent writes a new one.
+void Links::doubt_hello(Host& host) {
+  const bool up = host.hello && host.hello->state == ports::AgentState::up;
+  if (!up || host.actor.state() != HostState::asleep) return;
+  close(host);
+  host.hello.reset();
 }
 
 // Two agents with the same boot id run on the same machine. A sleep does not change the boot id.
@@ -128,13 +138,13 @@ void Links::note_boot(Host& host, const ports::HostHello& hello) {
 // Closes the connection to a sleeping host, because calls to it would only hang.
 void Links::went_down(Host& host) {
   close(host);
-  host.linked = host.known = false;
   host.met = true;
-  stage_.touch(host);
 }
 
 void Links::close(Host& host) {
   if (!std::exchange(host.link_uri, {}).empty()) stage_.ask(effect::CloseLink{host.plan.name});
+  host.linked = host.known = false;
+  stage_.touch(host);
 }
 
 void Links::list_again(Host& host) {

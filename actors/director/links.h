@@ -31,6 +31,7 @@ class Links {
 
  private:
   Host* same_boot(const Host& host, const ports::HostHello& hello) const;
+  void doubt_hello(Host& host);
   void note_duties(Host& host);
   void note_boot(Host& host, const ports::HostHello& hello);
 

@@ -132,7 +132,7 @@ void Moves::follow(const Say& say) {
 
 // If nothing is wrong with the host any more, the next problem is reported again.
 void Moves::forget_said(Host& host) const {
-  const bool wrong = pool_.overloaded(host) || host.record.in_maintenance();
+  const bool wrong = pool_.overloaded(host) || host.record.in_maintenance() || !host.linked;
   if (!wrong && !told_.contains(host.plan.name)) host.said.reset();
 }
 

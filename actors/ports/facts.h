@@ -70,6 +70,10 @@ inline std::string in_uri(const std::string& address) {
   return address.find(':') == address.npos ? address : '[' + address + ']';
 }
 
+/// An agent repeats its hello after this number of samples, because an agent that was started with
+/// the wrong name may have replaced it.
+inline constexpr std::int64_t kHelloEvery = 30;
+
 /// The hash `host:H`. An agent writes it at its start, after each resume, and whenever the
 /// inventory changes.
 struct HostHello {

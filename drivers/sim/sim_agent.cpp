@@ -33,7 +33,7 @@ void SimAgent::start() {
   if (!model().asleep) begin_samples();
 }
 
-// A new process of the agent knows no earlier order. It reads the epoch from the host's hash. An
+// A new process of the agent knows no earlier order. It reads the epoch from the last orders. An
 // agent that hung reports afterwards what has changed.
 void SimAgent::check() {
   follow_name();
@@ -62,7 +62,7 @@ void SimAgent::end() {
   told_to_sleep_.reset();
 }
 
-// After a boot, the agent remembers only the epoch, which is in the host's hash.
+// After a boot, the agent remembers only the epoch, which is in the last orders.
 void SimAgent::booted() {
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
@@ -104,7 +104,7 @@ void SimAgent::put_hello() {
                   .capacity = model().capacity,
                   .cores = model().cores,
                   .memory = model().memory,
-                  .address = model().plan.name.text,
+                  .address = name().text,  // as if conf.yaml had a libvirt_uri for each host
                   .migration_address = {},
                   .version = "sim",
                   .epoch = gate_.epoch(),

@@ -462,3 +462,30 @@ TEST_CASE("hands: a host claims the boot of one that sleeps: the sleeping one ke
   world.run(100ms);
   CHECK(world.count("wh1", ReasonCode::same_machine) == 1);
 }
+
+TEST_CASE("hands: an agent has the name of another host for a while: both hosts are used again") {
+  World world = quiet_world(1, 2);
+  world.come_up("wh2");
+  world.add("c", "wh2", 100);
+  REQUIRE(world.run_until([&] { return world.parked("c"); }));
+  world.fail("wh1", FaultKind::agent_renamed);
+  world.run(3min);
+  CHECK(world.count("wh2", ReasonCode::same_machine) >= 1);
+  CHECK(world.migrations().empty());
+  world.mend("wh1", FaultKind::agent_renamed);
+  world.run(2min);
+  world.stop("c");
+  world.run(1s);
+  CHECK(world.vm_state("c") == VmState::gone);
+  CHECK(world.state("wh1") == HostState::awake);
+}
+
+TEST_CASE("hands: a host whose hello names the boot of another host does not count as linked") {
+  World world = quiet_world(1);
+  ports::HostHello claim = *world.seen("wh1").hello;
+  claim.boot = world.seen("s1").hello->boot;
+  world.give(input::Hello{{"wh1"}, claim});
+  world.run(4s);
+  CHECK(world.state("wh1") == HostState::silent);
+  CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 61s));
+}
