@@ -8,7 +8,6 @@
 #include "actors/ports/text.h"
 #include "drivers/agent/host_facts.h"
 #include "drivers/agent/incoming.h"
-#include "drivers/redis/text.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {
@@ -48,9 +47,10 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
       sampling_(loop, settings_, libvirt_,
                 {[this](HostSample sample) { have_sample(std::move(sample)); },
                  [this](const DomainList& domains) { have_domains(domains); }}),
-      redis_(loop, endpoint, {[this] { redis_up(); }, [this](const auto&) { outbox_.down(); }}),
+      redis_(loop, endpoint, {[this] { open_outbox(); }, [this](const auto&) { outbox_.down(); }}),
       orders_(loop, endpoint, keys_.orders(settings_.host),
-              {[this] {
+              {[this](std::int64_t epoch) {
+                 gate_.heard(epoch);
                  orders_heard_ = true;
                  open_outbox();
                },
@@ -69,29 +69,9 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
 
 // ---- Redis is connected
 
-void Agent::redis_up() {
-  redis_.command({"HMGET", keys_.host(settings_.host), "epoch", "boot", "revision"},
-                 [this](const auto& before) { heard_own_hash(before); });
-}
-
-// Reads what an earlier agent of this host wrote, so that the epoch does not fall after our
-// restart.
-void Agent::heard_own_hash(const Result<redis::Value>& before) {
-  if (!before.ok() && before.error().code != reactor::Errc::refused) return;  // disconnected
-  if (before.ok() && before.value().items.size() == 3) {
-    const std::vector<redis::Value>& fields = before.value().items;
-    gate_.heard(redis::parse_amount(fields[0].text).value_or(0));
-    const bool same_boot = fields[1].text == hello_.boot.text;
-    const std::int64_t revision = redis::parse_amount(fields[2].text).value_or(0);
-    if (same_boot) hello_.revision = std::max(hello_.revision, revision);
-  }
-  hash_read_ = true;
-  open_outbox();
-}
-
 // The agent writes its hash after each connect, because Redis may have lost it.
 void Agent::open_outbox() {
-  if (!orders_heard_ || !hash_read_ || !redis_.up()) return;
+  if (!orders_heard_ || !redis_.up()) return;
   if (watch_.known()) put_hello();
   outbox_.up();
 }
@@ -132,6 +112,7 @@ void Agent::have_sample(HostSample sample) {
   sample.host = hello_.host;
   sample.boot = hello_.boot;
   sample.revision = hello_.revision;
+  if (sample.seq % actors::ports::kHelloEvery == 0) outbox_.put_hello(write_hello(keys_, hello_));
   outbox_.put_sample(write_sample(keys_, sample));
   notice_foreign_sleep();
 }
@@ -280,7 +261,7 @@ void Agent::act(const ComeUp& action) {
 // outbox opens again when the new end of the orders is known.
 void Agent::begin_after_sleep() {
   slept_so_far_ = boottime() - steady_time();
-  orders_heard_ = hash_read_ = false;
+  orders_heard_ = false;
   outbox_.down();
   redis_.drop("the host slept");
   orders_.begin_anew();

@@ -34,8 +34,6 @@ class Agent {
   void end(std::function<void()> ended);
 
  private:
-  void redis_up();
-  void heard_own_hash(const reactor::Result<redis::Value>& before);
   void open_outbox();
 
   void look_at_inventory();
@@ -68,7 +66,7 @@ class Agent {
   const AgentSettings settings_;
   const redis::Keys keys_;
   actors::ports::HostHello hello_;
-  bool orders_heard_ = false, hash_read_ = false, ending_ = false;
+  bool orders_heard_ = false, ending_ = false;
   std::optional<reactor::Duration> after_hand_;  ///< from the last order to sleep
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 

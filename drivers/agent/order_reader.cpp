@@ -2,6 +2,7 @@
 
 #include <spdlog/spdlog.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "drivers/agent/files.h"
@@ -16,6 +17,16 @@ using redis::Value;
 
 constexpr Duration kBlock{1'000}, kPauseAfterRefusal{1'000};
 constexpr auto kAtOnce = "16";
+
+std::int64_t highest_epoch(const Value& entries) {
+  std::int64_t out = 0;
+  for (const Value& entry : entries.items) {
+    if (entry.items.size() != 2) continue;
+    if (const auto order = redis::decode_order(entry.items[1]); order.ok())
+      out = std::max(out, order.value().epoch);
+  }
+  return out;
+}
 
 }  // namespace
 
@@ -59,7 +70,7 @@ void OrderReader::failed(const reactor::Error& error) {
 
 void OrderReader::find_end() {
   ++run_;
-  command({"XREVRANGE", stream_, "+", "-", "COUNT", "1"}, &OrderReader::found_end);
+  command({"XREVRANGE", stream_, "+", "-", "COUNT", kAtOnce}, &OrderReader::found_end);
 }
 
 // If the stream now ends before the last entry that we read, Redis has lost its data and the stream
@@ -69,7 +80,7 @@ void OrderReader::found_end(const Value& newest) {
   const actors::StreamId end{empty ? "0-0" : newest.items.front().items.front().text};
   const bool known = from_.has_value();
   if (!known || redis::as_numbers(end) < redis::as_numbers(*from_)) from_ = end;
-  if (!known) events_.listening();
+  if (!known) events_.listening(highest_epoch(newest));
   read();
 }
 

@@ -21,8 +21,9 @@ struct HeardOrder {
 };
 
 struct OrderEvents {
-  /// The end of the stream is known. No order that is given from now on will be missed.
-  std::function<void()> listening;
+  /// The end of the stream is known. No order that is given from now on will be missed. `epoch`
+  /// is the highest of the last orders, so that an agent does not forget it in a restart.
+  std::function<void(std::int64_t epoch)> listening;
   std::function<void(HeardOrder)> order;
 };
 

@@ -27,8 +27,8 @@ using reactor::Unit;
 constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kLongestName = 200;
 constexpr std::int64_t kMostGrowth = 96 << 20, kGrowthOfAHost = 4'096;  ///< bytes per second
-constexpr std::int64_t kManyClients = 500;  ///< in addition to four for each host
-constexpr std::size_t kClientsOfOne = 16;   ///< of one user, when there are too many
+constexpr std::int64_t kManyClients = 32;  ///< in addition to four for each host
+constexpr std::size_t kClientsOfOne = 16;  ///< of one user, when there are too many
 
 struct User {
   std::string name;
@@ -59,12 +59,13 @@ User newcomer(const ServerSettings& settings) {
 }
 
 // Selectors allow each command only on certain keys. With one common list, a host could replace its
-// stream `stats:H` by a hash, and the controller's read of all streams would fail.
+// stream `stats:H` by a hash, and the controller's read of all streams would fail. A host cannot
+// read what it writes. Otherwise it could keep Redis busy with copying a long text.
 User agent(const ServerSettings& settings, const HostId& host, const std::string& secret) {
   const Keys keys{settings.pool};
   return {agent_user(host),
           {"on", password_rule(secret), "-@all", "+auth", "+ping", "+time",
-           "(+hset +hmget ~" + keys.host(host) + ")",
+           "(+hset ~" + keys.host(host) + ")",
            "(+xread +xrange +xrevrange +xlen %R~" + keys.orders(host) + ")",
            "(+xadd %W~" + keys.stats(host) + " %W~" + keys.replies(host) + ")"}};
 }

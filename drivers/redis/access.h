@@ -50,9 +50,9 @@ void set_users(Connection& connection, const ServerSettings& settings,
 void set_listen(Connection& connection, const ServerSettings& settings,
                 actors::ports::Done<reactor::Unit> done);
 
-/// Call this each second. It closes connections without a password if there are very many
-/// connections, and limits how much Redis can grow until the next call. So no host can fill the
-/// machine's memory before the controller has found that host (trimmer.h).
+/// Call this each second. It closes the connections of each user who has too many, also of
+/// clients without a password. It limits how much Redis can grow until the next call. So no host
+/// can fill the machine's memory before the controller has found that host (trimmer.h).
 void keep_in_bounds(Connection& connection, const ServerSettings& settings);
 
 }  // namespace drivers::redis

@@ -135,6 +135,12 @@ void RedisStream::look_for_slow_hosts() {
     if (!log.ok()) return;
     for (const HostId& host : slow_hosts_.take(loop_.now(), log.value()))
       if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
+    const auto unknown = slow_hosts_.unknown();
+    if (unknown.empty()) return;
+    spdlog::warn("own redis-server: slow commands come from {}", *unknown.begin());
+    commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
+      if (clients.ok()) slow_hosts_.locate(clients.value().text);
+    });
   });
 }
 

@@ -1,7 +1,7 @@
 #include "drivers/redis/slow_hosts.h"
 
 #include <algorithm>
-#include <map>
+#include <sstream>
 
 namespace drivers::redis {
 
@@ -15,12 +15,25 @@ constexpr Duration kPeriod{10'000}, kMost{3'000};
 constexpr Duration kMostOfOne{2'000};  // the machine may have stopped during the command
 constexpr std::size_t kWords = 3, kAddress = 4, kFields = 5;
 
+std::string without_port(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
+}
+
+/// The hosts that are connected from each IP address.
+std::map<std::string, std::set<HostId>> hosts_by_ip(const std::string& clients) {
+  const std::string agent = "user=" + agent_user({});
+  std::map<std::string, std::set<HostId>> out;
+  std::istringstream words{clients};
+  for (std::string word, ip; words >> word;) {
+    if (word.starts_with("addr=")) ip = without_port(word.substr(word.find('=') + 1));
+    if (word.starts_with(agent)) out[ip].insert({word.substr(agent.size())});
+  }
+  return out;
+}
+
 }  // namespace
 
-// The controller uses the unix socket, which has no port. The same is so for commands of its
-// scripts.
 HostId SlowHosts::host_of(const Value& entry) const {
-  if (entry.items[kAddress].text.ends_with(":0")) return {};
   for (const Value& word : entry.items[kWords].items) {
     const bool is_cut = word.text.ends_with(" more bytes)");  // so it is no key
     if (is_cut || !word.text.starts_with(keys_.prefix())) continue;
@@ -39,8 +52,10 @@ std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
     if (entry.items.size() < kFields || entry.items[0].integer <= last) break;
     last_ = std::max(last_, entry.items[0].integer);
     const Duration took{entry.items[2].integer / 1'000};
-    if (HostId host = host_of(entry); !host.text.empty())
-      slow_.push_back({now, std::move(host), std::min(took, kMostOfOne)});
+    const std::string& address = entry.items[kAddress].text;
+    const bool own = address.ends_with(":0");  // the controller's unix socket, and its scripts
+    if (!own)
+      slow_.push_back({now, host_of(entry), without_port(address), std::min(took, kMostOfOne)});
   }
   while (!slow_.empty() && now - slow_.front().at > kPeriod)
     slow_.pop_front();
@@ -49,8 +64,25 @@ std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
     sums[slow.host] += slow.took;
   std::vector<HostId> out;
   for (const auto& [host, sum] : sums)
-    if (sum > kMost) out.push_back(host);
+    if (sum > kMost && !host.text.empty()) out.push_back(host);
   return out;
+}
+
+std::set<std::string> SlowHosts::unknown() const {
+  std::map<std::string, Duration> sums;
+  std::set<std::string> out;
+  for (const Slow& slow : slow_)
+    if (slow.host.text.empty() && (sums[slow.ip] += slow.took) > kMost) out.insert(slow.ip);
+  return out;
+}
+
+void SlowHosts::locate(const std::string& clients) {
+  const auto hosts = hosts_by_ip(clients);
+  for (Slow& slow : slow_) {
+    const auto there = hosts.find(slow.ip);
+    if (slow.host.text.empty() && there != hosts.end() && there->second.size() == 1)
+      slow.host = *there->second.begin();
+  }
 }
 
 }  // namespace drivers::redis

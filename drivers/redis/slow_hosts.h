@@ -2,6 +2,8 @@
 #pragma once
 
 #include <deque>
+#include <map>
+#include <set>
 #include <vector>
 
 #include "actors/ports/ids.h"
@@ -18,11 +20,17 @@ class SlowHosts {
   /// Takes the answer of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of the
   /// last 10 seconds.
   std::vector<actors::HostId> take(reactor::Instant now, const Value& log);
+  /// The IP addresses that kept Redis as busy with commands in which the log shows no key. The log
+  /// has only the first 32 words of a command. If there are any, call locate().
+  std::set<std::string> unknown() const;
+  /// Takes the answer of CLIENT LIST. An address belongs to a host if no other host uses it.
+  void locate(const std::string& clients);
 
  private:
   struct Slow {
     reactor::Instant at;
-    actors::HostId host;
+    actors::HostId host;  ///< empty: not known
+    std::string ip;
     reactor::Duration took;
   };
   actors::HostId host_of(const Value& entry) const;

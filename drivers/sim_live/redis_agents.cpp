@@ -12,7 +12,7 @@ class RedisAgents::Line {
         }),
         redis_(loop, endpoint, {[this] { open(); }, [this](const auto&) { outbox_.down(); }}),
         orders_(loop, endpoint, orders,
-                {[this] {
+                {[this](std::int64_t /*epoch*/) {
                    listening_ = true;
                    open();
                  },

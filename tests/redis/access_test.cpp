@@ -68,7 +68,6 @@ TEST_CASE("own server: an agent's user: its own hash, orders and streams, and no
   Connection h1{loop, state.agent("h1"), {}, 1};
   const std::vector<std::vector<std::string>> allowed{
       hset(keys, "h1"),
-      {"HMGET", keys.host({"h1"}), "epoch"},
       {"XREAD", "COUNT", "1", "STREAMS", keys.orders({"h1"}), "0"},
       {"XREVRANGE", keys.orders({"h1"}), "+", "-", "COUNT", "1"},
       xadd(keys.stats({"h1"}), 1'000, {{"v", "1"}}),
@@ -79,8 +78,8 @@ TEST_CASE("own server: an agent's user: its own hash, orders and streams, and no
     CHECK_MESSAGE(ask(loop, h1, words).ok(), words[0], " ", words.back());
   const std::vector<std::vector<std::string>> refused{
       hset(keys, "h2"),
-      {"HMGET", keys.host({"h2"}), "epoch"},
-      {"HGETALL", keys.host({"h1"})},  // a long hash would hold up Redis
+      {"HMGET", keys.host({"h1"}), "a", "a"},  // a long hash would hold up Redis
+      {"HGETALL", keys.host({"h1"})},
       hset(keys, "h1:x"),
       xadd(keys.stats({"h2"}), 1'000, {{"v", "1"}}),
       xadd(keys.stats({"h2"}), 0, {{"a", "b"}}),
