@@ -81,17 +81,25 @@ void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   host->to_start.try_emplace(vm, start);
   stage_.touch_use(*host);
   say(*host, vm, {.code = ReasonCode::start_asked});
-  ask_hosts(*host, vm, true);
+  wake_hosts_that_define(*host, vm);
 }
 
-// Somebody may start the VM on another host in the same moment, or may have done so just as that
-// host fell asleep. A host that sleeps during its maintenance cannot be asked.
-void VmCommands::ask_hosts(const Host& starts, const VmId& vm, bool wake) {
+// Somebody may have started the VM on another host just as that host fell asleep. A host that
+// sleeps during its maintenance cannot be asked.
+void VmCommands::wake_hosts_that_define(const Host& starts, const VmId& vm) {
+  for (auto& [id, host] : pool_.hosts)
+    if (&host != &starts && !host.linked && !host.record.in_maintenance() &&
+        host.record.is_shut_off(vm))
+      stage_.may_run(vm, host);
+}
+
+// `virsh create` and `virsh restore` need no definition on the host, and libvirt sends no event
+// until they have ended. So every host that answers is asked.
+void VmCommands::ask_hosts(const VmId& vm) {
   for (auto& [id, host] : pool_.hosts) {
-    const bool answers = host.linked || (wake && !host.record.in_maintenance());
-    if ((wake && &host == &starts) || !answers || !host.record.is_shut_off(vm)) continue;
+    if (!host.linked) continue;
     stage_.may_run(vm, host);
-    if (host.linked) stage_.ask(effect::LookAt{id, vm});
+    stage_.ask(effect::LookAt{id, vm});
   }
 }
 
@@ -119,7 +127,7 @@ void VmCommands::go_on(Host& host) {
 }
 
 // Somebody else may have started the VM since the operator asked, or removed its saved memory. So
-// the hosts are asked once more just before the start.
+// the hosts are asked just before the start.
 void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.record.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
   if (host.actor.state() != HostState::awake || !host.linked)
@@ -135,7 +143,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (start.step != StartStep::wanted && !fits) return wait_for_room(host, vm, start);
   if (start.step == StartStep::checked) return order(host, vm, start);
   start.step = StartStep::checked;
-  ask_hosts(host, vm, false);
+  ask_hosts(vm);
   stage_.touch_use(host);
 }
 

@@ -25,7 +25,8 @@ class VmCommands {
  private:
   void want(const HostId& on, const VmId& vm, const Start& start);
   /// `wake`: also wakes and asks sleeping hosts.
-  void ask_hosts(const Host& starts, const VmId& vm, bool wake);
+  void wake_hosts_that_define(const Host& starts, const VmId& vm);
+  void ask_hosts(const VmId& vm);
   void step(Host& host, const VmId& vm, Start& start);
   void wait_for_room(Host& host, const VmId& vm, Start& start);
   void order(const Host& host, const VmId& vm, Start& start);

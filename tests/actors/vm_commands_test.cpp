@@ -156,3 +156,15 @@ TEST_CASE("start: a faulty host that said goodbye and never had the VM does not 
   world.run(10s);
   CHECK(world.count("a", ReasonCode::start_done) == 1);
 }
+
+TEST_CASE("start: refused while somebody starts the VM on a host that has no definition of it") {
+  World world = small_hosts(2);
+  world.come_up("h2");
+  world.define("c", "h2");
+  world.run(5s);
+  world.sim().appear(world.host_at("h1"), world.vm_at("c"), ports::DomainState::paused_migrating);
+  world.give(input::StartAsked{vm_id("c"), {"h2"}});
+  world.run(5s);
+  CHECK(world.count("c", ReasonCode::not_started) == 1);
+  CHECK(world.acts(ports::DomainAct::start) == 0);
+}

@@ -110,6 +110,29 @@ class Places(ByHand):
         self.virsh("h2", "destroy", "vm0")
         self.wait(name="vm1", to="resting", after=self.vm1_is_busy())  # all others go on
 
+    def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
+        self.run_pool({**OWN, "power": {"never_sleep": self.lab.names}})
+        self.wait(actor="vm", name="vm0", to="resting")
+        self.virsh("h1", "destroy", "vm0")
+        self.wait(actor="vm", name="vm0", to="gone")
+        typed = self.types("h2", "create", self.slow_to_start("vm0"))
+        until(lambda: self.states("vm0").get("h2") == "paused", 30, "vm0 is starting up on h2")
+        self.refuses("h2 has a copy of it that is starting", "start", "vm0")
+        self.assertIsNone(typed.poll())
+        self.assertEqual(self.states("vm0")["h1"], "shut off")
+        self.virsh("h2", "destroy", "vm0")
+
+    def slow_to_start(self, vm):
+        """A file with its definition. QEMU waits until somebody connects to a socket, and nobody does."""
+        definition = self.virsh("h1", "dumpxml", vm).replace("</domain>", """
+            <commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'>
+              <arg value='-chardev'/><arg value='socket,id=waits,path=/run/waits,server=on,wait=on'/>
+            </commandline></domain>""")
+        path = f"{self.lab.scratch}/{vm}.xml"
+        with open(path, "w", encoding="utf-8") as file:
+            file.write(definition)
+        return path
+
     def vm1_is_busy(self):
         mark = self.tail.mark()
         self.lab.load("vm1", BUSY)
