@@ -319,7 +319,7 @@ void Migrations::close_definition(const Migration& migration) {
   const bool meant = ended || migration.may_be_meant();
   const auto stage = meant ? KeptStage::vanished : KeptStage::lost;
   const ports::KeptMove move = kept_of(plan, stage);
-  pool_.kept[plan.vm] = {move};
+  pool_.kept[plan.vm] = {.move = move, .told = true};
   if (!dry) stage_.ask(effect::MarkDefinition{plan.id, move});
 }
 

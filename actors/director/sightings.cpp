@@ -246,9 +246,12 @@ void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
               host.plan.name.text});
 }
 
+// If an earlier controller reported the loss, nobody can read its lines on the tail any more.
 bool Sightings::is_alone(const VmId& vm, const Part& part) const {
-  return is_part(part.state) && !pool_.kept.contains(vm) && !pool_.migration_of(vm) &&
-         !ends_of(pool_, vm);
+  const auto kept = pool_.kept.find(vm);
+  const bool explained =
+      kept != pool_.kept.end() && (kept->second.told || !is_over(kept->second.move.stage));
+  return is_part(part.state) && !explained && !pool_.migration_of(vm) && !ends_of(pool_, vm);
 }
 
 // If someone else migrates the VM later, we update its place when that migration ends. A migration

@@ -108,7 +108,8 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) 
   using enum HostState;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())
     return known->second.actor.host();
-  if (const auto kept = pool.kept.find(vm); kept != pool.kept.end() && kept->second.told)
+  const auto kept = pool.kept.find(vm);
+  if (kept != pool.kept.end() && kept->second.told && !is_over(kept->second.move.stage))
     return kept->second.move.target;
   for (const auto& [id, host] : pool.hosts) {
     const HostState state = host.actor.state();
@@ -140,6 +141,11 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on) {
            commands_for(
                ReasonCode::part_left_over,
                {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_run = here->second.run});
+  if (here != host.passing.end() && is_part(here->second.state))
+    return name +
+           " has a copy of it that is starting, migrating or incomplete; type `virsh domstate "
+           "--reason " +
+           vm.text() + "` there";
   if (host.record.in_maintenance() && lists(host, vm))
     return "it ran on " + name + " when that host last reported; if " + name +
            " is off, type `virsh start` on another host";

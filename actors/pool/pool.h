@@ -91,7 +91,7 @@ struct Part {
 /// A migration of an earlier controller that is still saved in Redis and not followed yet.
 struct Kept {
   ports::KeptMove move;
-  bool told = false;  ///< the tail reported that it cannot be followed
+  bool told = false;  ///< this controller reported that it is over, or cannot be followed
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("move", self.move)("told", self.told);

@@ -548,3 +548,14 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).record.last_end(kVm));
   life.check_replays();
 }
+
+TEST_CASE(
+    "director: an earlier controller reported a loss, and the remains are still there: told") {
+  Life life;
+  life.there = {{kSource, shut_off}, {kTarget, running_postcopy_failed}};
+  life.meet_all();
+  life.read(KeptStage::lost);
+  life.run(6min);
+  CHECK(life.said(ReasonCode::other_end_missing) == 1);
+  CHECK(life.destroyed + life.starts == 0);
+}
