@@ -13,6 +13,19 @@ namespace actors {
 using enum ReasonCode;
 using reactor::Instant;
 
+namespace {
+
+// A VM that runs twice is `unmanaged`. Afterwards it may stay so for one of these reasons.
+bool runs_once(const Change& change) {
+  constexpr std::array kOthers{excluded,        owner_at_work, paused_by_owner,
+                               broken_by_owner, unmovable,     no_host_can_take};
+  const auto unmanaged = name_of(VmState::unmanaged);
+  return change.from == unmanaged &&
+         (change.to != unmanaged || std::ranges::count(kOthers, change.reason.code) > 0);
+}
+
+}  // namespace
+
 std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
                               const std::vector<Change>& changes) {
   for (const Change& change : changes)
@@ -72,6 +85,8 @@ void Alerts::take_vm(Instant now, const Change& change) {
   }
   if (is_gone && code == lost) raise(AlertKind::lost, change, now, now);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
+  if (code == runs_on_both) raise(AlertKind::twice, change, now, now);
+  if (runs_once(change)) clear(AlertKind::twice, change.id, change.reason);
   if (code == ping_pong) raise(AlertKind::ping_pong, change, now, now);
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }

@@ -2,13 +2,7 @@
 // ends.
 //
 // It gets the changes of each turn. Its alerts are effects of that turn, so the journal shows them.
-// An alert is sent when it begins, again after each `alert.every`, and when it
-// ends:
-//   stranded   a VM's postcopy broke                      until it is no longer stranded
-//   lost       nothing can save a VM                      until its UUID runs again, or `lost_for`
-//   faulty     a host does not wake or sleep as told      until it is awake, or goes to sleep
-//   held       the pool is blind or held for `held_after` until it leads again
-//   ping_pong  a VM goes out and back too often           until it has calmed down, or is gone
+// docs/alerts.md says when each alert begins and ends.
 #pragma once
 
 #include "actors/director/change.h"
@@ -16,9 +10,9 @@
 
 namespace actors {
 
-enum class AlertKind { stranded, lost, faulty, held, ping_pong };
+enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong };
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv, "lost"sv, "faulty"sv, "held"sv, "ping_pong"sv};
+  return std::array{"stranded"sv, "lost"sv, "twice"sv, "faulty"sv, "held"sv, "ping_pong"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

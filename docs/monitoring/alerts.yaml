@@ -31,6 +31,11 @@ groups:
         annotations:
           summary: VM {{ $labels.name }} was lost during a migration. docs/failures.md says how to start it again.
 
+      - alert: NemuriVmRunsTwice
+        expr: nemuri_alert{alert="twice"}
+        annotations:
+          summary: VM {{ $labels.name }} runs on two hosts, which can destroy its disk. `nemuri tail --vm {{ $labels.id }}` names them.
+
       - alert: NemuriVmsWaitForCpu
         expr: nemuri_host_cpu_wait_cores > 0.1 * nemuri_host_cpu_capacity_cores
         for: 15m

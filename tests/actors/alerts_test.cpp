@@ -192,3 +192,14 @@ TEST_CASE("alerts: as JSON on one line") {
         R"("text":"a check of h2 shows",)"
         R"("reason":{"code":"looked","values":[],"about":"h2","detail":""}})");
 }
+
+TEST_CASE("alerts: a VM runs twice: told until one copy is gone, even if the other is paused") {
+  for (const Change& end : {vm("unmanaged", "unknown", ReasonCode::movable_again),
+                            vm("unmanaged", "unmanaged", ReasonCode::paused_by_owner)}) {
+    People people;
+    CHECK(people.hear({vm("resting", "unmanaged", ReasonCode::runs_on_both)}) ==
+          Told{"twice raised 1"});
+    CHECK(people.after(1s, {vm("unmanaged", "unmanaged", ReasonCode::not_started)}).empty());
+    CHECK(people.after(1s, {end}) == Told{"twice cleared 1"});
+  }
+}
