@@ -98,6 +98,7 @@ enum class ReasonCode {
   memory_short,
   host_drained,
   load_fell,
+  drain_useless,
   held,
   cooling_down,
   flapping,

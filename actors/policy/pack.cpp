@@ -6,6 +6,7 @@
 #include "actors/policy/places.h"
 #include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
+#include "actors/ports/text.h"
 
 namespace actors {
 
@@ -18,6 +19,7 @@ constexpr std::int64_t kOnAveragePct = 80;  // over the window: this is no short
 constexpr std::size_t kMostTries = 7;       // to empty a host, or to find a VM that can leave
 constexpr std::size_t kDrainsShare = 10;    // one host in ten is emptied at a time,
 constexpr std::size_t kDrainsLeast = 2;     // but at least two
+constexpr Duration kWaitEachVm{15'000};     // waiting for this time costs less than a migration
 
 // A host with a single VM is never full: the VM would need as much elsewhere.
 bool is_full(const Pool& pool, const Host& host) {
@@ -26,6 +28,29 @@ bool is_full(const Pool& pool, const Host& host) {
                     pool.load_pct(host).value_or(0) >= kOnAveragePct;
   return host.order && host.actor.state() == HostState::awake && host.use.residents.size() > 1 &&
          (busy || pool.short_of_memory(host));
+}
+
+// VMs also leave for a maintenance, for a rule, or to make room. These moves go on in any case.
+bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
+  const auto has_it = [&](const RuleGroups::Group& group) { return group.has(vm); };
+  return pool.vms.at(vm).actor.motive() == Motive::drain && !host.record.in_maintenance() &&
+         host.to_start.empty() && std::ranges::none_of(pool.rules.all(), has_it);
+}
+
+// Calls off the queued moves of a drain if another VM can no longer leave the host, for example
+// because its owner has paused it.
+void call_off_drains(const Pool& pool, std::vector<Proposal>& out) {
+  for (const VmId& vm : pool.in_state(VmState::asking)) {
+    const Host& host = pool.hosts.at(pool.vms.at(vm).actor.host());
+    const auto stays = std::ranges::find_if(host.use.residents, [&](const VmId& other) {
+      return pool.in_state(VmState::unmanaged).contains(other);
+    });
+    if (stays == host.use.residents.end() || !leaves_only_to_save(pool, vm, host)) continue;
+    out.emplace_back(Stay{vm,
+                          {.code = ReasonCode::drain_useless,
+                           .about = host.plan.name.text,
+                           .detail = as_name(pool.name_of_vm(*stays))}});
+  }
 }
 
 /// The work of one plan() call.
@@ -134,10 +159,9 @@ class Packer {
   // Empties hosts whose VMs all fit on other hosts in use. The hosts with the least memory to copy
   // come first.
   void drain() {
-    const std::vector<const Host*> hosts = by_memory();
     const std::size_t most = std::max(awake() / kDrainsShare, kDrainsLeast);
     std::size_t left = most - std::min(draining().size(), most), tries = kMostTries;
-    for (const Host* host : hosts)
+    for (const Host* host : by_memory())
       if (left > 0 && tries > 0 && all_may_leave(*host)) --(empty(*host) ? left : tries);
   }
 
@@ -196,10 +220,25 @@ class Packer {
     const Reason why{.code = ReasonCode::host_drained, .about = host.plan.name.text};
     for (const VmId& vm : largest_first(host)) {
       const Host* to = rooms_.place(vm, Partners::follow);
-      if (!to || !rooms_.of(*to).is_in_use()) return false;
+      if (!to || !rooms_.of(*to).is_in_use() || is_better_to_empty(*to, host)) return false;
       move(vm, host, *to, Motive::drain, why);
     }
     return true;
+  }
+
+  // A few VMs have just left `host` for `small`, for example in a short overload. They can return
+  // soon, so all the other VMs should not follow them.
+  bool is_better_to_empty(const Host& small, const Host& host) const {
+    const std::int64_t more = std::ssize(host.use.residents) - std::ssize(small.use.residents);
+    if (more < 2 || !small.plan.may_sleep || small.use.memory >= host.use.memory) return false;
+    const auto free_at = [&](const VmId& vm) {
+      const VmActor& actor = pool_.vms.at(vm).actor;
+      return actor.state() == VmState::resting ? actor.free_at() : Instant::max();
+    };
+    Instant ready = drain_pays_at(pool_, small);
+    for (const VmId& vm : small.use.residents)
+      ready = std::max(ready, free_at(vm));
+    return ready > now_ && ready <= now_ + kWaitEachVm * more;
   }
 
   // The largest VM comes first, because it is the hardest to place.
@@ -229,6 +268,7 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
   std::vector<Proposal> stays = needless_moves(pool, kOnAveragePct);
+  if (scope.rooms) call_off_drains(pool, stays);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);
 }

@@ -290,3 +290,30 @@ TEST_CASE(
   CHECK(move.to == kSecond);
   CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
 }
+
+TEST_CASE("pack: many VMs do not follow one that has just left them; it returns after its hold") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.add(kFirst);
+  for (const char* name : {"a", "b", "c", "d", "e"})
+    bench.vm(name, kFirst, 50);
+  bench.tell("a", Placed{kSecond, bench.add(kSecond).terms.stay});
+  CHECK(bench.plan(kNow + 1s).empty());
+  CHECK(only<Move>(bench.plan(kNow + 30s)).vm == vm_id("a"));
+  bench.tell("a", Movable{Reason{.code = ReasonCode::excluded}});
+  CHECK(bench.plan(kNow + 1s).size() == 4);
+}
+
+TEST_CASE(
+    "pack: a VM is paused while its host is emptied: the queued VMs stay, unless they must go") {
+  Bench bench{std::make_unique<Pack>()};
+  Host& host = bench.add(kFirst);
+  bench.add(kSecond);
+  bench.vm("a", kFirst, 50);
+  bench.vm("b", kFirst, 50);
+  bench.tell("a", Queued{kSecond, Motive::drain, {}});
+  CHECK(bench.plan().empty());
+  bench.tell("b", Movable{Reason{.code = ReasonCode::paused_by_owner}});
+  CHECK(only<Stay>(bench.plan()).vm == vm_id("a"));
+  host.record.maintain(true, {});
+  CHECK(bench.plan().empty());
+}
