@@ -133,6 +133,8 @@ nemuri_library(commands tools/commands doctor drivers_config drivers_redis drive
 
 add_executable(nemuri main.cpp)
 target_link_libraries(nemuri PRIVATE commands)
+# The linker takes the first copy of each inline function. So the objects with -O2 come first.
+target_sources(nemuri PRIVATE $<TARGET_OBJECTS:actors> $<TARGET_OBJECTS:drivers_sim>)
 compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
