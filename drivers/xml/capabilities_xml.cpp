@@ -54,12 +54,15 @@ std::vector<GuestKind> guests_of(const xml_node& capabilities) {
   return out;
 }
 
-// Its page sizes and its microcode are in it too, and tell nothing of what guests see.
-std::string cpu_of(xml_node cpu) {
-  while (cpu.remove_child("pages")) {
-  }
-  cpu.remove_child("microcode");
-  return cpu.child("model") ? text_of(cpu) : std::string{};
+// Page sizes and microcode say nothing about what guests see, so they are left out. They are not
+// removed from the tree, because pugixml does this by recursion, and a host chooses the depth.
+std::string cpu_of(const xml_node& cpu) {
+  if (!cpu.child("model")) return {};
+  std::string out = "<cpu>";
+  for (const xml_node& part : cpu.children())
+    if (const std::string_view name = part.name(); name != "pages" && name != "microcode")
+      out += text_of(part);
+  return out + "</cpu>";
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <iterator>
+#include <map>
 #include <pugixml.hpp>
 #include <sstream>
 
@@ -141,6 +142,23 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
   }
 }
 
+// The controller keeps these lists for each VM, and a host can show thousands of VMs. One tie of
+// each kind is enough to keep a VM from moving.
+void keep_short(VmNeeds& needs) {
+  constexpr std::size_t kMostFileBytes = 16 << 10, kMostOfAKind = 4, kMostSizes = 16,
+                        kMostLabels = 64;
+  std::size_t bytes = 0;
+  const auto cut = std::erase_if(needs.files, [&](const std::string& file) {
+    return (bytes += sizeof(std::string) + file.size()) > kMostFileBytes;
+  });
+  if (cut > 0) needs.ties.push_back(tie(TieKind::local_disk, "too many disks to check them all"));
+  std::map<TieKind, std::size_t> seen;
+  std::erase_if(needs.ties, [&](const Tie& one) { return ++seen[one.kind] > kMostOfAKind; });
+  needs.page_sizes.resize(std::min(needs.page_sizes.size(), kMostSizes));
+  needs.labels.resize(std::min(needs.labels.size(), kMostLabels));
+  needs = VmNeeds{needs};  // a copy has no spare capacity
+}
+
 // Words between white space, for the operator's rules.
 std::vector<std::string> read_labels(const xml_node& metadata) {
   constexpr std::size_t kMostBytes = 4'096;
@@ -198,6 +216,7 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   needs.machine = attribute(type, "machine");
   read_ties(domain, needs);
   needs.labels = read_labels(domain.child("metadata"));
+  keep_short(needs);
   out.cpu = read_cpu(domain, needs, host_cpu);
   if (out.cpu) needs.cpu = out.cpu->id;
   return out;

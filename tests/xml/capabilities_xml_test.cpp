@@ -62,3 +62,16 @@ TEST_CASE("capabilities: thousands of machines for thousands of accelerators: th
   CHECK(read->guests.size() < 10);
   CHECK(read->guests.front().machines.size() == 2'000);
 }
+
+TEST_CASE("capabilities: elements that are nested very deeply do not overflow the stack") {
+  std::string open, close;
+  for (int n = 0; n < 140'000; ++n) {
+    open += "<a>";
+    close += "</a>";
+  }
+  const auto read =
+      read_capabilities("<capabilities><host><cpu><pages>" + open + close + "</pages><model>" +
+                        open + close + "</model></cpu></host></capabilities>");
+  REQUIRE(read);
+  CHECK(read->cpu.starts_with("<cpu><model><a>"));
+}

@@ -107,3 +107,14 @@ TEST_CASE("domain XML: no XML, no name, no UUID: nothing") {
   CHECK_FALSE(read_domain("<domain><uuid>6695eb01-f6a4-8304-79aa-97f2502e193f</uuid></domain>"));
   CHECK_FALSE(read_domain("<domain><name>a</name><uuid>x</uuid></domain>"));
 }
+
+TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind of tie is kept") {
+  std::string devices;
+  for (int n = 0; n < 3'000; ++n)
+    devices += "<shmem/><disk type='file'><source file='/d'/></disk>";
+  const VmNeeds needs = needs_of("<devices>" + devices + "<filesystem/></devices>");
+  CHECK(needs.files.size() < 500);
+  CHECK(needs.ties.capacity() < 10);
+  for (const TieKind kind : {TieKind::shared_memory, TieKind::host_folder, TieKind::local_disk})
+    CHECK(std::ranges::count(needs.ties, kind, &actors::ports::Tie::kind) > 0);
+}
