@@ -30,6 +30,8 @@ class Explanation {
       say("now", wait_of(now_, {.code = ReasonCode::drain_too_early, .clears_at = pays_at}));
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
+    for (const auto& [vm, part] : host.passing)
+      if (part.alone_since) say(part.name, plain("only an incomplete copy; see nemuri status"));
     return whole(host.plan.name.text, name_of(host.actor.state()), host.actor.since());
   }
 

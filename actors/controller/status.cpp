@@ -194,6 +194,29 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   return out;
 }
 
+// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
+// gives no command to destroy the part, because a host that does not answer may have the rest.
+Json part_status(const Host& host, const VmId& vm, const Part& part) {
+  return {{"id", vm.text()},
+          {"name", part.name.empty() ? vm.text() : part.name},
+          {"host", host.plan.name.text},
+          {"state", "incomplete"},
+          {"why_not", host.plan.name.text + " has a copy of it that is starting or incomplete, and "
+                                            "no other host shows the rest; see docs/failures.md"}};
+}
+
+Json not_running(const Pool& pool) {
+  Json out = Json::array();
+  const std::map<VmId, Defined> defined = shut_off(pool);
+  for (const auto& [vm, where] : defined)
+    out.push_back(shut_off_status(pool, vm, where));
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, part] : host.passing)
+      if (part.alone_since && !pool.vms.contains(vm) && !defined.contains(vm))
+        out.push_back(part_status(host, vm, part));
+  return out;
+}
+
 Json alert_status(Instant now, const Alert& alert) {
   Json out = Json::object();
   out["alert"] = name_of(alert.kind);
@@ -234,8 +257,7 @@ Json status_of(Instant now, const Director& director) {
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));
-  for (const auto& [vm, defined] : shut_off(pool))
-    out["shut_off"].push_back(shut_off_status(pool, vm, defined));
+  out["shut_off"] = not_running(pool);
   for (const auto& [id, vm] : pool.vms)
     out["vms"].push_back(vm_status(now, pool, id, vm));
   for (const auto& [id, migration] : pool.migrations)

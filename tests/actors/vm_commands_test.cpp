@@ -1,5 +1,7 @@
 // nemuri create, start and stop, as the director carries them out.
 #include "actors/controller/explanation.h"
+#include "actors/controller/status.h"
+#include "actors/ports/json.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -167,4 +169,18 @@ TEST_CASE("start: refused while somebody starts the VM on a host that has no def
   world.run(5s);
   CHECK(world.count("c", ReasonCode::not_started) == 1);
   CHECK(world.acts(ports::DomainAct::start) == 0);
+}
+
+TEST_CASE(
+    "status: a VM of which only an incomplete copy is left is listed, and cannot be started") {
+  World world = small_hosts(2);
+  const std::size_t host = world.host_at("h1"), vm = world.vm_at("a");
+  world.run_without_controller(1s);
+  world.sim().lose(vm);
+  world.sim().set_state(host, vm, ports::DomainState::paused_postcopy_failed, true);
+  world.run(30s);
+  const Json listed = status_of(world.now(), world.director())["shut_off"];
+  REQUIRE(listed.size() == 1);
+  CHECK(listed[0]["name"] == "a");
+  CHECK(listed[0].value("why_not", "").starts_with("h1 has a copy of it"));
 }
