@@ -44,7 +44,12 @@ void Links::take(const input::Hello& event) {
     host->read_hello_again = stage_.now + kHelloAgain;
     return stage_.touch(*host);  // its deadline is earlier now
   }
-  if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin);
+  if (Host* twin = same_boot(*host, *event.hello)) {
+    refuse(*host, *twin);
+    const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
+    host->read_hello_again = std::min(host->read_hello_again, stage_.now + soon);
+    return;  // the right agent may write its hello at any time
+  }
   host->reading_hello = false;
   host->read_hello_again = stage_.now + pause_after(*event.hello);
   note_boot(*host, *event.hello);

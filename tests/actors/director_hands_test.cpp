@@ -487,5 +487,5 @@ TEST_CASE("hands: a host whose hello names the boot of another host does not cou
   world.give(input::Hello{{"wh1"}, claim});
   world.run(4s);
   CHECK(world.state("wh1") == HostState::silent);
-  CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 61s));
+  CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 5s));
 }
