@@ -96,6 +96,7 @@ python_test(sim_live sim sim_live/live_test.py)
 nemuri_tests(report sim report)
 if(NOT SANITIZE)
   python_test(sim_goals "sim;long" sim_command/goals_test.py)
+  set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
 endif()
 
 python_test(meters "meters;long" power/meters_test.py)
