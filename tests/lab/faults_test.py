@@ -67,7 +67,9 @@ class Crashed(Broken):
         self.settled()
         gone = self.warehouse_node_crashes()
         with fault(self.lab, "link-slow", "h1"):
+            self.controller.command("pause")  # a slow boot is an overload, and would move the guest too early
             self.lab("guest", "h1", "vm0")
+            self.controller.command("resume")
             self.lab.load("vm0", BUSY)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=gone)
             self.falls_silent("host-crashed", "h2", NO_SAMPLE)

@@ -69,6 +69,9 @@ class Controller:
             if self.tail:
                 self.tail.close()
 
+    def command(self, name):
+        run(NEMURI, name, "--socket", self.socket)
+
     def status(self):
         return json.loads(run(NEMURI, "status", "--json", "--socket", self.socket).stdout)
 
