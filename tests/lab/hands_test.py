@@ -120,7 +120,7 @@ class Places(ByHand):
         self.refuses("h2 has a copy of it that is starting", "start", "vm0")
         self.assertIsNone(typed.poll())
         self.assertEqual(self.states("vm0")["h1"], "shut off")
-        self.virsh("h2", "destroy", "vm0")
+        self.virsh("h2", "destroy", "vm0", check=False)  # the start fails, so the domain is gone before the answer
 
     def slow_to_start(self, vm):
         """A file with its definition. QEMU waits until somebody connects to a socket, and nobody does."""

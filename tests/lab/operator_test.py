@@ -32,12 +32,17 @@ class Operator(PoolTest):
         self.run_pool(NEVER)
         self.settled()
         for label, line in (("manage=no", {"to": "unmanaged"}), ("hosts=h2", {"to": "waiting", "text": "hosts=h2"})):
-            self.virsh("h1", "metadata", "vm0", "--uri", "urn:nemuri", "--key", "nemuri", "--live",
-                       "--set", f"<labels>{label}</labels>")
+            self.label("h1", label)
             said = self.wait(actor="vm", name="vm0", **line)
         self.wait(actor="vm", name="vm0", to="resting", after=said)
         self.assertEqual(self.lab("where", "vm0"), "h2")
+        self.label("h2", "")
+        self.settled()
         self.replay()
+
+    def label(self, host, labels):
+        self.virsh(host, "metadata", "vm0", "--uri", "urn:nemuri", "--key", "nemuri", "--live",
+                   "--set", f"<labels>{labels}</labels>")
 
     def broken_file_is_not_taken(self):
         with open(self.controller.config, "a", encoding="utf-8") as conf:
@@ -100,7 +105,7 @@ class Operator(PoolTest):
         broken = content_of(file).replace("<kernel>", "<kernel>/missing").replace("<name>new", "<name>broken")
         with open(file, "w", encoding="utf-8") as out:
             out.write(broken)
-        self.assertIn("/missing", self.nemuri("create", file, code=1))
+        self.assertIn("/missing", self.nemuri("create", "--on", "h1", file, code=1))  # even if boots made it busy
         self.assertEqual(self.states("broken"), {})
 
     def one_of_two_creates(self, file):
