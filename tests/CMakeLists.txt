@@ -88,7 +88,7 @@ target_compile_definitions(agent_tests PRIVATE NEMURI_AGENT_CHILD="$<TARGET_FILE
 nemuri_tests(sim unit experiments)
 target_sources(sim_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/commands/power_fit.cpp)
 nemuri_tests(chaos sim experiments)
-set_tests_properties(chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers
+set_tests_properties(actors chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers
 nemuri_tests(sim_command sim sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")

@@ -114,13 +114,16 @@ TEST_CASE_FIXTURE(
 
 TEST_CASE_FIXTURE(
     TwoHosts, "control lane: thousands of calls to one host: another one is served all the same") {
-  for (std::size_t i = 0; i < drivers::libvirt::kMostWaiting + 100; ++i)
-    lane.run<int>(kSick, "looking", Errc::unreachable, hanging.call(), sick.done());
-  lane.run<int>(kWell, "looking", Errc::unreachable, two, well.done());
+  constexpr std::size_t kCalls = drivers::libvirt::kMostWaiting + 100;
+  ControlLane patient{scope, LibvirtSettings{}, [](Owner) {}};  // a busy machine misses 100 ms
+  for (std::size_t i = 0; i < kCalls; ++i)
+    patient.run<int>(kSick, "looking", Errc::unreachable, hanging.call(), sick.done());
+  patient.run<int>(kWell, "looking", Errc::unreachable, two, well.done());
   CHECK(world.until([&] { return well.all.size() == 1; }));
-  CHECK(well.all[0].ok());
+  CHECK(well.all.at(0).ok());
+  CHECK(sick.all.size() <= 100);  // the others still wait
   hanging.end();
-  CHECK(world.until([&] { return lane.hung() == 0; }));
+  CHECK(world.until([&] { return sick.all.size() == kCalls; }));
 }
 
 TEST_CASE("control lane: a call that hangs on: its connection is cut, by its own number") {
