@@ -123,7 +123,6 @@ struct Host {
   reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
   std::optional<OrderId> suspend_order;
   HostRecord record;
-  bool record_changed = false;        ///< since it was written to Redis
   reactor::Instant keep_record_at{};  ///< it is not written before this time
   std::map<VmId, Start> to_start;     ///< VMs that an operator wants to start here
   /// A VM was lost on its way to this host. The host gets no other VMs until this time.
@@ -131,6 +130,7 @@ struct Host {
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
   reactor::Instant drill_not_before{};
   bool record_read = false;             ///< the saved record was read from Redis
+  bool record_changed = false;          ///< the record changed since it was written to Redis
   bool reserve = false;                 ///< stays awake for the next busy VM
   std::optional<Reason> said;           ///< the last reason that the tail showed
   std::optional<ReasonCode> said_idle;  ///< the last reason for staying awake while empty
