@@ -24,6 +24,7 @@ class Resolver {
   /// Looks up one name at a time. `done` runs once, on the loop, never from inside the call. If the
   /// name is malformed, the call returns an error and `done` never runs.
   Result<Unit> look_up(const std::string& name, Done done);
+  bool busy() const { return request_ != nullptr; }
 
  private:
   struct Request;

@@ -13,7 +13,8 @@ using actors::HostId;
 using reactor::Duration;
 
 namespace {
-constexpr int kMostLooks = 5;  // then the link is up, and the events are reported after the list
+constexpr int kMostLooks = 5;    // then the link is up, and the events are reported after the list
+constexpr int kMostThreads = 2;  // of one host; some attempts cannot be stopped, as in a DNS lookup
 constexpr std::size_t kMostConnects = 10'000;
 constexpr Duration kReconnectFirst{500};
 constexpr std::size_t kMostDomains = 4'096;
@@ -74,12 +75,13 @@ void Links::connect(const HostId& host) {
   link.attempt = ++last_owner_;
   const reactor::Duration cut_off = cut_off_until_[host] - scope_.now();
   if (cut_off > reactor::Duration{}) return connect_after(cut_off, host, link);
+  if (threads_[host] >= kMostThreads) return connect_after(kReconnectFirst, host, link);
   link.state = State::connecting;
   link.looks = 0;
   link.early.clear();
   const auto endpoint = endpoint_of(link.uri);
   if (!endpoint) return look(host, link.attempt);
-  reach_.ask(*endpoint, settings_.call_limit,
+  reach_.ask(host.text, *endpoint, settings_.call_limit,
              [this, host, attempt = link.attempt](bool silent) { reached(host, attempt, silent); });
 }
 
@@ -104,7 +106,8 @@ void Links::look(const HostId& host, Owner attempt) {
         return connect_and_look(uri, attempt, hear);
       },
       [this, host, attempt](const Looks& looks) { looked(host, attempt, looks); });
-  if (!begun) retry(host, link, "too many connections are being made");
+  if (!begun) return retry(host, link, "too many connections are being made");
+  ++threads_[host];
 }
 
 // The time limit begins when a thread has begun, because an attempt may have to wait for a thread.
@@ -140,6 +143,7 @@ Links::Looks Links::connect_and_look(const std::string& uri, Owner attempt, cons
 // catch_up() posts the events that came before the answer. So they are handled before settle()
 // runs.
 void Links::looked(const HostId& host, Owner attempt, const Looks& looks) {
+  --threads_[host];
   events_.catch_up();
   scope_.post([this, host, attempt, looks] { settle(host, attempt, looks); });
 }

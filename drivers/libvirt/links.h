@@ -98,6 +98,7 @@ class Links {
   Reach reach_;
   std::map<actors::HostId, Link> links_;
   std::map<actors::HostId, reactor::Instant> cut_off_until_;  ///< also if its address changes
+  std::map<actors::HostId, int> threads_;  ///< attempts that use a thread, also of closed links
 
   mutable std::mutex mutex_;
   /// Protected by mutex_: threads add connections, and remove them to close them.

@@ -1,7 +1,7 @@
 #include "drivers/libvirt/reach.h"
 
-#include <algorithm>
-#include <array>
+#include <charconv>
+#include <memory>
 #include <utility>
 
 namespace drivers::libvirt {
@@ -36,15 +36,17 @@ std::optional<Endpoint> endpoint_of(const std::string& uri) {
   return split(authority, transport == "tcp" ? kTcpPort : kTlsPort);
 }
 
-/// Lives on the heap until libuv has returned the request and closed both handles.
+/// Lives on the heap until libuv has closed both handles.
 struct Reach::Question {
   Reach* reach = nullptr;  ///< null: already answered
   std::function<void(bool)> done;
-  uv_getaddrinfo_t resolve{};
+  int port = 0;
+  bool silent = true;                 ///< the answer when the timer fires
+  std::shared_ptr<Question*> self{};  ///< a lookup may end after the question
   uv_tcp_t socket{};
   uv_connect_t connect{};
-  uv_timer_t limit{};
-  int held = 3;
+  uv_timer_t timer{};
+  int held = 2;
 };
 
 Reach::~Reach() {
@@ -54,49 +56,57 @@ Reach::~Reach() {
   }
 }
 
-void Reach::ask(const Endpoint& endpoint, reactor::Duration limit, std::function<void(bool)> done) {
+void Reach::ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
+                std::function<void(bool)> done) {
   auto* question = new Question{.reach = this, .done = std::move(done)};
   open_.insert(question);
-  question->resolve.data = question->socket.data = question;
-  question->connect.data = question->limit.data = question;
-  uv_tcp_init(uv_, &question->socket);
-  uv_timer_init(uv_, &question->limit);
-  const auto silent = [](uv_timer_t* h) { answer(*static_cast<Question*>(h->data), true); };
-  uv_timer_start(&question->limit, silent, static_cast<std::uint64_t>(limit.count()), 0);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  const auto resolve_done = [](uv_getaddrinfo_t* r, int status, addrinfo* found) {
-    resolved(*static_cast<Question*>(r->data), status, found);
+  question->self = std::make_shared<Question*>(question);
+  question->socket.data = question->connect.data = question->timer.data = question;
+  const std::string& port = endpoint.port;
+  std::from_chars(port.data(), port.data() + port.size(), question->port);
+  uv_tcp_init(loop_.uv(), &question->socket);
+  uv_timer_init(loop_.uv(), &question->timer);
+  answer_after(limit, *question, true);
+  if (reactor::is_address(endpoint.host)) return connect(*question, endpoint.host);
+  reactor::Resolver& resolver = resolvers_.try_emplace(asker, loop_).first->second;
+  if (resolver.busy()) return;
+  const auto found = [asked = std::weak_ptr{question->self}](const auto& address) {
+    if (const auto still = asked.lock()) connect(**still, address.ok() ? address.value() : "");
   };
-  const int status = uv_getaddrinfo(uv_, &question->resolve, resolve_done, endpoint.host.c_str(),
-                                    endpoint.port.c_str(), &hints);
-  if (status == 0) return;
-  --question->held;  // there is no request, so the timer answers at once
-  const auto heard = [](uv_timer_t* h) { answer(*static_cast<Question*>(h->data), false); };
-  uv_timer_start(&question->limit, heard, 0, 0);
+  if (!resolver.look_up(endpoint.host, found).ok()) answer_after({}, *question, false);
 }
 
-void Reach::resolved(Question& question, int status, addrinfo* found) {
-  if (question.reach != nullptr) {
-    const auto connected = [](uv_connect_t* r, int result) {
-      auto& asked = *static_cast<Question*>(r->data);
-      if (result != UV_ECANCELED) answer(asked, result == UV_ETIMEDOUT);
-    };
-    const bool begun = status == 0 && uv_tcp_connect(&question.connect, &question.socket,
-                                                     found->ai_addr, connected) == 0;
-    if (!begun) answer(question, false);
-  }
-  uv_freeaddrinfo(found);
-  let_go(&question);
+// An address that cannot be used counts as an answer: libvirt then says what is wrong.
+void Reach::connect(Question& question, const std::string& address) {
+  sockaddr_in6 to{};  // large enough for IPv4, too
+  const bool valid =
+      uv_ip4_addr(address.c_str(), question.port, reinterpret_cast<sockaddr_in*>(&to)) == 0 ||
+      uv_ip6_addr(address.c_str(), question.port, &to) == 0;
+  const auto connected = [](uv_connect_t* r, int result) {
+    if (result != UV_ECANCELED) answer(*static_cast<Question*>(r->data), result == UV_ETIMEDOUT);
+  };
+  if (!valid || uv_tcp_connect(&question.connect, &question.socket,
+                               reinterpret_cast<sockaddr*>(&to), connected) != 0)
+    answer_after({}, question, false);
+}
+
+void Reach::answer_after(reactor::Duration time, Question& question, bool silent) {
+  question.silent = silent;
+  const auto fired = [](uv_timer_t* h) {
+    auto& asked = *static_cast<Question*>(h->data);
+    answer(asked, asked.silent);
+  };
+  uv_timer_start(&question.timer, fired, static_cast<std::uint64_t>(time.count()), 0);
 }
 
 void Reach::answer(Question& question, bool silent) {
   if (question.reach == nullptr) return;
   question.reach->open_.erase(&question);
   question.reach = nullptr;
+  question.self.reset();
   const auto closed = [](uv_handle_t* h) { let_go(static_cast<Question*>(h->data)); };
   uv_close(reinterpret_cast<uv_handle_t*>(&question.socket), closed);
-  uv_close(reinterpret_cast<uv_handle_t*>(&question.limit), closed);
+  uv_close(reinterpret_cast<uv_handle_t*>(&question.timer), closed);
   const auto done = std::exchange(question.done, nullptr);
   if (done) done(silent);
 }

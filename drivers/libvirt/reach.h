@@ -7,11 +7,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "reactor/loop.h"
+#include "reactor/resolver.h"
 
 namespace drivers::libvirt {
 
@@ -25,7 +26,7 @@ std::optional<Endpoint> endpoint_of(const std::string& uri);
 
 class Reach {
  public:
-  explicit Reach(reactor::Loop& loop) : uv_(loop.uv()) {}
+  explicit Reach(reactor::Loop& loop) : loop_(loop) {}
   /// After this, no `done` runs.
   ~Reach();
   Reach(const Reach&) = delete;
@@ -33,16 +34,21 @@ class Reach {
 
   /// Calls `done(silent)` once, on the loop, never from inside this call. `silent`: no answer
   /// within `limit`. If the name has several addresses, only the first one is tried.
-  void ask(const Endpoint& endpoint, reactor::Duration limit, std::function<void(bool)> done);
+  /// All lookups of names share two threads. So while a lookup of this `asker` still runs, his
+  /// next name gets no answer.
+  void ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
+           std::function<void(bool)> done);
 
  private:
   struct Question;
-  static void resolved(Question& question, int status, addrinfo* found);
+  static void connect(Question& question, const std::string& address);
+  static void answer_after(reactor::Duration time, Question& question, bool silent);
   static void answer(Question& question, bool silent);
   static void let_go(Question* question);
 
-  uv_loop_t* uv_;
-  std::set<Question*> open_;  ///< questions without an answer
+  reactor::Loop& loop_;
+  std::map<std::string, reactor::Resolver> resolvers_;  ///< by asker
+  std::set<Question*> open_;                            ///< questions without an answer
 };
 
 }  // namespace drivers::libvirt

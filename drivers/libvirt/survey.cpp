@@ -28,12 +28,15 @@ using reactor::Result;
 
 namespace {
 
+// libvirt copies as many counts as the host sends, however few were asked for. So the buffer has
+// room for the most that its protocol allows (REMOTE_NODE_MAX_CELLS).
 std::vector<FreePages> free_pages(const Conn& conn, const std::vector<Kib>& sizes) {
+  constexpr std::size_t kMostCounts = 1'024;
   if (sizes.empty()) return {};
   std::vector<unsigned> asked(sizes.size());
   std::ranges::transform(sizes, asked.begin(),
                          [](const Kib& size) { return static_cast<unsigned>(size.count); });
-  std::vector<unsigned long long> counts(sizes.size());
+  std::vector<unsigned long long> counts(std::max(sizes.size(), kMostCounts));
   const int got = virNodeGetFreePages(conn.get(), static_cast<unsigned>(asked.size()), asked.data(),
                                       -1, 1, counts.data(), 0);  // -1: sum of all NUMA cells
   std::vector<FreePages> out;

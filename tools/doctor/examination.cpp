@@ -134,9 +134,10 @@ void Examination::knock(HostSeen& host) {
   if (address.empty()) return;
   const bool told = host.hello && host.hello->facts;
   const auto facts = told ? *host.hello->facts : actors::ports::HostFacts{};
-  for (const std::int64_t port : {facts.first_port, facts.last_port}) {
+  for (const std::int64_t port : std::set{facts.first_port, facts.last_port}) {
     ++waiting_;
-    reach_.ask({address, std::to_string(port)}, limit_, [this, &host, port](bool silent) {
+    const drivers::libvirt::Endpoint to{address, std::to_string(port)};
+    reach_.ask(host.host.text + ":" + to.port, to, limit_, [this, &host, port](bool silent) {
       if (silent) host.silent_port = port;
       answered();
     });
