@@ -72,7 +72,7 @@ class Explanation {
       const Host* best = rooms_.place(id, Partners::stay);
       return best ? Result{Destination{id, best->plan.name}}
                   : no("no other host can take it now; see nemuri explain " +
-                       as_name(pool_.name_of_vm(id)));
+                       shell_word(pool_.name_of_vm(id)));
     }
     const auto host = pool_.hosts.find(wanted);
     if (host == pool_.hosts.end()) return no("no host '" + wanted.text + "' in the pool");
@@ -154,7 +154,7 @@ class Explanation {
     const Host* to = rooms_.place(vm, Partners::follow);
     if (!to)
       return plain("has no place on another host; for details: nemuri explain " +
-                   as_name(pool_.name_of_vm(vm)));
+                   shell_word(pool_.name_of_vm(vm)));
     return plain(
         (!rooms_.of(*to).is_in_use() ? "has a place only on an empty host: " : "has a place on ") +
         to->plan.name.text);

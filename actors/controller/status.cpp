@@ -1,8 +1,8 @@
 #include "actors/controller/status.h"
 
-#include "actors/migration/operator_commands.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
+#include "actors/ports/text.h"
 
 namespace actors {
 

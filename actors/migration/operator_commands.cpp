@@ -1,5 +1,7 @@
 #include "actors/migration/operator_commands.h"
 
+#include "actors/ports/text.h"
+
 namespace actors {
 
 namespace {
@@ -50,16 +52,6 @@ std::string give_up(const Trouble& trouble) {
 }
 
 }  // namespace
-
-std::string shell_word(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/:._+@%=,-";
-  if (!text.empty() && text.find_first_not_of(kPlain) == text.npos) return std::string{text};
-  std::string out = "'";
-  for (const char c : text)
-    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
-  return out + "'";
-}
 
 std::string commands_for(ReasonCode code, const Trouble& trouble) {
   switch (code) {

@@ -20,10 +20,6 @@ struct Trouble {
   std::int64_t first_port = ports::kFirstPort, last_port = ports::kLastPort;  ///< at its target
 };
 
-/// Quotes a word of a command if the shell needs it. Use it for every command that nemuri prints,
-/// because people paste them into a shell.
-std::string shell_word(std::string_view text);
-
 /// Text before commands to use if the earlier ones did not help.
 inline constexpr std::string_view kGiveUp = "  # if that does not help, it is lost: ";
 

@@ -4,6 +4,7 @@
 
 #include "actors/migration/both_ends.h"
 #include "actors/migration/operator_commands.h"
+#include "actors/ports/text.h"
 
 namespace actors {
 

@@ -88,4 +88,14 @@ std::string as_name(std::string_view name) {
   return one_word ? clean(name) : in_quotes(name);
 }
 
+std::string shell_word(std::string_view text) {
+  constexpr std::string_view kPlain =
+      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/:._+@%=,-";
+  if (!text.empty() && text.find_first_not_of(kPlain) == text.npos) return std::string{text};
+  std::string out = "'";
+  for (const char c : text)
+    out += c == '\'' ? std::string{"'\\''"} : std::string{c};
+  return out + "'";
+}
+
 }  // namespace actors

@@ -57,3 +57,14 @@ TEST_CASE("explanation: a name of nobody, or of two: refused") {
   World world = quiet_world();
   CHECK_FALSE(explanation_of(world.now(), world.director(), "nobody").ok());
 }
+
+TEST_CASE("explanation: the name of a VM cannot put a command into the advice") {
+  World world{pool_of(1, 0)};
+  world.add("x$(id)", "wh1");
+  REQUIRE(world.run_until([&] { return world.parked("x$(id)"); }));
+  world.run(1min);
+  CHECK(why(world, "wh1", "x$(id)").ends_with("nemuri explain 'x$(id)'"));
+  const auto refused = destination_of(world.now(), world.director(), "x$(id)", {});
+  REQUIRE_FALSE(refused.ok());
+  CHECK(refused.error().detail.ends_with("nemuri explain 'x$(id)'"));
+}

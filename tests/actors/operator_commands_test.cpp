@@ -4,6 +4,7 @@
 
 #include <cstdio>
 
+#include "actors/ports/text.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
