@@ -25,14 +25,16 @@ void Samples::take(const input::Deleted& event) {
     stage_.say_of(*host, {.code = ReasonCode::entries_deleted, .detail = event.why});
 }
 
+// A sample may seem wrong only because the hello is outdated. So it can ask for a new one, too.
 bool Samples::take(Host& host, const ports::HostSample& sample) {
-  if (!believed(host, sample)) return false;
-  if (!host.load.take(stage_.now, sample, pool_.settings, pool_.capacity(host))) return false;
+  const bool taken = believed(host, sample) &&
+                     host.load.take(stage_.now, sample, pool_.settings, pool_.capacity(host));
+  if (!taken && !host.guard.wrong()) return false;
   stage_.touch(host);
   const auto& hello = host.hello;
   const bool known = hello && hello->boot == sample.boot && hello->revision >= sample.revision;
   if (!known) links_.want_hello(host);
-  return true;
+  return taken;
 }
 
 // An ignored sample is used only to explain why the host becomes silent.

@@ -489,3 +489,30 @@ TEST_CASE("hands: a host whose hello names the boot of another host does not cou
   CHECK(world.state("wh1") == HostState::silent);
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 5s));
 }
+
+TEST_CASE("hands: an outdated hello has too few cores for the samples: it is read again") {
+  World world{pool_of(1, 0)};
+  world.hardware("wh1").cores = 4;
+  world.hardware("wh1").capacity = {4'000};
+  world.add("a", "wh1", 900);
+  world.add("b", "wh1", 900);
+  REQUIRE(world.run_until([&] { return world.parked("a") && world.parked("b"); }));
+  ports::HostHello old = *world.seen("wh1").hello;
+  old.cores = 1;
+  old.revision = 0;
+  world.give(input::Hello{{"wh1"}, old});
+  world.run(30s);
+  CHECK(world.seen("wh1").hello->cores == 4);
+  CHECK(world.state("wh1") == HostState::awake);
+}
+
+TEST_CASE("hands: a libvirt_uri leads out of the pool: the VMs of this host do not count as off") {
+  World world = quiet_world(1);
+  world.give(input::Linked{{"wh1"}, {}, "a machine outside of the pool"});
+  world.run(5s);
+  CHECK(world.parked("a"));
+  CHECK(world.state("wh1") == HostState::silent);
+  CHECK(world.count("wh1", ReasonCode::other_machine) >= 1);
+  CHECK(world.count("wh1", ReasonCode::no_libvirt) == 0);
+  CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 10s));
+}
