@@ -26,6 +26,8 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void client_ended();
   /// The host's libvirtd was restarted, so its connections are reset.
   void reset(std::size_t host);
+  /// True if events of this host reach the controller now.
+  bool is_heard(std::size_t host) const { return linked_.contains(host) && answers(host); }
 
   void open(const HostId& host, const std::string& uri) override;
   void close(const HostId& host) override;

@@ -53,10 +53,27 @@ void Referee::happened(std::size_t host, std::size_t vm, News news) {
   if (news == News::started && models_.world().vms()[vm].wish == Wish::off)
     broke("started, though its owner ended it", models_.world().vms()[vm].model.name);
   if (news == News::started) ended_.erase(vm);  // a VM that was started has no hold
-  if (models_.world().vms()[vm].wish == Wish::off) stopped_[vm] = loop_.now();
+  if (models_.world().vms()[vm].wish == Wish::off) note_stop(host, vm);
   if (news == News::suspended_postcopy) switched_[vm] = loop_.now();
   if (models_.hands().moves(vm) || !followed_.contains(vm)) return;
   if (news == News::stopped_migrated || news == News::stopped_failed) ended_[vm] = loop_.now();
+}
+
+void Referee::note_stop(std::size_t host, std::size_t vm) {
+  stopped_[vm] = loop_.now();
+  const bool ended_here = models_.world().vms()[vm].left.host == host;
+  if (ended_here && models_.migrator().migrating(vm) && !models_.hypervisor().is_heard(host))
+    unheard_.insert(vm);
+}
+
+// The controller learns of such an end when the connection is back.
+void Referee::hear_of_stops() {
+  std::erase_if(unheard_, [this](std::size_t vm) {
+    const Vm& known = models_.world().vms()[vm];
+    if (known.wish != Wish::off) return true;
+    stopped_[vm] = loop_.now();
+    return models_.hypervisor().is_heard(*known.left.host);
+  });
 }
 
 // libvirt forgets in a crash that the owner ended a VM. If the controller does not know it either,
@@ -78,7 +95,7 @@ void Referee::power_changed(std::size_t host) {
   if (models_.world().hosts()[host].power != HostPower::off) return;
   for (const auto& [vm, at] : stopped_) {
     const auto& known = models_.world().vms()[vm];
-    const bool unheard = loop_.now() - at < kNewsTakes;
+    const bool unheard = unheard_.contains(vm) || loop_.now() - at < kNewsTakes;
     if (unheard && known.wish == Wish::off && known.left.host == host) forget_end(vm);
   }
 }
@@ -138,6 +155,7 @@ void Referee::check(const actors::Director& director) {
     check_host(host);
   for (const std::size_t vm : vms_changed_)
     check_vm(vm);
+  hear_of_stops();
   hosts_changed_.clear();
   vms_changed_.clear();
   check_desks(director.pool());

@@ -39,6 +39,8 @@ class Referee final : private sim::WorldListener {
  private:
   void happened(std::size_t host, std::size_t vm, actors::ports::News news) override;
   void power_changed(std::size_t host) override;
+  void note_stop(std::size_t host, std::size_t vm);
+  void hear_of_stops();
   void forget_end(std::size_t vm);
   void check_abort(const actors::HostId& source, const actors::VmId& vm);
   void broke(const std::string& rule, const std::string& who);
@@ -55,6 +57,7 @@ class Referee final : private sim::WorldListener {
   std::map<std::size_t, reactor::Instant> ended_;     ///< by VM: the end of its last migration
   std::map<std::size_t, reactor::Instant> switched_;  ///< by VM: its last switch to postcopy
   std::map<std::size_t, reactor::Instant> stopped_;   ///< by VM: when its owner ended it
+  std::set<std::size_t> unheard_;  ///< VMs that ended in a migration, on a host without connection
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;
