@@ -62,7 +62,7 @@ actors::Settings settings(Random random) {
   out.power.idle_before_sleep = random.chance(500) ? Duration{0} : ms(random, 0, 10'000);
   out.power.suspend_deadline = ms(random, 12'000, 20'000);
   out.power.wake_each = ms(random, 4'000, 15'000);
-  out.power.wake_deadline = ms(random, 15'000, 20'000);
+  out.power.wake_deadline = ms(random, 20'000, 25'000);  // a missed request, and the slowest resume
   out.power.backoff_first = ms(random, 2'000, 5'000);
   out.power.backoff_longest = Duration{10'000};
   out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
