@@ -280,10 +280,11 @@ void Migrations::finish(const Migration& migration, Reason why) {
   stage_.touch_use(plan.source);
   stage_.touch_use(plan.target);
   const bool arrived = migration.phase() == Phase::complete;
+  const bool stayed = migration.phase() == Phase::stayed;
   close_definition(migration);
   if (arrived) {
     came(migration);
-  } else if (migration.phase() == Phase::stayed || migration.taken_to()) {
+  } else if (stayed || migration.taken_to()) {
     vms_.tell(plan.vm, Stayed{std::move(why)});
   } else if (migration.ended_on_target()) {
     pool_.vms.at(plan.vm).migrated_away = false;
@@ -291,7 +292,7 @@ void Migrations::finish(const Migration& migration, Reason why) {
   } else {
     vms_.tell(plan.vm, Vanished{std::move(why)});
   }
-  if (!arrived && migration.phase() != Phase::stayed) expect_remains(plan);
+  if (arrived ? migration.started_again() : !stayed) expect_remains(plan);
   vms_.tell_desk(plan.target, Ended{plan.vm, arrived});
   look_where_it_is(migration);
 }
@@ -332,7 +333,7 @@ void Migrations::came(const Migration& migration) {
   vms_.tell(plan.vm, reactor::Tick{});  // the VM may flap now
 }
 
-// No host sleeps while a part of the VM is there.
+// No host sleeps while a part of the VM, or a new copy, may be there.
 void Migrations::expect_remains(const MigrationPlan& plan) {
   for (const HostId& end : {plan.source, plan.target})
     if (Host* host = pool_.find(end)) host->passing[plan.vm] = {};

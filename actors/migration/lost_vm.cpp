@@ -69,6 +69,14 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
+// libvirt moves the definition, and saves a VM, only when the target has all of it.
+bool Migration::ended_on_target() const {
+  const auto& meant = endings_.meant();
+  const bool saved = meant && meant->end == End::target && meant->how == Ending::saved;
+  return (source_ == DomainState::absent || saved) && target_ == DomainState::shut_off &&
+         (phase_ != ended || reason_.about == plan_.target.text);
+}
+
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;

@@ -101,11 +101,10 @@ class Migration {
   }
   /// For a lost VM: perhaps its owner ended or paused it.
   bool may_be_meant() const { return may_be_meant_; }
-  /// For a VM that runs nowhere: it had arrived, because libvirt has moved its definition.
-  bool ended_on_target() const {
-    return source_ == ports::DomainState::absent && target_ == ports::DomainState::shut_off &&
-           (phase_ != Phase::ended || reason_.about == plan_.target.text);
-  }
+  /// For a VM that runs nowhere: it had arrived.
+  bool ended_on_target() const;
+  /// The VM was started on its source or target during the migration.
+  bool started_again() const { return anew_.has_value(); }
   /// Somebody else moved the VM there meanwhile.
   const std::optional<HostId>& taken_to() const { return taken_to_; }
   /// What the host had of the VM at the last look: libvirt's number of the domain. 0: nothing.

@@ -496,6 +496,23 @@ TEST_CASE("director: somebody's migration broke, and he started the VM elsewhere
   life.check_replays();
 }
 
+TEST_CASE("director: started on its source before the target's events arrive: it is found there") {
+  using ports::News;
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, running}};
+  life.turn({input::News{{kSource, kVm, News::stopped_migrated}},
+             input::News{{kSource, kVm, News::started}},
+             input::News{{kTarget, kVm, News::resumed_migrated}},
+             input::News{{kTarget, kVm, News::shut_down}}});
+  life.run(5s);
+  REQUIRE(life.seen().vms.contains(kVm));
+  CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
+}
+
 TEST_CASE(
     "director: somebody's migration, both ends there: nobody is told, however long it takes") {
   Life life;
@@ -558,4 +575,20 @@ TEST_CASE(
   life.run(6min);
   CHECK(life.said(ReasonCode::other_end_missing) == 1);
   CHECK(life.destroyed + life.starts == 0);
+}
+
+TEST_CASE("director: saved on its target, while its source still has a part: it ran last there") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
+  life.endings[kTarget] = ports::Ending::saved;
+  life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}},
+             input::News{{kTarget, kVm, ports::News::saved}}});
+  life.run(1min);
+  const HostRecord& target = life.seen().hosts.at(kTarget).record;
+  CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
+  CHECK(target.last_end(kVm) > life.seen().hosts.at(kSource).record.last_end(kVm));
 }

@@ -191,6 +191,23 @@ class Ends(ByHand):
         self.virsh("h1", "restore", "/var/lib/libvirt/vm0.save")
         self.is_back()
 
+    def test_saved_on_its_target_while_libvirtd_of_its_source_is_dead(self):
+        self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s"}})
+        self.settled()
+        self.lab.load("vm0", BUSY, 0)
+        self.wait(actor="migration", name="vm0", to="resumed")
+        target = next(host for host in self.states("vm0") if host != "h1")
+        self.lab("kill-libvirtd", "h1")
+        try:
+            self.virsh(target, "managedsave", "vm0")
+        finally:
+            self.lab("start-libvirtd", "h1")
+        until(lambda: self.states("vm0").get("h1", "shut off") == "shut off", 90, "the source has no part of it")
+        until(lambda: self.seen().get("start"), 60, "status says how to start it")
+        self.assertEqual(self.seen()["host"], target)
+        run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
+        self.assertIn("no", self.virsh(target, "dominfo", "vm0").split("Managed save:")[1].split()[0])
+
     def test_saved_then_started_elsewhere(self):
         self.is_started_without_its_memory("h2")
 
