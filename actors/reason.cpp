@@ -227,6 +227,11 @@ constexpr auto kRows = std::to_array<Row>({
       "{about} still has an incomplete copy of this VM from a broken migration. The VM runs on "
       "another host. Stop only the incomplete copy, so that {about} can sleep; NEEDS OPERATOR: "
       "{detail}"}},
+    {parts_and_copy,
+     {"parts_and_copy",
+      "{about} and another host have the two parts of a broken migration of this VM, which can be "
+      "resumed. But {detail} runs the VM, too. nemuri touches neither copy; decide which one is "
+      "wrong, and type `virsh destroy` with the VM's UUID where it is; NEEDS OPERATOR"}},
     {ends_not_named,
      {"ends_not_named",
       "an earlier controller was migrating it from {about} to {detail}, but conf.yaml does not "

@@ -136,6 +136,7 @@ enum class ReasonCode {
   runs_on_both,
   other_end_missing,
   part_left_over,
+  parts_and_copy,
   ends_not_named,
   not_ready,
   end_in_doubt,

@@ -118,7 +118,8 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
   if (known && host->second.actor.state() == HostState::silent)
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (const auto left = left_over_on(pool, id))
-    out["waits"] = {{"why", "an incomplete copy is left on " + left->text + "; see nemuri tail"}};
+    out["waits"] = {{"why", "an incomplete copy is left on " + left->text +
+                                "; if it stays, nemuri tail says what to do"}};
   else if (const auto reason = vm.actor.waits(now))
     out["waits"] = wait_of(now, *reason);
   return out;

@@ -114,9 +114,15 @@ void Sightings::place(Host& host, ports::DomainLook look) {
   adopt(look);
 }
 
+// If the complete VM is on another host, there is no migration to resume.
 void Sightings::note_broken(const Host& host, const VmId& vm) {
   const auto known = pool_.vms.find(vm);
   if (known == pool_.vms.end() || known->second.actor.host() != host.plan.name) return;
+  const auto has_all = [&](const auto& other) {
+    const auto part = other.second.passing.find(vm);
+    return part != other.second.passing.end() && runs_here(part->second.state);
+  };
+  if (std::ranges::any_of(pool_.hosts, has_all)) return;
   if (std::exchange(known->second.in_hands, ReasonCode::broken_by_owner) !=
       ReasonCode::broken_by_owner)
     surveys_.judge(vm);
@@ -216,7 +222,7 @@ void Sightings::look_if_whole(const Host& host, const VmId& vm, const Part& part
   if (home != host.plan.name) stage_.ask(effect::LookAt{home, vm});
 }
 
-// Once the VM runs elsewhere, somebody has started it again, and nobody needs the part any more.
+// Reports a part of a VM that belongs to no migration, when it has been there for a while.
 void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
   if (!is_alone(vm, part)) return part.alone_since.reset();
   if (!part.alone_since) {
@@ -226,24 +232,26 @@ void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
   constexpr Duration kLeftOverAfter{30'000};
   const Duration limit = part.left_over ? kLeftOverAfter : pool_.settings.migration.resume_limit;
   if (stage_.now - *part.alone_since < limit) return;
-  const auto known = pool_.vms.find(vm);
-  const bool elsewhere = known != pool_.vms.end() && known->second.actor.host() != host.plan.name;
-  const ReasonCode code = elsewhere ? ReasonCode::part_left_over : ReasonCode::other_end_missing;
-  if (std::exchange(part.said, code) == code) return;
-  const std::string command =
-      commands_for(code, {.vm = vm, .source_uri = pool_.libvirt_uri(host), .source_run = part.run});
+  Reason why = why_alone(host, vm, part);
+  why.values = {limit.count()};
+  if (std::exchange(part.said, why.code) == why.code) return;
   const std::string state{name_of(VmState::unknown)};
-  stage_.say({ActorKind::vm,
-              vm.text(),
-              part.name.empty() ? vm.text() : part.name,
-              state,
-              state,
-              {.code = code,
-               .values = {limit.count()},
-               .about = host.plan.name.text,
-               .detail = elsewhere ? command : std::string{name_of(part.state)}},
-              {},
-              host.plan.name.text});
+  const std::string name = part.name.empty() ? vm.text() : part.name;
+  stage_.say({ActorKind::vm, vm.text(), name, state, state, why, {}, host.plan.name.text});
+}
+
+// Any host can claim to run the VM. So there is no command that destroys two parts that could still
+// be joined.
+Reason Sightings::why_alone(const Host& host, const VmId& vm, const Part& part) const {
+  using enum ReasonCode;
+  const std::string& here = host.plan.name.text;
+  const auto known = pool_.vms.find(vm);
+  if (known == pool_.vms.end() || known->second.actor.host() == host.plan.name)
+    return {.code = other_end_missing, .about = here, .detail = std::string{name_of(part.state)}};
+  if (has_both_parts(pool_, vm))
+    return {.code = parts_and_copy, .about = here, .detail = known->second.actor.host().text};
+  const Trouble trouble{.vm = vm, .source_uri = pool_.libvirt_uri(host), .source_run = part.run};
+  return {.code = part_left_over, .about = here, .detail = commands_for(part_left_over, trouble)};
 }
 
 // If an earlier controller reported the loss, nobody can read its lines on the tail any more.

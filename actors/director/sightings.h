@@ -55,6 +55,7 @@ class Sightings {
   void note_left_over(const Host& whole, const VmId& vm);
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
   void tell_if_alone(const Host& host, const VmId& vm, Part& part);
+  Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
   bool found_twice(Host& host, const ports::DomainLook& look);
   Host* same_machine(const Host& host, const std::string& machine) const;

@@ -67,6 +67,16 @@ std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const
   return source ? target : std::nullopt;
 }
 
+bool has_both_parts(const Pool& pool, const VmId& vm) {
+  const auto shown = [&](bool (*is_so)(DomainState)) {
+    return std::ranges::any_of(pool.hosts, [&](const auto& host) {
+      const auto here = host.second.passing.find(vm);
+      return here != host.second.passing.end() && is_so(here->second.state);
+    });
+  };
+  return shown(has_switched) && shown(runs_in_part);
+}
+
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm) {
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())
     if (auto other = migrates_elsewhere(pool, vm, known->second.actor.host())) return other;
@@ -94,7 +104,7 @@ bool passes(const Pool& pool, const VmId& vm) {
 
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends) {
   const auto kept = pool.kept.find(vm);
-  if (kept == pool.kept.end()) return false;
+  if (kept == pool.kept.end() || is_over(kept->second.move.stage)) return false;
   const ports::KeptMove& move = kept->second.move;
   return (move.source == ends.source && move.target == ends.target) ||
          (move.source == ends.target && move.target == ends.source);
@@ -137,7 +147,8 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on) {
   const std::string& name = on.text;
   const Host& host = pool.hosts.at(on);
   const auto here = host.passing.find(vm);
-  if (here != host.passing.end() && (here->second.left_over || here->second.said))
+  if (here != host.passing.end() && (here->second.left_over || here->second.said) &&
+      !has_both_parts(pool, vm))
     return "an incomplete copy of it is left on " + name + "; to remove it, type " +
            commands_for(
                ReasonCode::part_left_over,

@@ -99,6 +99,7 @@ class Life {
 
   std::map<HostId, DomainState> there;  ///< the VM, as looks find it
   std::map<HostId, ports::Ending> endings;
+  HostId slow;       ///< answers searches, but no other looks
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::map<AlertKind, int> alerts;
@@ -127,6 +128,7 @@ class Life {
     if (of_vm && effect.alert.step == AlertStep::raised) ++alerts[effect.alert.kind];
   }
   void carry(const effect::LookAt& effect) {
+    if (effect.host == slow) return;
     answers_.emplace_back(input::LookDone{effect.host, effect.vm, answer(effect.host)});
   }
   void carry(const effect::Search& effect) {
@@ -467,6 +469,24 @@ TEST_CASE("director: a VM migrates, and a third host claims it: no half is calle
     }
 }
 
+TEST_CASE("director: a migration broke, and a third host claims the VM: no command destroys it") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(1min);
+  CHECK(life.said(ReasonCode::parts_and_copy) == 2);
+  CHECK(life.said(ReasonCode::part_left_over) == 0);
+  CHECK(why_not_start(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
+}
+
+TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the VM runs twice") {
+  Life life;
+  life.read(KeptStage::lost);
+  CHECK_FALSE(moved_by_us(life.seen(), kVm, {kSource, kTarget}));
+}
+
 TEST_CASE("director: a host waits for a VM that does not migrate: no migration is followed") {
   Life life;
   life.there = {{kSource, running}, {kTarget, paused_migrating}};
@@ -494,6 +514,21 @@ TEST_CASE("director: somebody's migration broke, and he started the VM elsewhere
   CHECK(life.seen().vms.at(kVm).actor.host() == kOther);
   CHECK_FALSE(life.seen().vms.at(kVm).in_hands);
   life.check_replays();
+}
+
+TEST_CASE("director: our migration broke, and the VM was started elsewhere: no advice to resume") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy_failed}, {kOther, running}};
+  life.turn({input::News{{kOther, kVm, ports::News::started}}});
+  life.slow = kOther;
+  life.run(10s);
+  REQUIRE(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::broken_by_owner) == 0);
+  CHECK_FALSE(life.seen().vms.at(kVm).in_hands);
 }
 
 TEST_CASE("director: started on its source before the target's events arrive: it is found there") {
