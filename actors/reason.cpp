@@ -79,7 +79,7 @@ constexpr auto kRows = std::to_array<Row>({
     {host_needed, {"host_needed", "needed by {0n VM}"}},
     {host_unknown, {"host_unknown", "woken so that its agent can report its hardware and VMs"}},
     {host_unseen,
-     {"host_unseen", "sends no samples, and its power state is unknown: woken in case it sleeps"}},
+     {"host_unseen", "stays silent, and its power state is unknown: woken in case it sleeps"}},
     {used_by_hand, {"used_by_hand", "stays awake for {0d} after a person used it: {detail}"}},
     {wanted_back, {"wanted_back", "somebody wants to use it"}},
     {host_drilled, {"host_drilled", "sleep test: sleeps for {0d}, then nemuri wakes it"}},
@@ -102,6 +102,10 @@ constexpr auto kRows = std::to_array<Row>({
       "left alone: this name leads to the same machine as {about}; check its libvirt_uri in "
       "conf.yaml, and `host` in its agent.ini; if {about} is an old name of this host, remove that "
       "name from conf.yaml"}},
+    {other_machine,
+     {"other_machine",
+      "left alone: its agent and the libvirt at {detail} are on different machines; check its "
+      "libvirt_uri in conf.yaml, and `host` and `address` in its agent.ini"}},
     {has_duties,
      {"has_duties",
       "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "

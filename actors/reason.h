@@ -76,6 +76,7 @@ enum class ReasonCode {
   reserve_wanted,
   came_up_anew,
   same_machine,
+  other_machine,
   has_duties,
   maintenance_begun,
   maintenance_over,

@@ -62,14 +62,17 @@ void Hosts::tell(Host& host, const HostEvent& event) {
   if (outcome.change->reason.code == suspend_in_use) links_.list_again(host);
 }
 
+// If nemuri itself has closed the connection, libvirt is not at fault.
 void Hosts::put_on_record(const Host& host, const HostChanged& change) {
+  const bool refused = change.reason.code == no_libvirt && host.link_uri.empty() && host.said &&
+                       (host.said->code == same_machine || host.said->code == other_machine);
   const std::string& id = host.plan.name.text;
   stage_.say({ActorKind::host,
               id,
               id,
               std::string{name_of(change.from)},
               std::string{name_of(change.to)},
-              change.reason,
+              refused ? *host.said : change.reason,
               {},
               {}});
 }

@@ -8,7 +8,6 @@ namespace actors {
 namespace {
 
 constexpr Duration kHelloAgain{1'000};
-constexpr Duration kRefusedAgain{60'000};
 
 /// The journal keeps each hello. So the longer a hello is, the later the next one is read: about
 /// 32 KB a second, or 1 000 VMs in 4 s.
@@ -44,12 +43,8 @@ void Links::take(const input::Hello& event) {
     host->read_hello_again = stage_.now + kHelloAgain;
     return stage_.touch(*host);  // its deadline is earlier now
   }
-  if (Host* twin = same_boot(*host, *event.hello)) {
-    refuse(*host, *twin);
-    const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
-    host->read_hello_again = std::min(host->read_hello_again, stage_.now + soon);
-    return;  // the right agent may write its hello at any time
-  }
+  if (Host* twin = same_boot(*host, *event.hello))  // the right agent may say hello at any time
+    return refuse(*host, *twin, std::max(kHelloAgain * 5, pause_after(*event.hello)));
   host->reading_hello = false;
   host->read_hello_again = stage_.now + pause_after(*event.hello);
   note_boot(*host, *event.hello);
@@ -87,23 +82,31 @@ void Links::note_machine(Host& host, const std::string& machine) {
   stage_.keep_record(host.plan.name);
 }
 
-void Links::refuse(Host& host, Host& twin) {
+void Links::refuse(Host& host, Host& twin, Duration retry) {
   const bool renamed = !twin.order && twin.use.moves == 0;
-  close(host);
-  host.reading_hello = true;
-  host.read_hello_again = stage_.now + (renamed ? kHelloAgain : kRefusedAgain);
   if (renamed) {
+    try_later(host, kHelloAgain);
     twin.machine.clear();
     host.record = twin.record;
     stage_.keep_record(host.plan.name);
     return went_down(twin);
   }
-  host.machine.clear();
   host.record.booted({});  // otherwise two hosts could never swap their names
-  const Reason why{.code = ReasonCode::same_machine, .about = twin.plan.name.text};
+  refuse(host, {.code = ReasonCode::same_machine, .about = twin.plan.name.text}, retry);
+  doubt_hello(twin);
+}
+
+void Links::refuse(Host& host, const Reason& why, Duration retry) {
+  try_later(host, retry);
+  host.machine.clear();
   if (!host.said || host.said->code != why.code) stage_.say_of(host, why);
   host.said = why;
-  doubt_hello(twin);
+}
+
+void Links::try_later(Host& host, Duration pause) {
+  close(host);
+  host.reading_hello = true;
+  host.read_hello_again = stage_.now + pause;
 }
 
 // The last hello of a sleeping host says `down`. Otherwise the agent of another machine may have

@@ -19,9 +19,11 @@ class Links {
 
   /// Remembers which machine the host's name leads to. Empty: not known.
   void note_machine(Host& host, const std::string& machine);
-  /// Leaves the host alone because its name leads to the machine of another host, and tries again
-  /// each minute. But if conf.yaml no longer has the other name, this is the new name of that host.
-  void refuse(Host& host, Host& twin);
+  /// Leaves the host alone until `retry` has passed. The tail gives the reason once.
+  void refuse(Host& host, const Reason& why, Duration retry);
+  /// The same, because its name leads to the machine of another host. But if conf.yaml no longer
+  /// has the other name, this is the new name of that host.
+  void refuse(Host& host, Host& twin, Duration retry);
   /// Connects to the host's libvirt. Replaces a connection that has another URI.
   void open(Host& host);
   void went_down(Host& host);
@@ -31,6 +33,7 @@ class Links {
 
  private:
   Host* same_boot(const Host& host, const ports::HostHello& hello) const;
+  void try_later(Host& host, Duration pause);
   void doubt_hello(Host& host);
   void note_duties(Host& host);
   void note_boot(Host& host, const ports::HostHello& hello);

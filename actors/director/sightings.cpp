@@ -12,6 +12,9 @@ using ports::DomainState;
 
 namespace {
 
+constexpr Duration kRefusedAgain{60'000};
+constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
+
 /// True if the complete VM is here and does not migrate.
 bool rests(const ports::DomainLook& look) {
   return runs_here(look.state) && look.job != ports::Job::migration;
@@ -23,14 +26,24 @@ std::optional<ReasonCode> hands_on(const ports::DomainLook& look) {
   return std::nullopt;
 }
 
+/// For a host whose URI does not lead to the machine of its agent.
+Reason why_foreign(const Pool& pool, const Host& host, const std::string& machine) {
+  for (const auto& [id, other] : pool.hosts)
+    if (other.hello && other.hello->facts && other.hello->facts->machine == machine)
+      return {.code = ReasonCode::same_machine, .about = id.text};
+  return {.code = ReasonCode::other_machine, .detail = host.link_uri};
+}
+
 }  // namespace
 
 void Sightings::take(const input::Linked& event) {
   Host* host = pool_.find(event.host);
   if (!host || host->link_uri.empty()) return;
+  if (host->hello && is_other_machine(*host->hello, event.machine))
+    return links_.refuse(*host, why_foreign(pool_, *host, event.machine), kForeignAgain);
   Host* twin = same_machine(*host, event.machine);
   links_.note_machine(*host, twin ? "" : event.machine);
-  if (twin) return links_.refuse(*host, *twin);
+  if (twin) return links_.refuse(*host, *twin, kRefusedAgain);
   host->linked = host->known = host->met = true;
   stage_.touch(*host);
   for (const ports::DomainLook& look : event.domains)

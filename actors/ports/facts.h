@@ -104,6 +104,12 @@ struct HostHello {
   }
 };
 
+/// True if the libvirt with this UUID is surely not the one on the agent's host.
+inline bool is_other_machine(const HostHello& hello, const std::string& machine) {
+  const std::string own = hello.facts ? hello.facts->machine.value_or("") : "";
+  return !own.empty() && !machine.empty() && own != machine;
+}
+
 enum class ReplyKind { accepted, refused, going_down, resumed };
 constexpr auto names(ReplyKind) {
   return std::array{"accepted"sv, "refused"sv, "going_down"sv, "resumed"sv};

@@ -194,11 +194,14 @@ struct HostFacts {
   ClockState clock = ClockState::unknown;
   /// Services that the host runs for other machines, such as "ceph-osd".
   std::vector<std::string> duties{};
+  /// As in HostLook, but from the agent's own libvirt. None: an older agent does not report it.
+  std::optional<std::string> machine{};
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
+    archive("machine", self.machine);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

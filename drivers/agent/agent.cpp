@@ -82,17 +82,19 @@ void Agent::look_at_inventory() {
   libvirt_.inventory(kInventoryLimit, [this](const auto& inventory) { have_inventory(inventory); });
 }
 
-void Agent::have_inventory(const Result<std::vector<InventoryVm>>& inventory) {
+void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool first = !watch_.known();
   if (!inventory.ok()) {
     if (!first) return;  // have_domains() asks again in a second
     spdlog::warn("no hello yet: {}", inventory.error().detail);
     return loop_.after(kInventoryAgain, [this] { look_at_inventory(); });
   }
-  auto vms = inventory.value();
+  auto vms = inventory.value().vms;
   actors::clean_texts(vms);  // readers refuse control characters
   const bool other_vms = watch_.put(std::move(vms));
-  if (!other_vms && !has_new_duties()) return;
+  const bool other_machine = machine_ != inventory.value().machine;
+  machine_ = inventory.value().machine;
+  if (!other_vms && !other_machine && !has_new_duties()) return;
   if (first) hello_.hello = boottime();
   renew_hello();
   if (first) sampling_.start();
@@ -128,6 +130,7 @@ void Agent::put_hello() {
   hello_.epoch = gate_.epoch();
   hello_.vms = watch_.inventory();
   hello_.facts = read_host_facts(settings_);
+  hello_.facts->machine = machine_;
   outbox_.put_hello(write_hello(keys_, hello_));
 }
 

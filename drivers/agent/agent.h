@@ -37,7 +37,7 @@ class Agent {
   void open_outbox();
 
   void look_at_inventory();
-  void have_inventory(const reactor::Result<std::vector<actors::ports::InventoryVm>>& inventory);
+  void have_inventory(const reactor::Result<Inventory>& inventory);
   bool has_new_duties() const;
   void have_domains(const DomainList& domains);
   void have_sample(actors::ports::HostSample sample);
@@ -66,6 +66,7 @@ class Agent {
   const AgentSettings settings_;
   const redis::Keys keys_;
   actors::ports::HostHello hello_;
+  std::string machine_;
   bool orders_heard_ = false, ending_ = false;
   std::optional<reactor::Duration> after_hand_;  ///< from the last order to sleep
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep

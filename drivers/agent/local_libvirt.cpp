@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "drivers/agent/inventory.h"
+#include "drivers/xml/capabilities_xml.h"
 
 namespace drivers::agent {
 
@@ -72,7 +73,16 @@ std::string resident(virDomainPtr domain) {
   return name + " is paused here";
 }
 
-Result<std::vector<InventoryVm>> read_inventories(virConnectPtr connection) {
+// Without a UUID in the firmware or in libvirtd.conf, libvirt makes a new one at each start.
+std::string read_machine(virConnectPtr connection) {
+  const std::unique_ptr<char, void (*)(void*)> text{virConnectGetCapabilities(connection),
+                                                    std::free};
+  const auto capabilities = text ? xml::read_capabilities(text.get()) : std::nullopt;
+  return capabilities ? capabilities->uuid : std::string{};
+}
+
+Result<Inventory> read_inventories(virConnectPtr connection) {
+  std::string machine = read_machine(connection);
   const Domains domains{connection};
   if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
@@ -87,7 +97,7 @@ Result<std::vector<InventoryVm>> read_inventories(virConnectPtr connection) {
     inventory.push_back(*std::move(vm));
   }
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
-  return inventory;
+  return Inventory{std::move(machine), std::move(inventory)};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
@@ -128,8 +138,8 @@ void LocalLibvirt::counters(Duration limit, Done<DomainList> done) {
   ask<DomainList>(counters_, limit, read_counters, std::move(done));
 }
 
-void LocalLibvirt::inventory(Duration limit, Done<std::vector<InventoryVm>> done) {
-  ask<std::vector<InventoryVm>>(inventory_, limit, read_inventories, std::move(done));
+void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
+  ask<Inventory>(inventory_, limit, read_inventories, std::move(done));
 }
 
 void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {

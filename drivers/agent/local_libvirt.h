@@ -26,6 +26,11 @@
 
 namespace drivers::agent {
 
+struct Inventory {
+  std::string machine;  ///< the host's UUID in libvirt; empty: not known
+  std::vector<actors::ports::InventoryVm> vms;
+};
+
 class LocalLibvirt {
  public:
   template <class T>
@@ -43,7 +48,7 @@ class LocalLibvirt {
 
   /// All active domains with their properties. The controller itself asks libvirt for domains that
   /// are only defined.
-  void inventory(reactor::Duration limit, Done<std::vector<actors::ports::InventoryVm>> done);
+  void inventory(reactor::Duration limit, Done<Inventory> done);
 
   /// Why the host must not sleep: "vm1 runs here", "vm2 is arriving". Empty: no domain is active.
   void residents(reactor::Duration limit, Done<std::vector<std::string>> done);

@@ -109,7 +109,10 @@ void SimAgent::put_hello() {
                   .version = "sim",
                   .epoch = gate_.epoch(),
                   .vms = {},
-                  .facts = {}};
+                  .facts = {{.userfaultfd = actors::ports::Userfaultfd::everybody,
+                             .qemu_user = {},
+                             .address_here = {},
+                             .machine = model().plan.name.text}}};
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
     hello.vms.push_back({vm.id, vm.model.name, static_cast<std::int32_t>(vm.model.vcpus),

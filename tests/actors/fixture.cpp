@@ -83,8 +83,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   }
   void reply(Reply reply) override { models->stream().reply(std::move(reply)); }
   void write(HostHello hello) override {
-    if (const auto& duties = hosts[hello.host].duties; !duties.empty())
-      hello.facts = {.userfaultfd = Userfaultfd::everybody, .duties = duties};
+    hello.facts->duties = hosts[hello.host].duties;
     for (auto& one : hello.vms)
       one.unmovable = vms[one.vm].unmovable;
     models->stream().write(std::move(hello));

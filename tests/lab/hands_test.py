@@ -96,6 +96,17 @@ class Places(ByHand):
         self.no_harm_is_said()
         self.assertEqual(self.tail.find(text="destroy"), [])
 
+    def test_a_uri_that_leads_out_of_the_pool(self):
+        self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        self.addCleanup(self.virsh, "h2", "undefine", "vm0")
+        self.run_pool({"hosts": [
+            {"name": "h1", "role": "warehouse", "may_sleep": False, "libvirt_uri": self.lab("uri", "h3")},
+            {"name": "h2", "role": "server", "may_sleep": False, "libvirt_uri": self.lab("uri", "h2")}]})
+        self.report(self.wait(name="h1", text="different machines")["text"])
+        self.wait(name="h2", to="awake")
+        self.refuses("may run on h1", "start", "vm0")
+        self.stays("vm0", {"h1": "running", "h2": "shut off"})
+
     def test_a_second_one_is_started_by_somebody(self):
         self.run_pool({**OWN, "power": {"never_sleep": ["h1", "h2"]}})
         self.wait(actor="vm", name="vm0", to="resting")

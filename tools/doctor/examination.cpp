@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/ports/text.h"
+#include "actors/reason.h"
 
 namespace doctor {
 
@@ -117,6 +118,11 @@ void Examination::give_up_links() {
 void Examination::linked(const HostId& name, actors::ports::HostLook look) {
   if (linking_.erase(name) == 0) return;
   HostSeen& host = seen(name);
+  if (host.hello && is_other_machine(*host.hello, look.machine)) {
+    host.why_unseen =
+        actors::to_text({.code = actors::ReasonCode::other_machine, .detail = uris_.at(name)});
+    return answered();
+  }
   for (const DomainLook& domain : look.domains)
     if (!is_gone(domain.state)) host.running.push_back({domain.vm, domain.name});
   knock(host);
