@@ -98,7 +98,7 @@ void Hypervisor::call(const HostId& host, const std::string& what, Errc late,
   };
   lane_.run<T>(
       {host, link->owner}, what, late,
-      [conn = link->conn, run = std::move(run)] { return run(conn); }, answered);
+      [held = link->connection, run = std::move(run)] { return run(held->conn()); }, answered);
 }
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) {

@@ -62,7 +62,7 @@ std::optional<OpenLink> Links::find(const HostId& host) const {
   if (found == links_.end() || found->second.state != State::up) return std::nullopt;
   const std::lock_guard lock{mutex_};
   const Link& link = found->second;
-  return OpenLink{connections_.at(link.attempt)->conn(), link.attempt, link.uri};
+  return OpenLink{connections_.at(link.attempt), link.attempt, link.uri};
 }
 
 std::string Links::why_down(const HostId& host) const {
@@ -121,21 +121,21 @@ void Links::limit(const HostId& host, Owner attempt) {
 
 // Runs in a thread.
 Links::Looks Links::connect_and_look(const std::string& uri, Owner attempt, const Hear& hear) {
-  Conn conn;
+  std::shared_ptr<const LinkConnection> known;
   {
     const std::lock_guard lock{mutex_};
     const auto found = connections_.find(attempt);
-    if (found != connections_.end()) conn = found->second->conn();
+    if (found != connections_.end()) known = found->second;
   }
-  if (conn.get() != nullptr) return list(conn);
+  if (known) return list(known->conn());
   auto opened = libvirt::connect(uri, attempt);
   if (!opened.ok()) return opened.error();
-  auto connection = std::make_unique<LinkConnection>(opened.value());
+  const auto connection = std::make_shared<LinkConnection>(opened.value());
   const auto listening = connection->listen(scope_, hear);
   if (!listening.ok()) return listening.error();
   {
     const std::lock_guard lock{mutex_};
-    connections_.emplace(attempt, std::move(connection));
+    connections_.emplace(attempt, connection);
   }
   return list(opened.value());
 }

@@ -38,7 +38,8 @@ struct LinkEvents {
 
 /// A link that is up.
 struct OpenLink {
-  Conn conn;
+  /// Its destructor calls libvirtd. Each call holds it, so that this never happens during a call.
+  std::shared_ptr<const LinkConnection> connection;
   Owner owner = 0;  ///< a new number after each reconnect
   std::string uri;
 };
@@ -102,7 +103,7 @@ class Links {
 
   mutable std::mutex mutex_;
   /// Protected by mutex_: threads add connections, and remove them to close them.
-  std::map<Owner, std::unique_ptr<LinkConnection>> connections_;
+  std::map<Owner, std::shared_ptr<const LinkConnection>> connections_;
   reactor::Pool pool_;  ///< last member, so that its threads end before the others are destroyed
 };
 
