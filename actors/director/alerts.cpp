@@ -114,10 +114,10 @@ void Alerts::take_host(Instant now, const Change& change) {
     clear(AlertKind::faulty, change.id, change.reason);
 }
 
-// These codes are news about alert.command, not about the pool.
+// News about alert.command or the settings does not show that the pool works again.
 void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change& change) {
   const ReasonCode code = change.reason.code;
-  if (code == alert_failed || code == alert_works) return;
+  if (code == alert_failed || code == alert_works || change.to == "running") return;
   if (change.to == name_of(PoolState::blind) || change.to == name_of(PoolState::held))
     raise(AlertKind::held, change, now, now + settings.held_after);
   else

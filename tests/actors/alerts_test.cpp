@@ -146,6 +146,14 @@ TEST_CASE("alerts: held, blind, held again: why it is held, not that it leads") 
   CHECK(people.last.reason.code == ReasonCode::hosts_silent);
 }
 
+TEST_CASE("alerts: a reload of conf.yaml while the pool is held: the alert stays") {
+  People people;
+  people.hear({pool("leading", "held", ReasonCode::hosts_silent)});
+  CHECK(people.after(10s) == Told{"held raised 1"});
+  CHECK(people.hear({pool("running", "running", ReasonCode::settings_read)}).empty());
+  CHECK(people.after(15min) == Told{"held repeated 2"});
+}
+
 TEST_CASE("alerts: that telling failed while the pool is held: not why it is held") {
   People people;
   people.hear({pool("leading", "held", ReasonCode::hosts_silent)});
