@@ -50,9 +50,6 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   if (const Host* source = pool.find(plan.source)) {
     out.source_uri = pool.libvirt_uri(*source);
     out.source_address = address_of(*source);
-    // A shared address could end another host's migrations.
-    for (const auto& [id, other] : pool.hosts)
-      if (&other != source && address_of(other) == out.source_address) out.source_address.clear();
   }
   if (const Host* target = pool.find(plan.target)) {
     const auto& hello = target->hello;
