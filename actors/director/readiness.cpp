@@ -73,7 +73,7 @@ void Readiness::sync_record(const Host& host) {
   const HostId& id = host.plan.name;
   if (!host.record_read) {
     stage_.ask(effect::ReadRecord{id});
-  } else if (host.record.tried() > 0 || host.record.sleeps() > 0) {
+  } else {
     stage_.keep_record(id);
   }
 }
