@@ -71,6 +71,7 @@ class Director {
   void take(const input::StartAsked& event) { commands_.take(event); }
   void take(const input::StopAsked& event) { commands_.take(event); }
   void take(const input::Linked& event) {
+    if (!links_.accept(event)) return;
     readiness_.take(event);
     sightings_.take(event);
   }
@@ -127,7 +128,7 @@ class Director {
   Hosts hosts_{stage_, guard_, readiness_, links_};
   Samples samples_{stage_, vms_, links_, hosts_};
   Migrations migrations_{stage_, vms_};
-  Sightings sightings_{stage_, guard_, vms_, surveys_, links_, migrations_};
+  Sightings sightings_{stage_, guard_, vms_, surveys_, migrations_};
   KeptMoves kept_moves_{stage_, guard_, sightings_};
   Moves moves_{stage_, vms_, surveys_, migrations_, readiness_};
   Alerts alerts_;

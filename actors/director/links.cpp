@@ -8,6 +8,8 @@ namespace actors {
 namespace {
 
 constexpr Duration kHelloAgain{1'000};
+constexpr Duration kRefusedAgain{60'000};
+constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
 
 /// The journal keeps each hello. So the longer a hello is, the later the next one is read: about
 /// 32 KB a second, or 1 000 VMs in 4 s.
@@ -17,6 +19,14 @@ Duration pause_after(const ports::HostHello& hello) {
   for (const ports::InventoryVm& vm : hello.vms)
     length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0);
   return Duration{length / kEachMs};
+}
+
+/// For a host whose URI does not lead to the machine of its agent.
+Reason why_foreign(const Pool& pool, const Host& host, const std::string& machine) {
+  for (const auto& [id, other] : pool.hosts)
+    if (other.hello && other.hello->facts && other.hello->facts->machine == machine)
+      return {.code = ReasonCode::same_machine, .about = id.text};
+  return {.code = ReasonCode::other_machine, .detail = host.link_uri};
 }
 
 }  // namespace
@@ -75,6 +85,37 @@ void Links::open(Host& host) {
   stage_.ask(effect::OpenLink{host.plan.name, std::move(uri)});
 }
 
+bool Links::accept(const input::Linked& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || host->link_uri.empty()) return false;
+  if (host->hello && is_other_machine(*host->hello, event.machine)) {
+    refuse(*host, why_foreign(pool_, *host, event.machine), kForeignAgain);
+    return false;
+  }
+  if (Host* twin = same_machine(*host, event.machine)) {
+    note_machine(*host, "");
+    refuse(*host, *twin, kRefusedAgain);
+    return false;
+  }
+  note_machine(*host, event.machine);
+  host->linked = host->known = host->met = true;
+  stage_.touch(*host);
+  return true;
+}
+
+// Finds two names for one machine. Otherwise every VM there would seem to run twice. A machine
+// belongs to its name until this name leads elsewhere or leaves conf.yaml, also after a restart.
+Host* Links::same_machine(const Host& host, const std::string& machine) const {
+  const bool is_new = host.record.machine() != machine;
+  const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
+    const Host& other = entry.second;
+    const bool before =
+        is_new && other.order && other.machine.empty() && other.record.machine() == machine;
+    return &other != &host && !machine.empty() && (other.machine == machine || before);
+  });
+  return twin == pool_.hosts.end() ? nullptr : &twin->second;
+}
+
 void Links::note_machine(Host& host, const std::string& machine) {
   host.machine = machine;
   if (!host.record_read || host.record.machine() == machine) return;
@@ -82,6 +123,8 @@ void Links::note_machine(Host& host, const std::string& machine) {
   stage_.keep_record(host.plan.name);
 }
 
+// The host's name leads to the machine of another host. If conf.yaml no longer has the other name,
+// this is the new name of that host.
 void Links::refuse(Host& host, Host& twin, Duration retry) {
   const bool renamed = !twin.order && twin.use.moves == 0;
   if (renamed) {
@@ -96,6 +139,7 @@ void Links::refuse(Host& host, Host& twin, Duration retry) {
   doubt_hello(twin);
 }
 
+// Leaves the host alone until `retry` has passed. The tail gives the reason once.
 void Links::refuse(Host& host, const Reason& why, Duration retry) {
   try_later(host, retry);
   host.machine.clear();

@@ -16,23 +16,22 @@ class Links {
   /// Reads the hello if a retry is due.
   void ask_hello_again(Host& host);
   void take(const input::Hello& event);
+  /// False: the connection leads to the wrong machine, or was closed. Ignore its list of domains.
+  bool accept(const input::Linked& event);
 
-  /// Remembers which machine the host's name leads to. Empty: not known.
-  void note_machine(Host& host, const std::string& machine);
-  /// Leaves the host alone until `retry` has passed. The tail gives the reason once.
-  void refuse(Host& host, const Reason& why, Duration retry);
-  /// The same, because its name leads to the machine of another host. But if conf.yaml no longer
-  /// has the other name, this is the new name of that host.
-  void refuse(Host& host, Host& twin, Duration retry);
   /// Connects to the host's libvirt. Replaces a connection that has another URI.
   void open(Host& host);
   void went_down(Host& host);
   void close(Host& host);
-  /// Connects again to get a new list of domains. The agent sees one that we do not know.
+  /// Connects again to list the domains, because the agent sees a domain that we do not know.
   void list_again(Host& host);
 
  private:
   Host* same_boot(const Host& host, const ports::HostHello& hello) const;
+  Host* same_machine(const Host& host, const std::string& machine) const;
+  void note_machine(Host& host, const std::string& machine);
+  void refuse(Host& host, const Reason& why, Duration retry);
+  void refuse(Host& host, Host& twin, Duration retry);
   void try_later(Host& host, Duration pause);
   void doubt_hello(Host& host);
   void note_duties(Host& host);

@@ -12,9 +12,6 @@ using ports::DomainState;
 
 namespace {
 
-constexpr Duration kRefusedAgain{60'000};
-constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
-
 /// True if the complete VM is here and does not migrate.
 bool rests(const ports::DomainLook& look) {
   return runs_here(look.state) && look.job != ports::Job::migration;
@@ -26,43 +23,14 @@ std::optional<ReasonCode> hands_on(const ports::DomainLook& look) {
   return std::nullopt;
 }
 
-/// For a host whose URI does not lead to the machine of its agent.
-Reason why_foreign(const Pool& pool, const Host& host, const std::string& machine) {
-  for (const auto& [id, other] : pool.hosts)
-    if (other.hello && other.hello->facts && other.hello->facts->machine == machine)
-      return {.code = ReasonCode::same_machine, .about = id.text};
-  return {.code = ReasonCode::other_machine, .detail = host.link_uri};
-}
-
 }  // namespace
 
 void Sightings::take(const input::Linked& event) {
-  Host* host = pool_.find(event.host);
-  if (!host || host->link_uri.empty()) return;
-  if (host->hello && is_other_machine(*host->hello, event.machine))
-    return links_.refuse(*host, why_foreign(pool_, *host, event.machine), kForeignAgain);
-  Host* twin = same_machine(*host, event.machine);
-  links_.note_machine(*host, twin ? "" : event.machine);
-  if (twin) return links_.refuse(*host, *twin, kRefusedAgain);
-  host->linked = host->known = host->met = true;
-  stage_.touch(*host);
+  Host& host = pool_.hosts.at(event.host);
   for (const ports::DomainLook& look : event.domains)
-    place(*host, look);
-  unlisted(*host, event.domains);
-  surveys_.ask(*host, event.domains);
-}
-
-// Finds two names for one machine. Otherwise every VM there would seem to run twice. A machine
-// belongs to its name until this name leads elsewhere or leaves conf.yaml, also after a restart.
-Host* Sightings::same_machine(const Host& host, const std::string& machine) const {
-  const bool is_new = host.record.machine() != machine;
-  const auto twin = std::ranges::find_if(pool_.hosts, [&](const auto& entry) {
-    const Host& other = entry.second;
-    const bool before =
-        is_new && other.order && other.machine.empty() && other.record.machine() == machine;
-    return &other != &host && !machine.empty() && (other.machine == machine || before);
-  });
-  return twin == pool_.hosts.end() ? nullptr : &twin->second;
+    place(host, look);
+  unlisted(host, event.domains);
+  surveys_.ask(host, event.domains);
 }
 
 // A VM that is not in a complete list is not there.

@@ -13,25 +13,25 @@
 // kept_moves.h handles the migrations that an earlier controller saved.
 #pragma once
 
-#include "actors/director/links.h"
 #include "actors/director/migrations.h"
 #include "actors/director/pool_guard.h"
+#include "actors/director/surveys.h"
 #include "actors/pool/passing.h"
 
 namespace actors {
 
 class Sightings {
  public:
-  Sightings(Stage& stage, const PoolGuard& guard, Vms& vms, Surveys& surveys, Links& links,
+  Sightings(Stage& stage, const PoolGuard& guard, Vms& vms, Surveys& surveys,
             Migrations& migrations)
       : stage_(stage),
         pool_(stage.pool),
         guard_(guard),
         vms_(vms),
         surveys_(surveys),
-        links_(links),
         migrations_(migrations) {}
 
+  /// Only after Links has accepted the connection.
   void take(const input::Linked& event);
   void take(const input::Unlinked& event);
   void take(const input::News& event);
@@ -58,7 +58,6 @@ class Sightings {
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
   bool found_twice(Host& host, const ports::DomainLook& look);
-  Host* same_machine(const Host& host, const std::string& machine) const;
   void describe(const ports::DomainLook& look);
 
   Stage& stage_;
@@ -66,7 +65,6 @@ class Sightings {
   const PoolGuard& guard_;
   Vms& vms_;
   Surveys& surveys_;
-  Links& links_;
   Migrations& migrations_;
 };
 

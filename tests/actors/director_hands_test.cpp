@@ -516,3 +516,23 @@ TEST_CASE("hands: a libvirt_uri leads out of the pool: the VMs of this host do n
   CHECK(world.count("wh1", ReasonCode::no_libvirt) == 0);
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 10s));
 }
+
+TEST_CASE("hands: the list of a wrong machine does not replace what is known of a host") {
+  World world = quiet_world(1);
+  world.shut_off("a");
+  world.run(1s);
+  world.give(input::Linked{{"wh1"}, {}, "a machine outside of the pool"});
+  world.run(1s);
+  CHECK(world.seen("wh1").record.is_shut_off(vm_id("a")));
+}
+
+TEST_CASE("hands: Redis was away: the maintenance of a host that never slept is saved again") {
+  World world = quiet_world(1);
+  world.give(input::MaintenanceAsked{{"wh1"}, true});
+  world.run(1s);
+  const auto before = world.effects<effect::KeepRecord>("wh1").size();
+  world.give(input::Leading{2});
+  world.run(100ms);
+  CHECK(world.effects<effect::KeepRecord>("wh1").size() > before);
+  CHECK(world.kept_record("wh1").in_maintenance());
+}
