@@ -104,7 +104,7 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
   tell(migration, Begin{});
 }
 
-// A lost VM is stranded at once, as under the earlier controller.
+// If the earlier controller was already restarting the lost VM, the VM is `stranded` at once.
 void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
   const auto& [source, target] = ends;
   const MigrationPlan plan{.id = next_id(),
@@ -254,7 +254,6 @@ ports::KeptMove Migrations::kept_of(const MigrationPlan& plan, KeptStage stage) 
           .target_boot = target.hello ? std::optional{target.hello->boot.text} : std::nullopt};
 }
 
-// Tells the VM first, so that the desk finds it at its new place.
 void Migrations::conclude(const MigrationId& id) {
   const Migration migration = pool_.migrations.at(id);
   const MigrationPlan& plan = migration.plan();
@@ -271,6 +270,7 @@ void Migrations::shun(const HostId& target) {
   stage_.touch_use(host);
 }
 
+// Tells the VM first, so that the desk finds it at its new place.
 void Migrations::finish(const Migration& migration, Reason why) {
   const MigrationPlan& plan = migration.plan();
   pool_.end(plan.id);
@@ -324,7 +324,7 @@ void Migrations::close_definition(const Migration& migration) {
 void Migrations::came(const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   Host* target = pool_.find(plan.target);
-  if (target) target->load.came(plan.vm, pool_.vms.at(plan.vm).usual);  // touched by what follows
+  if (target) target->load.came(plan.vm, pool_.vms.at(plan.vm).usual);
   vms_.tell(plan.vm,
             CameTo{plan.target, target ? target->terms.stay : StayTerms{}, migration.arrival()});
   vms_.tell(plan.vm, reactor::Tick{});  // the VM may flap now

@@ -109,7 +109,7 @@ void Sightings::note_broken(const Host& host, const VmId& vm) {
     surveys_.judge(vm);
 }
 
-// libvirt forgets how a VM ended whose definition has left with it.
+// After a migration the source has no definition, so libvirt cannot tell how the VM ended.
 void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
   const bool left = pool_.vms.at(look.vm).migrated_away;
   const ports::Ending how = left ? ports::Ending::migrated : look.ending;
@@ -177,7 +177,8 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   }
   Part& part = host.passing[look.vm];
   if (part.run != look.run) part = {.run = look.run};
-  part.state = taken ? DomainState::running_migrated : look.state;  // running: seen twice
+  // Not `running`: found_twice() uses that state for a VM that was seen on two hosts.
+  part.state = taken ? DomainState::running_migrated : look.state;
   part.migrates = look.job == ports::Job::migration;
   part.name = look.name;
 }
@@ -235,7 +236,7 @@ Reason Sightings::why_alone(const Host& host, const VmId& vm, const Part& part) 
   return {.code = part_left_over, .about = here, .detail = commands_for(part_left_over, trouble)};
 }
 
-// If an earlier controller reported the loss, nobody can read its lines on the tail any more.
+// A loss that only an earlier controller reported is reported again, because its tail is gone.
 bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   const auto kept = pool_.kept.find(vm);
   const bool explained =

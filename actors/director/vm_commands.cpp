@@ -12,8 +12,9 @@ using ports::DomainAct;
 
 namespace {
 
-constexpr Duration kStartTakes{120'000};   // libvirt may have to load much saved memory
-constexpr Duration kLeavesWithin{15'000};  // after its hold, a VM that has a place begins to leave
+constexpr Duration kStartTakes{120'000};  // libvirt may have to load much saved memory
+// After its hold, a VM that fits on another host begins to leave within this time.
+constexpr Duration kLeavesWithin{15'000};
 
 bool is_starting(const Host& host) {
   return std::ranges::any_of(host.to_start,
@@ -181,7 +182,7 @@ void VmCommands::take(const input::ActDone& event) {
 void VmCommands::answered(Host& host, const VmId& vm,
                           const std::optional<input::Failure>& failure) {
   if (failure && failure->code != reactor::Errc::outcome_unknown) {
-    // libvirt does not say if a VM that is off was moved.
+    // Somebody may have moved the VM's definition unnoticed, so ask all hosts.
     for (const auto& [id, other] : pool_.hosts)
       if (other.linked) stage_.ask(effect::LookAt{id, vm});
     return refuse(host, vm, in_quotes(failure->detail));

@@ -14,7 +14,7 @@ class Vms {
   void tell(const VmId& id, const VmEvent& event);
   void tell_desk(const HostId& id, const DeskEvent& event);
 
-  /// Calls the VMs with a deadline that has come.
+  /// Sends a tick to each flapping VM, so that it can report the end of its flapping.
   void tick();
   /// Updates the desks of the hosts on the agenda.
   void measure_desks();

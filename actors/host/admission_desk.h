@@ -33,7 +33,7 @@ struct Newcomer {
   bool full = false;
 };
 struct Measured {
-  std::optional<Load> used{};  ///< average CPU, maximum memory of its VMs; none: not known yet
+  std::optional<Load> used{};  ///< average CPU, and Pool::memory_of(); none: not known yet
   std::int64_t vms = 0;        ///< number of VMs on the host
   std::vector<Newcomer> newcomers{};
   bool awake = false;               ///< a ticket expires only while the host is awake
@@ -42,7 +42,7 @@ struct Measured {
 };
 struct Asked {
   VmId vm;
-  Load need;  ///< its own average CPU, its maximum memory
+  Load need;  ///< its average CPU, and its memory by Pool::memory_of()
   Motive motive = Motive::idle;
   Reason why{};  ///< reason for the move, for people
 };

@@ -63,7 +63,7 @@ struct HostChanged {
   friend bool operator==(const HostChanged&, const HostChanged&) = default;
 };
 
-// Effects. They are carried out after their turn is in the journal.
+// Effects. Only TellAgent waits until its turn is in the journal.
 struct TellAgent {
   ports::OrderKind kind;
   friend bool operator==(const TellAgent&, const TellAgent&) = default;
@@ -171,7 +171,7 @@ class HostActor {
   std::optional<reactor::Instant> asked_power_;
   reactor::Instant not_before_{};  ///< earliest time of the next suspend
   std::optional<Reason> hand_;     ///< how a person used it last, and until when it counts
-  bool wanted_ = false;            ///< the host was needed after it fell asleep
+  bool wanted_ = false;            ///< wake it: `nemuri wake`, or a VM arrived late
 };
 
 }  // namespace actors

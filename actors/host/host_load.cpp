@@ -162,7 +162,7 @@ void HostLoad::came(const VmId& vm, Mcores usual) {
   if (found == vms_.end()) return;
   found->window.restart();
   found->usual_ucores = usual.count * kUcoresPerMcore;
-  found->learnt = kUsual / 4;  // it may have been new there, too
+  found->learnt = kUsual / 4;  // its last host may have measured it only briefly
   sum_up();
 }
 

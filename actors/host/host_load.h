@@ -14,7 +14,7 @@ class HostLoad {
  public:
   /// Returns false and changes nothing if the sample is old or repeated. `now` is when it was read.
   /// The smallest delay seen in this boot serves as the offset between the two clocks, so a late
-  /// sample counts as old.
+  /// sample is accepted, but sampled_at() shows when it was really taken.
   bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings,
             std::optional<Mcores> capacity = {});
 

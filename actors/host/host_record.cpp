@@ -18,8 +18,8 @@ constexpr std::int64_t kReliablePct = 90;
 constexpr std::array kSteps{Duration{15'000}, Duration{30'000}, Duration{60'000},
                             Duration{120'000}};
 
-// When libvirtd restarts, it forgets how a VM ended, but not that it keeps the memory itself. If it
-// has memory, but the VM ended in another way, somebody had started the VM without this memory.
+// A restart of libvirtd loses how a VM ended, but not its managedsave image. If an image exists and
+// the VM did not end by a save, somebody ran the VM without the image. So the image is outdated.
 std::optional<SavedMemory> mark_after(std::optional<SavedMemory> known, Ending ending,
                                       std::optional<bool> has_memory) {
   using enum SavedMemory;

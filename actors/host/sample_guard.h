@@ -5,9 +5,9 @@
 //
 //   samples_zero      no CPU time and no memory in use. Even an idle host uses memory.
 //
-//   samples_frozen    `frozen_samples` samples in a row are identical and contain CPU time. The
-//                     memory and traffic of a busy host change each second. Identical samples
-//                     without CPU time may come from an idle host, so they count as good.
+//   samples_frozen    `frozen_samples` samples in a row have the same CPU and memory figures, with
+//                     at least 0.1 cores in use. The figures of a busy host change each second.
+//                     Identical samples with less CPU may come from an idle host, so they are good.
 //   samples_too_much  more CPU time than all cores can give, by 50 %.
 //   clock_back        a later sample (seq) of the same boot has an earlier time (t).
 //   clock_ahead       the host's clock ran ahead of ours by more than five seconds since the last

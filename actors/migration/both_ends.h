@@ -28,7 +28,7 @@ constexpr bool runs_in_part(ports::DomainState target) {
   return target == running_postcopy || target == running_postcopy_failed;
 }
 
-/// Neither host has a complete copy of the VM.
+/// The VM is lost: one host has nothing of it, and the other has at most an incomplete copy.
 constexpr bool nothing_left(ports::DomainState source, ports::DomainState target) {
   using enum ports::DomainState;
   const bool half_source = is_gone(source) || has_switched(source);

@@ -346,7 +346,7 @@ void Migration::end_incoming(Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::end_incoming);
 }
 
-/// Reports news about the target without a change of phase.
+/// Reports news about the target. The phase becomes `stranded`, unless it is `clearing`.
 void Migration::say(Reason reason, Turn& turn) {
   const Phase same = phase_ == clearing ? clearing : stranded;
   reason.about = plan_.target.text;

@@ -107,7 +107,7 @@ class Migration {
   bool started_again() const { return anew_.has_value(); }
   /// Somebody else moved the VM there meanwhile.
   const std::optional<HostId>& taken_to() const { return taken_to_; }
-  /// What the host had of the VM at the last look: libvirt's number of the domain. 0: nothing.
+  /// libvirt's number of the last domain of the VM that a look showed there. 0: none was seen.
   std::int64_t run_at(End end) const { return end == End::source ? source_run_ : target_run_; }
   /// Why the migration ended, or the last news about it.
   const Reason& reason() const { return reason_; }

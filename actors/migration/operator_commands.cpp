@@ -6,7 +6,7 @@ namespace actors {
 
 namespace {
 
-// Only a broken migration leaves a domain in one of these states.
+// These states mean an incomplete copy. A VM that migrates or starts normally has them, too.
 constexpr const char* kPart = "'post-copy\\|migrating\\|starting'";
 
 std::string virsh(const std::string& uri, const std::string& command) {

@@ -27,7 +27,7 @@ constexpr auto names(Phase) {
                     "clearing"sv,  "lost"sv,    "ended"sv};
 }
 
-/// A phase may also follow itself, for news without a change.
+/// Some phases may follow themselves, to report news.
 bool may_follow(Phase from, Phase to);
 
 /// The migration broke: the VM, or what remains of it, is on two hosts.

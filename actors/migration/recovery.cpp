@@ -64,7 +64,7 @@ RecoveryStep Recovery::waited(Instant now, const MigrationSettings& settings) {
   return RecoveryStep::tell_waits;
 }
 
-// A resume with progress ends by itself, when all memory has crossed the network.
+// If postcopy runs again, the resume ends by itself when all memory has crossed the network.
 RecoveryStep Recovery::resuming(Instant now, const MigrationSettings& settings) {
   if (late_told_ || now - *resuming_since_ < settings.resume_limit) return RecoveryStep::wait;
   late_told_ = true;
@@ -82,8 +82,8 @@ RecoveryStep Recovery::resume(Instant now) {
   return RecoveryStep::resume;
 }
 
-// Closes the old connection once before each attempt. If there is none, the agent says so and
-// nothing happens.
+// After libvirt has failed to resume, closes the old connection once before the next attempt. If
+// there is none, the agent says so and nothing happens.
 RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
   note_order(now, settings);
   return RecoveryStep::end_incoming;

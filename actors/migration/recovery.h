@@ -21,8 +21,8 @@ enum class RecoveryStep {
   end_incoming,    ///< only the target's agent closes the connection
   tell_half_open,  ///< closing the connection did not help; reported once
   resume,
-  tell_stuck,  ///< resuming takes too long without progress; reported once
-  tell_slow,   ///< resuming takes long but makes progress; reported once
+  tell_stuck,  ///< resuming takes too long, and postcopy does not run again; reported once
+  tell_slow,   ///< resuming takes long, but postcopy runs again; reported once
   give_up,     ///< all allowed attempts failed
   tell_waits   ///< nothing could be tried for a long time; reported once
 };
@@ -120,7 +120,7 @@ class Recovery {
   std::optional<OrderId> order_;                     ///< id of that order; none: not known yet
   std::optional<reactor::Instant> paused_at_;        ///< the source was stopped, in this attempt
   std::optional<reactor::Instant> resuming_since_;   ///< a resume is running since then
-  bool goes_on_ = false;                             ///< it made progress at the last look
+  bool goes_on_ = false;                             ///< postcopy ran again at the last look
   bool late_told_ = false;                           ///< the tail reported that it takes too long
   HalfOpen half_open_;
   std::optional<reactor::Instant> waits_since_;  ///< nothing could be tried since then

@@ -242,7 +242,7 @@ struct Pool {
   std::size_t at_desks() const { return in_state(VmState::asking).size() - asking_.size(); }
   /// VMs that ask for another host now.
   std::set<VmId> asking(reactor::Instant now) const;
-  /// Number of VMs that run there, are coming, will start there, or still have memory there.
+  /// Above 0 if a VM runs there, is coming, will start there, or still has memory there.
   static std::int64_t needed_by(const Host& host);
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;

@@ -11,7 +11,7 @@ namespace actors {
 /// Labels about one VM alone. They need no list of other VMs.
 inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
 
-/// None: the label has no meaning of its own.
+/// The rule of an `apart=`, `together=` or `hosts=` label. None: another or a malformed label.
 std::optional<VmRule> rule_of(const std::string& label);
 
 class RuleGroups {

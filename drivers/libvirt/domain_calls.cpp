@@ -190,9 +190,9 @@ bool is_paused(virDomainPtr domain, int* reason) {
   return virDomainGetState(domain, &state, reason, 0) == 0 && state == VIR_DOMAIN_PAUSED;
 }
 
-// When a migration is aborted, libvirt lets the VM run again that its owner has paused. So pause it
-// again before the migration's job ends: a `resume` of the owner waits for that end, and fails if
-// the VM runs. During the job, libvirt notes the migration as the reason, and would keep it.
+// After an abort, libvirt resumes the VM even if its owner had paused it. Pause it again before the
+// job ends, because a `virsh resume` waits for that end and fails if the VM runs. libvirt may then
+// show "migration" as the reason of the pause. If so, resume and pause once more to correct it.
 void stay_paused(virDomainPtr domain) {
   const auto end = std::chrono::steady_clock::now() + kAbortTakes;
   const auto in_time = [&] { return std::chrono::steady_clock::now() < end; };

@@ -117,7 +117,8 @@ void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
       [call](const Conn& conn) { return libvirt::survey(conn, call); }, std::move(done));
 }
 
-// libvirt refuses to switch a VM that somebody paused, perhaps while no controller was there.
+// start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
+// paused the VM, perhaps while no controller ran.
 void Hypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> done) {
   call<Unit>(
       host, std::string{doing(act)} + " VM " + vm.text(), Errc::outcome_unknown,

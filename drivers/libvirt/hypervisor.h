@@ -5,8 +5,8 @@
 // connections (links.h), short calls (control_lane.h) and migrations (migrate_call.h). Every call
 // ends, whatever the other side does. If the host is gone, keepalives end the call. If libvirtd
 // hangs, we shut down the socket. The destructor shuts down all sockets and waits for the threads.
-// This takes long only if a thread has just begun to connect by TCP. A running migration continues
-// without us, because the source's libvirtd controls it.
+// This takes long only if a thread is in a DNS lookup or a TCP connect. A running migration
+// continues without us, because the source's libvirtd controls it.
 //
 // This driver also does the switch to postcopy, because the director's tick would be too slow. With
 // `postcopy`, it switches as soon as libvirt accepts it. With `postcopy_after_precopy`, it switches

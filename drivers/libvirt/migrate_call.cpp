@@ -80,8 +80,7 @@ std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors:
   return std::nullopt;
 }
 
-// The two libvirts were connected, but the copy on the target was gone. Or they report the last
-// words of its QEMU, which somebody ended by `virsh destroy`.
+// True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).
 bool ended_at_target(const Fault& fault) {
   return fault.code == VIR_ERR_NO_DOMAIN ||
          fault.text.find("terminating on signal 15") != std::string::npos;

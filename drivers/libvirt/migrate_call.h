@@ -28,7 +28,7 @@ enum class MigrateKind {
 /// For messages: "migrating", "resuming the postcopy of".
 std::string_view verb_of(MigrateKind kind);
 
-/// Errors: refused, unreachable, outcome_unknown.
+/// Errors: refused, unreachable, outcome_unknown, vanished (the copy on the target has ended).
 MigrateEnd migrate(const std::string& source_uri, Owner owner,
                    const actors::ports::MigrateCall& call, MigrateKind kind);
 
