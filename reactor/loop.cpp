@@ -68,8 +68,8 @@ void Loop::after(Duration delay, Work work) {
   alarms_.set(now() + std::max(delay, Duration::zero()), std::move(work));
 }
 
-// At the end of a turn only. Within libuv's round of timers, one set to no delay would run in that
-// very round, and work that sets itself anew would keep the world out for ever.
+// Call this only at the end of a turn. If a timer is started without delay while libuv runs its
+// timers, it runs in the same round. Work that schedules itself again would then block all I/O.
 void Loop::arm() {
   const auto next = alarms_.next();
   if (!next) return;

@@ -63,7 +63,7 @@ class Loop final : public Scheduler {
   uv_prepare_t turn_end_{};
   bool ending_ = false;
 
-  /// The time when this turn began. libuv updates its own clock during the turn.
+  /// The time of the first now() in this turn. libuv updates its own clock during the turn.
   mutable std::optional<Instant> turn_time_;
   Alarms alarms_;
   std::deque<Work> turn_ends_, ticks_;  ///< a deque, because they may grow while they run

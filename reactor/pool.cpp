@@ -22,7 +22,7 @@ Pool::~Pool() {
 bool Pool::enqueue(Call call) {
   {
     const std::lock_guard lock{mutex_};
-    // What idle threads are about to take does not wait: they may not have woken yet.
+    // Idle threads add to the limit, because they may not have taken their calls yet.
     if (ending_ || waiting_.size() + at_work_ >= most_waiting_ + threads_.size()) return false;
     waiting_.push_back(std::move(call));
   }
@@ -30,7 +30,7 @@ bool Pool::enqueue(Call call) {
   return true;
 }
 
-// A thread is free again before the loop hears of its result: who then submits finds the place.
+// A thread counts as free before its result is posted, so that `done` can submit the next call.
 void Pool::serve() {
   std::unique_lock lock{mutex_};
   for (;;) {

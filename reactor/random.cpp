@@ -16,9 +16,10 @@ std::uint64_t scrambled(std::uint64_t& seed) {
 }
 
 constexpr unsigned kFraction = 16;     // bits of a logarithm behind the point
-constexpr std::int64_t kLn2 = 45'426;  // ln 2, by 2^16
+constexpr std::int64_t kLn2 = 45'426;  // ln 2, times 2^16
 
-// -log2(bits / 2^64), by 2^16: leading zeros, then a bit for each squaring that reaches 2.
+// Returns -log2(bits / 2^64), times 2^16. The leading zeros give the whole part. Each squaring
+// gives one bit of the fraction.
 std::int64_t minus_log2(std::uint64_t bits) {
   const int zeros = std::countl_zero(bits);
   std::uint64_t x = (bits << static_cast<unsigned>(zeros)) >> 32U;  // 1 is 2^31, below 2
@@ -53,7 +54,7 @@ std::uint64_t Random::bits() {
   return out;
 }
 
-// What lies past the last whole multiple is thrown away, as it would favour small numbers.
+// Rejects the lowest (2^64 mod count) values. Otherwise small results would be more likely.
 std::int64_t Random::between(std::int64_t low, std::int64_t high) {
   INVARIANT(low <= high);
   const std::uint64_t count =

@@ -1,5 +1,5 @@
-// Virtual time: the loop of simulations, replays and tests. Nothing waits; time jumps to the next
-// alarm. One thread only, post() included.
+// Virtual time: the loop of simulations and tests. Nothing waits; time jumps to the next alarm.
+// Call all methods, also post(), from one thread.
 #pragma once
 
 #include <algorithm>

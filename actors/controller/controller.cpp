@@ -294,7 +294,8 @@ void Controller::carry_out(const effect::ResumePostcopy& effect) {
   });
 }
 
-// The next look at the domain shows everything else.
+// The director hears only the result of a start, and the failure of a destroy or a stop. The next
+// look at the domain shows all other results.
 void Controller::carry_out(const effect::Act& effect) {
   ports_.hypervisor.act(
       effect.host, effect.vm, effect.act,
@@ -352,8 +353,8 @@ void Controller::carry_out(const effect::SendAlert& effect) {
                [this](const Result<Unit>& result) { put(input::AlertDone{failure_of(result)}); });
 }
 
-// Answers a call that was not made, so that the actor can continue. Posted, because a turn is
-// running.
+// Answers a call that was not made, so that the actor can continue. The answer is an input of the
+// next turn.
 void Controller::refuse(const Effect& effect, const Error& why) {
   const input::Failure failure{why.code == Errc::outcome_unknown ? Errc::unreachable : why.code,
                                why.detail};

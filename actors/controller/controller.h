@@ -23,7 +23,7 @@ struct Ports {
 struct ControllerSetup {
   Settings settings;
   std::string version;
-  std::function<Duration()> wall_clock;   ///< since 1970; for people only
+  std::function<Duration()> wall_clock;   ///< since 1970; for people and for saved records
   std::function<void(std::string)> tail;  ///< gets each line of the tail; may be empty
   /// Sends an alert (alert_line()) to people; may be empty.
   std::function<void(std::string, ports::Done<reactor::Unit>)> alert{};
@@ -36,9 +36,9 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
  public:
   Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup setup);
 
-  /// To be called each 100 ms, and at the end of each of the loop's turns.
+  /// Call this every 100 ms.
   void tick() { put(input::Ticked{}); }
-  /// False: there was no input, and so no turn.
+  /// Call this at the end of each turn of the loop. False: there was no input, and so no turn.
   bool end_turn();
   void settings_changed(Settings settings, std::string difference);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.

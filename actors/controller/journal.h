@@ -29,7 +29,7 @@ struct JournalEntry {
   std::vector<Input> inputs{};
   std::vector<Change> changes{};
   std::vector<Effect> effects{};
-  std::string version{};  ///< only in `start`
+  std::string version{};  ///< only in entries with a `state`
   std::optional<std::string>
       state{};         ///< in start, snapshot, gap: Director::snapshot() after `turn`
   std::string lost{};  ///< in a gap without a state: what could not be written

@@ -53,7 +53,7 @@ std::optional<Difference> Replay::follow(const JournalEntry& entry) {
   return entry.kind == EntryKind::turn ? run(entry) : compare_state(entry);
 }
 
-// Turns without result count, too.
+// True if turns before this entry are missing, or some of its samples. Idle turns have numbers too.
 bool Replay::lacks_something(const JournalEntry& entry) const {
   const std::int64_t own = entry.kind == EntryKind::turn ? 1 : 0;
   const auto idle = static_cast<std::int64_t>(entry.idle.size());

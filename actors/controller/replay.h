@@ -16,7 +16,7 @@ struct Difference {
 class Replay {
  public:
   /// Takes the entries in order, with the samples of their `stats` inputs. Returns the first
-  /// difference; after that, nothing more is compared. Entries before the first full state are
+  /// difference in this entry; the caller should stop then. Entries before the first full state are
   /// skipped. If something is missing, because Redis was killed, all entries up to the next full
   /// state are skipped.
   /// Errors: malformed (a state that does not parse).

@@ -11,7 +11,7 @@ namespace actors {
 class MoveBudget {
  public:
   void begun(reactor::Instant now, const FlappingSettings& settings);
-  /// Why no migration may start now; none: one may.
+  /// Why the policy may move no VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> spent(reactor::Instant now, const Pool& pool);
 
   template <class Archive, class Self>

@@ -20,7 +20,8 @@ struct Stay {
   VmId vm;
   Reason why;
 };
-/// No move helps this overloaded host. The tail reports this once.
+/// VMs should leave this host, but none can: it is overloaded, in maintenance, needs room, or a
+/// rule is broken there. The tail reports this once.
 struct Say {
   HostId host;
   Reason why;

@@ -1,4 +1,5 @@
-// How many empty server nodes stay awake, so that a VM that wants one need not wait for a wake.
+// How many empty hosts stay awake, so that a VM that wants one need not wait for a wake. With
+// `paper2011`, only server nodes count.
 //
 // With `power.reserve_hosts: auto`, this is the largest number that was needed within the time of
 // one wake, during the last `reserve_window`. Pure.
@@ -12,7 +13,7 @@ namespace actors {
 
 class Reserve {
  public:
-  /// Records that a VM needs a server node.
+  /// Records that a VM needs an empty host.
   void demanded(reactor::Instant now, const PowerSettings& settings);
   /// `wake_takes`: 95 % of the pool's wakes took no longer.
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,

@@ -21,7 +21,7 @@ struct Room {
   bool is_in_use() const;
   bool has_ticket() const { return coming < host->terms.desk.tickets; }
   bool fits(const Load& need) const;
-  /// The used share of CPU or memory, whichever is larger: 0 to 1000.
+  /// The used share of CPU or memory, whichever is larger. 1000 is full; it can be more.
   std::int64_t fullness(const Load& need = {}) const;
 };
 

@@ -44,7 +44,8 @@ std::set<VmId> members_on(const Pool& pool, const HostId& host, const Group& gro
   return out;
 }
 
-// All partners go to the host of the first one that is on another host. Null: any host will do.
+// The host to which the VM must go: that of its first partner. If the partners follow, those on the
+// VM's own host do not count. Null: any host will do.
 const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners, const Group& group,
                             const Planned& planned) {
   const HostId& here = pool.vms.at(vm).actor.host();
@@ -123,7 +124,7 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
       if (std::distance(members.begin(), members.lower_bound(vm)) >= rule.at_most)
         return at_most(rule);
     }
-    // A VM that two hosts show draws no partners, because one of them may have a false copy.
+    // Partners do not follow the first VM while a host has a part of it: its place is not certain.
     const VmId& first = group.vms.front();
     if (rule.together && host_of(pool, first, planned) != here && !passes(pool, first))
       return together(rule);

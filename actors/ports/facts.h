@@ -126,9 +126,9 @@ struct Reply {
   HostId host;
   OrderId order;
   ReplyKind kind = ReplyKind::accepted;
-  /// in_use: a domain runs, arrives or leaves on the host. not_now: the agent cannot check this,
-  /// because libvirt does not answer. person: somebody works at a terminal there. too_late: a
-  /// domain has arrived, but the host falls asleep anyway.
+  /// in_use: a domain runs, arrives or leaves on the host. not_now: libvirt does not answer, or the
+  /// host's duties have changed since its last hello. person: somebody works at a terminal there.
+  /// too_late: a domain has arrived, but the host falls asleep anyway.
   RefusalKind refusal = RefusalKind::none;
   std::string detail;         ///< why the agent refused, for people
   reactor::Duration slept{};  ///< in `resumed`: how long the host slept

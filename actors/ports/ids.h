@@ -9,7 +9,7 @@
 
 namespace actors {
 
-/// An id is never empty and has no spaces. Drivers refuse other ids when they read them.
+/// An id has no spaces. An empty id means "none" or "not known yet".
 template <class Tag>
 struct Id {
   std::string text;
@@ -20,7 +20,7 @@ using HostId = Id<struct HostTag>;            ///< host name as in conf.yaml
 using BootId = Id<struct BootTag>;            ///< the kernel's boot_id
 using OrderId = Id<struct OrderTag>;          ///< entry id in the host's orders stream
 using MeteredId = Id<struct MeteredTag>;      ///< name of the metered host or switch
-using MigrationId = Id<struct MigrationTag>;  ///< "m17": the 17th since the journal began
+using MigrationId = Id<struct MigrationTag>;  ///< "m17": the 17th of this controller's run
 using StreamId = Id<struct StreamTag>;        ///< entry id of a Redis stream, "1700000000000-0"
 using CpuId = Id<struct CpuTag>;              ///< hash of a guest's CPU model
 

@@ -1,8 +1,8 @@
 // Reads described structs and enums (actors/ports/fields.h) from the JSON that json_text.h writes.
 //
-// A missing key, a wrong type or a number out of range makes the whole value malformed. Unknown
-// keys are ignored, because another version of nemuri may have written them. Integers only, no
-// floats.
+// A wrong type, a number out of range, or a missing key that is not optional makes the whole value
+// malformed. Unknown keys are ignored, because another version of nemuri may have written them.
+// Integers only, no floats.
 #pragma once
 
 #include <algorithm>

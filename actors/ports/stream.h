@@ -13,7 +13,8 @@
 
 namespace actors::ports {
 
-/// One journal entry: field -> text. Every field is JSON or a number, so that redis-cli shows it.
+/// One journal entry: field -> text. Every field is JSON, a number or plain text, so that redis-cli
+/// shows it.
 using JournalFields = std::vector<std::pair<std::string, std::string>>;
 
 /// The limit for all texts of an entry, in bytes. Redis closes the connection on a command of 64 MB

@@ -22,7 +22,7 @@ std::string clean(std::string_view text, std::size_t most = 1'000);
 /// Quotes a text from outside for use in a message. The text cannot close the quotes.
 std::string in_quotes(std::string_view text);
 
-/// Formats a name for a message: in quotes if it has more than one word. Not for commands.
+/// Formats a name for a message: in quotes unless it is one word of ASCII. Not for commands.
 std::string as_name(std::string_view name);
 
 /// Quotes a word of a command if the shell needs it. Use it for every command that nemuri prints,

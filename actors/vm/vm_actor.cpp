@@ -104,7 +104,8 @@ VmActor::Next VmActor::on_anywhere(Turn& turn) {
   return {};
 }
 
-// If a migration lost the VM now, `on_lost: restart` would start it again.
+// Keeps the VM in place while it shuts down. If it ended during a migration, it could count as
+// lost, and `on_lost: restart` would start it again.
 VmActor::Step VmActor::told_to_stop(const Turn& turn) {
   stop_until_ = turn.now + kShutsDownWithin;
   return {has_target(state_) ? resting : state_, {.code = stop_asked, .clears_at = stop_until_}};
@@ -125,8 +126,9 @@ bool VmActor::at_rest() const {
   return state_ != moving && state_ != stranded && state_ != gone;
 }
 
-// The last migration of an earlier controller may have ended just now, so the hold starts now.
-// During a migration, both hosts show the VM, which is normal.
+// The hold starts if the VM has changed its host. A VM that is seen for the first time gets a hold
+// only if it has migrated, because that may have been just now. The event is ignored during a
+// migration, because both hosts show the VM then.
 VmActor::Next VmActor::placed(const Turn& turn, const Placed& event) {
   if (!at_rest() || host_ == event.host) return {};
   const bool first = host_.text.empty();

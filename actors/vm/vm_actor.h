@@ -1,8 +1,8 @@
 // One VM: it rests on a host, or is on its way to another one.
 //
-// The actor runs the pause after each migration, asks to leave when its load falls below the host's
-// threshold, and moves only with a ticket of its target's admission desk (paper §III-C). on() takes
-// an event and returns a change. Source: design.md §6.
+// The actor keeps the VM in place during the hold after each migration. It asks to leave when the
+// VM's load falls below the host's threshold. The VM moves only with a ticket of its target's
+// admission desk (paper §III-C). on() takes an event and returns a change. Source: design.md §6.
 #pragma once
 
 #include <algorithm>
@@ -30,10 +30,10 @@ struct Placed {  ///< libvirt shows the VM there, but not by a migration of ours
   StayTerms terms;
   bool moved = false;  ///< its last migration ended at an unknown time
 };
-struct Movable {  ///< a state, may be repeated; none: the VM can move
+struct Movable {  ///< may come again unchanged; no `why_not`: the VM can move
   std::optional<Reason> why_not;
 };
-struct Measure {                  ///< a state, after each sample
+struct Measure {                  ///< the VM's load; comes after new samples if listens()
   std::optional<Mcores> average;  ///< none: too few samples
   std::int64_t vcpus = 1;
 };
@@ -66,7 +66,7 @@ struct CameTo {  ///< its migration is complete
 struct Stayed {  ///< its migration ended where it began
   Reason why;
 };
-struct Broke {  ///< in postcopy
+struct Broke {  ///< its migration is stranded, or the VM is lost and will be started again
   Reason why;
 };
 struct Vanished {
@@ -114,9 +114,9 @@ class VmActor {
   /// True if the actor needs its average load. Otherwise it keeps no average.
   bool listens() const;
   std::optional<Mcores> average() const { return average_; }
-  /// Why nothing may move the VM now; none: it may move.
+  /// Why the policy may not move the VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> fixed(reactor::Instant now) const;
-  /// When its last hold or cool-down is over.
+  /// When its hold, its cool-down and its time to shut down are all over.
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;

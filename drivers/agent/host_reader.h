@@ -22,8 +22,8 @@ struct HostSize {
   std::int64_t cores = 0;  ///< online
   actors::Kib memory;
 };
-/// Uses the settings. Without them: all cores that are online, and the smaller of RAM and the
-/// cgroup's limit.
+/// The capacity comes from the settings; if it is 0 there, it is all cores that are online. The
+/// memory is the smaller of RAM and the cgroup's limit.
 HostSize read_size(const AgentSettings& settings);
 
 /// Reads the CPU time of domains from their processes, for the time when libvirt does not answer.

@@ -5,9 +5,9 @@
 // §3), and other calls must not wait for that. While a call of a lane hangs, new calls of this lane
 // fail at once, so calls do not pile up.
 //
-// The first call opens the connection. After it broke, calls fail at once during a pause (0.5 s,
-// doubling up to 10 s), and the next call connects again. There are no keepalives: they would need
-// an event loop, and the connection is a unix socket.
+// The first call opens the connection. After it broke, the next call connects again. If connecting
+// fails, calls fail at once during a pause (0.5 s, doubling up to 10 s). There are no keepalives:
+// they would need an event loop, and the connection is a unix socket.
 #pragma once
 
 #include <libvirt/libvirt.h>

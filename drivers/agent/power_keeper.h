@@ -32,7 +32,7 @@ class OrderGate {
            std::to_string(order.ttl.count()) + " ms";
   }
 
-  /// The highest known epoch. It may come from the hash that an earlier agent of this host wrote.
+  /// The highest known epoch. After a start, it comes from the last orders in the stream.
   std::int64_t epoch() const { return epoch_; }
   void heard(std::int64_t epoch) { epoch_ = std::max(epoch_, epoch); }
 
@@ -55,7 +55,8 @@ struct AckHeard {
   actors::OrderId of;
 };
 /// quiet: the host can sleep. in_use: a domain is here. unfit: the host could not sleep, or could
-/// not be woken. unknown: libvirt did not answer in time. person: somebody works at a terminal.
+/// not be woken. unknown: libvirt did not answer, or the host's duties have changed since the last
+/// hello. person: somebody works at a terminal.
 enum class Presence { quiet, in_use, unfit, unknown, person };
 struct Looked {
   int look = 0;  ///< the number in Look; answers to earlier ones are ignored

@@ -29,7 +29,7 @@ std::int64_t growth(std::int64_t before, std::int64_t now) {
   return std::max<std::int64_t>(now - before, 0);
 }
 
-// If libvirt left out a figure, the old one stays, so that the next answer can be compared with it.
+// If libvirt left out the VM's memory, the last known value stays.
 DomainCounters completed(DomainCounters now, const DomainCounters& before) {
   if (now.memory.count == 0) now.memory = before.memory;
   return now;

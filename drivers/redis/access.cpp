@@ -82,8 +82,8 @@ Result<Unit> check_name(const std::string& name) {
                                   "patterns and file names; use letters, digits, '.', '_', '-'"};
 }
 
-// Creates only a missing secret, or one for an earlier certificate. If others can read a secret,
-// the operator must decide what to do.
+// Creates a new secret only if there is none, or if the old one names another certificate. If
+// others can read a secret, the operator must decide what to do.
 Result<std::string> secret_of(const ServerSettings& settings, const std::string& name,
                               const std::string& certificate = {}) {
   const std::string path = settings.state_dir + kSecrets + "/" + name;

@@ -106,7 +106,7 @@ void Connection::greet(const std::string& password) {
   auth.push_back(password);
   if (!password.empty() || !endpoint_.user.empty())
     send(auth, [this](const auto& reply) { greeted(reply, "AUTH as " + endpoint_.user); });
-  // Redis closes the connections that have been open longest when its clients need much memory.
+  // When its clients need too much memory, Redis closes the connections that use the most.
   // Agents do not have the right to prevent this, and only the controller uses a unix socket.
   if (!endpoint_.unix_path.empty()) send({"CLIENT", "NO-EVICT", "ON"}, [](const auto&) {});
   const auto ponged = [this](const Result<const redisReply*>& reply) {

@@ -2,9 +2,9 @@
 //
 // A watchdog ends the connection if a command or a PING gets no answer in time. The connection then
 // connects again by itself, with random pauses, until it is destroyed. The log gets one line when
-// an outage begins and one when it ends, and one line if Redis refuses the login. The hiredis
-// adapter is our own, because Debian's loses errors (bench.md). Everything runs on the loop's
-// thread. Source: design.md §5.
+// an outage begins and one when it ends, and one line if Redis refuses the login. Channel moves the
+// bytes, and hiredis only parses the replies. Everything runs on the loop's thread.
+// Source: design.md §5.
 #pragma once
 
 #include <cstdint>

@@ -32,7 +32,7 @@ Error not_an_address(std::string_view url, std::string_view why) {
               "; expected HOST:PORT, tcp://HOST:PORT, rediss://HOST:PORT or unix:/PATH"};
 }
 
-// hiredis 0.14 cuts longer paths without an error.
+// libuv would cut a path that is too long, without an error.
 Result<Endpoint> parse_unix(std::string_view url, std::string_view path) {
   if (path.empty() || path.front() != '/') return not_an_address(url, "the path is not absolute");
   if (path.size() > kLongestUnixPath) return not_an_address(url, "the path is over 107 bytes");

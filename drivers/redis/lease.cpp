@@ -25,7 +25,8 @@ using reactor::Result;
 // KEYS: lease, epoch, hashes of hosts. ARGV: value, its part "NAME ", lifetime in ms, our epoch or
 // 0. Returns {1, epoch} or {0, holder}. If the lease and the epoch are still ours, the epoch stays
 // the same. Otherwise there is a new epoch. Numbers are doubles in Lua, so epochs above 10^14 are
-// ignored. A host can claim only less, so that the epoch can still rise after a false claim.
+// ignored. For an epoch in a host's hash the limit is 10^13, so that the epoch can still rise after
+// a host has written a false one.
 // `allow-oom`: this also works when hosts have filled Redis.
 constexpr const char* kTake = R"(#!lua flags=allow-oom
 local held, mine = redis.call('GET', KEYS[1]), ARGV[1]

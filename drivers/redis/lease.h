@@ -75,7 +75,7 @@ class Lease {
   /// Gives the lease back, so that another controller need not wait until it expires.
   void release(std::function<void()> done);
 
-  /// Their hashes may contain a higher epoch than Redis.
+  /// The hashes of these hosts may contain a higher epoch than the key `epoch`.
   void set_hosts(std::vector<actors::HostId> hosts) { hosts_ = std::move(hosts); }
 
  private:

@@ -128,7 +128,7 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
   tell_deleted();
 }
 
-// Only in our own Redis, because an operator may use the log of his.
+// Runs only with nemuri's own Redis. The slow log of any other Redis belongs to its operator.
 void RedisStream::look_for_slow_hosts() {
   if (!settings_.redis.url.empty() || !commands_.up()) return;
   commands_.command({"SLOWLOG", "GET", "128"}, [this](const Result<Value>& log) {
@@ -150,7 +150,8 @@ void RedisStream::banish(const HostId& host, const std::string& why) {
   deleted(host, why);
 }
 
-// A host that writes too much may hold up Redis, so that the controller is blind for a moment.
+// Tells the listener only while this controller leads. A host that writes too much can hold up
+// Redis, so the controller may be blind just when it deletes the host's data.
 void RedisStream::tell_deleted() {
   if (!leading_) return;
   for (const auto& [host, why] : std::exchange(untold_, {}))
@@ -164,7 +165,8 @@ void RedisStream::shut_out(const HostId& host) {
   keep_out();
 }
 
-// Repeats it, because the users of the server may have been set up again meanwhile.
+// Disables the users of shut-out hosts again each second, because the server's users may have been
+// set up again meanwhile. Enables a user when its minute is over.
 void RedisStream::keep_out() {
   if (!commands_.up()) return;
   std::erase_if(shut_out_, [this](const auto& one) {

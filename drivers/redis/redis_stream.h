@@ -46,7 +46,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
                        actors::ports::Done<reactor::Unit> done) override;
   void mark_definition(const actors::ports::KeptMove& move,
                        actors::ports::Done<reactor::Unit> done) override;
-  /// If Redis is gone, this is tried again later until it succeeds.
+  /// If this fails, it is repeated when this controller leads again, unless another led meanwhile.
   void drop_definition(const actors::VmId& vm) override;
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
   void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override;

@@ -240,8 +240,8 @@ void Server::finish_end() {
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
-// Runs each time the connection is up, because a restarted server has forgotten its port. The same
-// server has not, and its users may be shut out now.
+// Runs each time the connection is up, because a restarted server has forgotten its port. Does
+// nothing if this process was already set up: that would enable the users of shut-out hosts.
 void Server::set_up() {
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;

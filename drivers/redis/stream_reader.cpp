@@ -47,8 +47,8 @@ std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view{} : std::string_view{reply.str, reply.len};
 }
 
-/// The entries of a stream. One with more fields than any agent writes gets none, which is
-/// malformed.
+/// Copies the entries of a stream. An entry with more fields than any agent writes is copied
+/// without its fields, so it counts as malformed.
 Value to_entries(const redisReply& list) {
   constexpr std::size_t kMostWords = 200;
   Value out{Value::Kind::array, 0, {}, {}};

@@ -2,9 +2,9 @@
 // certain size. It also limits the size of the journal.
 //
 // Agents can only add entries, so the controller must remove them. It checks some hosts at a time,
-// again and again. It deletes everything that a host wrote, and reports the host, in two cases: the
-// host wrote far too much since the last check, or it broke its stream, for example by an id so
-// high that no entry can follow.
+// again and again. If a host wrote far too much, the trimmer deletes its streams and its hash. If a
+// host broke a stream, for example by an id so high that no entry can follow, the trimmer deletes
+// only its streams. In both cases it reports the host.
 #pragma once
 
 #include <functional>
@@ -26,7 +26,7 @@ struct TrimSettings {
 
 class Trimmer {
  public:
-  /// Called when everything that a host wrote was deleted.
+  /// Called when the streams of a host were deleted, and perhaps its hash.
   using Deleted = std::function<void(actors::HostId, std::string why)>;
 
   Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSettings settings,
