@@ -14,6 +14,7 @@
 #include <array>
 #include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <ctime>
 #include <filesystem>
 #include <memory>
@@ -93,28 +94,26 @@ ClockState clock_state() {
   return free ? ClockState::free_running : ClockState::synchronized;
 }
 
-std::string text_of(const sockaddr* address) {
-  std::array<char, INET6_ADDRSTRLEN> text{};
-  const void* bytes = nullptr;
+const void* bytes_of(const sockaddr* address) {
   if (address->sa_family == AF_INET)
-    bytes = &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
-  if (address->sa_family == AF_INET6)
-    bytes = &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
-  if (bytes != nullptr) inet_ntop(address->sa_family, bytes, text.data(), text.size());
-  return text.data();
+    return &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
+  return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
 }
 
 // Whether the address belongs to this host. None: no address is set, or it is a name. Other hosts
 // resolve names.
 std::optional<bool> is_here(const std::string& address) {
   in6_addr bytes{};
-  const bool numeric = inet_pton(AF_INET, address.c_str(), &bytes) == 1 ||
-                       inet_pton(AF_INET6, address.c_str(), &bytes) == 1;
+  const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
+  const std::size_t size = family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
   ifaddrs* list = nullptr;
-  if (!numeric || getifaddrs(&list) != 0) return std::nullopt;
+  if (inet_pton(family, address.c_str(), &bytes) != 1 || getifaddrs(&list) != 0)
+    return std::nullopt;
   const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
   for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
-    if (one->ifa_addr != nullptr && text_of(one->ifa_addr) == address) return true;
+    if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == family &&
+        std::memcmp(bytes_of(one->ifa_addr), &bytes, size) == 0)
+      return true;
   return false;
 }
 
@@ -151,9 +150,10 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
 // need no list.
 void read_qemu_conf(std::string_view text, HostFacts& facts) {
   while (!text.empty()) {
-    const std::string_view line = without(next_line(text), " \t\r");
+    const std::string_view whole = next_line(text);
+    const std::string_view line = without(whole.substr(0, whole.find('#')), " \t\r");
     const auto equals = line.find('=');
-    if (line.starts_with('#') || equals == line.npos) continue;
+    if (equals == line.npos) continue;
     const std::string_view key = without(line.substr(0, equals), " \t");
     const std::string_view value = without(line.substr(equals + 1), " \t\"");
     const auto port = to_number(value);

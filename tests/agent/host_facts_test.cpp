@@ -12,7 +12,7 @@ TEST_CASE("host facts: qemu.conf: user and ports as set, comments and lists pass
   HostFacts facts;
   read_qemu_conf(
       "# user = \"nobody\"\n"
-      "user = \"libvirt-qemu\"\n"
+      "user = \"libvirt-qemu\"  # as Debian has it\n"
       "cgroup_device_acl = [\n  \"/dev/null\",\n]\n"
       "  migration_port_min=50000\r\n"
       "migration_port_max = 50099",
