@@ -8,7 +8,7 @@ namespace actors {
 namespace {
 
 bool plain(char c) {
-  return c >= ' ' && c != '"' && c != '\\';  // not beyond ASCII: there char is negative
+  return c >= ' ' && c < 0x7F && c != '"' && c != '\\';
 }
 
 }  // namespace
