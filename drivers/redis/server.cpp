@@ -300,7 +300,11 @@ std::string Server::last_log_line() const {
 void Server::set_hosts(std::vector<actors::HostId> hosts, Done<Unit> done) {
   settings_.hosts = std::move(hosts);
   const auto prepared = prepare();
-  if (prepared.ok() && admin_) return set_users(*admin_, settings_, std::move(done));
+  const auto set = [this, done](const Result<Unit>& result) {
+    if (!result.ok()) set_up_pid_ = 0;  // set_up() does it when the connection is back
+    done(result);
+  };
+  if (prepared.ok() && admin_) return set_users(*admin_, settings_, set);
   const Error error = prepared.ok() ? Error{Errc::unreachable, "own redis-server: not running yet"}
                                     : prepared.error();
   loop_.post([error, done = std::move(done)] { done(error); });
