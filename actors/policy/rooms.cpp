@@ -88,9 +88,11 @@ Load Rooms::need(const std::set<VmId>& vms) const {
 
 void Rooms::move(const VmId& vm, const Host& from, const Host& to) {
   const Load load = need(vm);
-  Room& left = rooms_[*from.order];
-  left.used = minus(left.used, load);
-  --left.vms;
+  if (from.order) {  // a host that was removed from conf.yaml has no room
+    Room& left = rooms_[*from.order];
+    left.used = minus(left.used, load);
+    --left.vms;
+  }
   rooms_[*to.order].used = rooms_[*to.order].used + load;
   ++rooms_[*to.order].vms;
   ++rooms_[*to.order].coming;

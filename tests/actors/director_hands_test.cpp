@@ -536,3 +536,13 @@ TEST_CASE("hands: Redis was away: the maintenance of a host that never slept is 
   CHECK(world.effects<effect::KeepRecord>("wh1").size() > before);
   CHECK(world.kept_record("wh1").in_maintenance());
 }
+
+TEST_CASE("hands: a host in maintenance is removed from conf.yaml: its VMs still leave") {
+  World world = with_active_vm();  // on s1, the last host
+  Settings settings = world.settings();
+  settings.hosts.pop_back();
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.set(settings);
+  world.load("a", 600);
+  CHECK(world.run_until([&] { return world.parked("a"); }, 2min));
+}
