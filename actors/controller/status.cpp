@@ -188,7 +188,7 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
                      "`virsh start " + shell_word(name) + "`";
   else if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
     out["why_not"] = why_not_start(pool, vm, *other);
-  else if (const std::string memory = why_not_without_memory(host, vm); !memory.empty())
+  else if (const std::string memory = why_not_without_memory(pool, host, vm); !memory.empty())
     out["why_not"] = memory;
   else
     out["start"] = "nemuri start " + shell_word(defined.named ? name : vm.text());

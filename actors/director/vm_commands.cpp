@@ -137,7 +137,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
     if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_not_start(pool_, vm, *other));
     return;
   }
-  const std::string memory = why_not_without_memory(host, vm);
+  const std::string memory = why_not_without_memory(pool_, host, vm);
   if (start.step == StartStep::checked && !memory.empty()) return refuse(host, vm, memory);
   const bool fits =
       pool_.memory_of(host) + host.desk.promised().memory <= host.terms.desk.most.memory;

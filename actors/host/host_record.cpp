@@ -91,12 +91,13 @@ void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> 
 }
 
 bool HostRecord::ran_elsewhere(const VmId& vm) {
-  if (!is_shut_off(vm) || last_end(vm) == kOldDefinition) return false;
+  if (!is_shut_off(vm)) return false;
   const auto known = saved_memory(vm);
   if (known == SavedMemory::fresh) (*saved_)[vm] = SavedMemory::outdated;
   if (known == SavedMemory::in_file) (*saved_)[vm] = SavedMemory::old_file;
+  const bool changed = last_end(vm) != kOldDefinition || saved_memory(vm) != known;
   ended(vm, kOldDefinition);
-  return true;
+  return changed;
 }
 
 std::optional<SavedMemory> HostRecord::saved_memory(const VmId& vm) const {

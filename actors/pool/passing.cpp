@@ -1,5 +1,7 @@
 #include "actors/pool/passing.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "actors/migration/both_ends.h"
@@ -179,21 +181,26 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
          (comes || host.linked);
 }
 
-std::string why_not_without_memory(const Host& host, const VmId& vm) {
-  const auto saved = host.record.saved_memory(vm);
-  if (!saved) return {};
-  const std::string& name = host.plan.name.text;
-  const std::string word =
-      host.record.is_shut_off(vm) ? shell_word(host.record.shut_off().at(vm)) : vm.text();
-  if (saved == SavedMemory::in_file)
-    return "somebody saved it to a file, which holds its memory; on " + name +
-           ", type `virsh restore FILE`, or `virsh start " + word + "` to boot it without the file";
-  if (saved == SavedMemory::outdated)
-    return name +
-           " has old saved memory of it, from before its last run, which can destroy its disks; "
-           "if you know of that run (see nemuri tail), then on " +
-           name + ", type `virsh managedsave-remove " + word + "`, then `nemuri start " + word +
-           "`";
+// nemuri may have missed a run or a save. So it never boots a VM while another host has saved
+// memory of it, and only a person decides that saved memory is old.
+std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
+  for (const auto& [id, host] : pool.hosts) {
+    const auto saved = host.record.saved_memory(vm);
+    const bool loads = saved == SavedMemory::fresh && &host == &starts;
+    if (!saved || loads || saved == SavedMemory::old_file) continue;
+    const std::string word =
+        host.record.is_shut_off(vm) ? shell_word(host.record.shut_off().at(vm)) : vm.text();
+    if (saved == SavedMemory::in_file)
+      return fmt::format(
+          "somebody saved it to a file, which holds its memory; on {}, type `virsh restore FILE`, "
+          "or `virsh start {}` to boot it without the file",
+          id.text, word);
+    return fmt::format(
+        "{0} has saved memory of it that may be old, and old memory can destroy its disks; if the "
+        "VM has run since it was saved, type `virsh managedsave-remove {1}` on {0}, then `nemuri "
+        "start {1}`; if you are sure that it has not, type `virsh start {1}` on {0}",
+        id.text, word);
+  }
   return {};
 }
 

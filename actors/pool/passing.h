@@ -34,8 +34,8 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new =
 std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);
 /// For people: the VM cannot be started because of this host.
 std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on);
-/// For people: the VM cannot be started because of saved memory on its host. Empty: it can.
-std::string why_not_without_memory(const Host& host, const VmId& vm);
+/// For people: this host cannot start the VM because of saved memory on some host. Empty: it can.
+std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm);
 /// True if we do not know yet whether the VM is on this host, but will soon know.
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);
 /// True if a VM leaves the host and its target is not known yet.

@@ -319,7 +319,7 @@ TEST_CASE("hands: old saved memory was removed, which libvirt does not report: s
   world.run(1s);
   world.give(memory_on_s1(ports::Ending::destroyed));
   world.run(1s);
-  REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).find("old saved memory") !=
+  REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).find("may be old") !=
           std::string::npos);
   world.give(input::StartAsked{vm_id("a"), {"s1"}});
   CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
@@ -545,4 +545,17 @@ TEST_CASE("hands: a host in maintenance is removed from conf.yaml: its VMs still
   world.set(settings);
   world.load("a", 600);
   CHECK(world.run_until([&] { return world.parked("a"); }, 2min));
+}
+
+TEST_CASE("hands: another host has saved memory of a VM: it is not booted without this memory") {
+  World world = with_active_vm();  // on s1
+  world.shut_off("a");
+  world.run(1s);
+  input::LookDone unseen_save = memory_on_s1(ports::Ending::saved);
+  unseen_save.host = {"wh1"};
+  world.give(unseen_save);
+  world.run(1s);
+  const Json off = status(world)["shut_off"][0];
+  CHECK(off["host"] == "s1");
+  CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
 }

@@ -233,7 +233,7 @@ class Ends(ByHand):
         until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "resting"), 30, f"status shows it on {host}")
         self.virsh(host, "destroy", "vm0")
         until(lambda: self.seen()["state"] == "shut_off", 30, "status shows that it is off")
-        self.refuses("has old saved memory of it", "start", "vm0")
+        self.refuses("saved memory of it that may be old", "start", "vm0")
 
     # libvirt restores it paused, as if it was in a migration.
     def test_saved_while_paused(self):

@@ -215,7 +215,8 @@ Requests::Answer Requests::start(const Request& request) {
   const std::string why = vm->value("why_not", "");
   // The saved memory may be gone. libvirt sends no event for that, so the director checks first.
   const auto& hosts = controller_.director().pool().hosts;
-  if (!why.empty() && why != actors::why_not_without_memory(hosts.at(host), id))
+  if (!why.empty() &&
+      why != actors::why_not_without_memory(controller_.director().pool(), hosts.at(host), id))
     return Error{Errc::refused, "'" + vm->value("name", "") + "' is defined on " + host.text +
                                     ", but not started: " + why};
   controller_.command(input::StartAsked{id, host});
