@@ -19,6 +19,16 @@ bool lists(const Host& host, const VmId& vm) {
   return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
+// For a host whose libvirt does not answer. A host that a person has woken counts as asleep until
+// then, but its agent already lists its VMs.
+bool may_run_unseen(const Host& host, const VmId& vm) {
+  using enum HostState;
+  const HostState state = host.actor.state();
+  if (!host.hello || state == awake || state == silent) return true;
+  if (host.hello->state == ports::AgentState::up) return state == faulty || lists(host, vm);
+  return state == faulty && host.record.is_shut_off(vm);
+}
+
 bool leaves(const Part& part) {
   return !part.left_over && (has_switched(part.state) || (runs_here(part.state) && part.migrates));
 }
@@ -126,12 +136,11 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) 
     return kept->second.move.target;
   for (const auto& [id, host] : pool.hosts) {
     const HostState state = host.actor.state();
-    const bool went_down = host.hello && host.hello->state == ports::AgentState::down;
-    const bool lacks_it = went_down && !host.record.is_shut_off(vm);
-    const bool may_run = state == awake || state == silent || (state == faulty && !lacks_it);
-    const bool trusted = host.record.in_maintenance() || (is_new && host.hello);
-    if (state == silent && trusted && !lists(host, vm)) continue;
-    if (host.passing.contains(vm) || (may_run && !host.linked)) return id;
+    const bool trusted = host.record.in_maintenance()
+                             ? state == silent || (state != awake && !host.linked)
+                             : state == silent && is_new && host.hello;
+    if (trusted && !lists(host, vm)) continue;
+    if (host.passing.contains(vm) || (!host.linked && may_run_unseen(host, vm))) return id;
   }
   return std::nullopt;
 }

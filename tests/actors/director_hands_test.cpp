@@ -559,3 +559,36 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
 }
+
+TEST_CASE(
+    "hands: a host that defines a VM does not wake: after its maintenance begins, it starts") {
+  World world = with_active_vm();
+  world.load("a", 50);
+  REQUIRE(world.run_until([&] { return world.parked("a"); }));
+  world.define("a", "s1");
+  world.run(1s);
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.shut_off("a");
+  world.fail("s1", FaultKind::wake_never);
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 10s));
+}
+
+TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs are not started") {
+  World world = quiet_world(1);
+  world.shut_off("a");
+  world.run(1s);
+  world.fail("s1", FaultKind::link_lost);
+  ports::HostHello hello = *world.seen("s1").hello;
+  hello.state = ports::AgentState::up;
+  hello.vms = {{.vm = vm_id("a"), .name = "a"}};
+  world.give(input::Hello{{"s1"}, hello});
+  world.run(1s);
+  REQUIRE(asleep(world));
+  CHECK(may_run_on(world.pool(), vm_id("a")) == HostId{"s1"});
+}
