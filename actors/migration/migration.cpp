@@ -197,7 +197,7 @@ void Migration::note_run(const Looked& event) {
 void Migration::take(const Looked& event, Turn& turn) {
   (event.end == End::source ? source_ : target_) = event.state;
   note_run(event);
-  if (event.end == End::source) source_job_ = event.job;
+  (event.end == End::source ? source_job_ : target_job_) = event.job;
   const bool in_part = target_ && runs_in_part(*target_);
   left_ = left_ || in_part || (source_ && has_switched(*source_));
   if (target_ == DomainState::running_postcopy && phase_ != clearing) endings_.runs_on(End::target);
@@ -261,7 +261,7 @@ void Migration::look(Turn& turn) {
 // If the VM runs only on its source while our call or libvirt's job still runs, it has not moved
 // yet. In phase `clearing` it runs there because it was started again.
 void Migration::judge(Turn& turn) {
-  const DomainState source = *source_, target = *target_;
+  const DomainState source = *source_, target = state_at_target();
   const bool under_way = phase_ != clearing && (!call_ended_ || source_job_);
   const bool by_hand = anew_ == End::target && phase_ != clearing;  // its owner started it there
   if (runs_here(target) && is_gone(source) && !by_hand) return arrive(turn);
@@ -284,6 +284,12 @@ void Migration::judge(Turn& turn) {
   if (adopted_ && phase_ == copying && source_job_) switch_adopted(turn);
   if (is_apart(phase_))
     take_step(recovery_.looked(turn.now, turn.settings, {source, target, source_job_}), turn);
+}
+
+// If a paused VM is saved and restored after it has arrived, libvirt reports it as migrating.
+DomainState Migration::state_at_target() const {
+  const bool restored = target_ == DomainState::paused_migrating && !target_job_;
+  return restored && source_ == DomainState::absent ? DomainState::paused : *target_;
 }
 
 // If libvirtd dies during a migration, a VM that its owner paused keeps the state of the migration.

@@ -127,6 +127,7 @@ class Migration {
     archive("source_run", self.source_run_)("target_run", self.target_run_);
     archive("source_job", self.source_job_)("lost_once", self.lost_once_)("there_once",
                                                                           self.there_once_);
+    archive("target_job", self.target_job_);
     archive("has_all", self.has_all_)("source_gone", self.source_gone_);
     archive("left", self.left_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
@@ -184,6 +185,7 @@ class Migration {
   void remove_rest(Turn& turn);
   void end(const HostId& host, ports::Ending how, Turn& turn);
   void end(const Endings::Meant& meant, Turn& turn);
+  ports::DomainState state_at_target() const;
   bool is_whole_at_source() const;
   bool goes_on_copying() const;
   void mark(const DefinitionKept& event, Turn& turn);
@@ -211,7 +213,7 @@ class Migration {
   reactor::Instant look_at_{};  ///< while in doubt: the next look at both ends
   std::optional<ports::DomainState> source_, target_;  ///< states at the last look, while in doubt
   std::int64_t source_run_ = 0, target_run_ = 0;
-  bool source_job_ = false;  ///< the source had a job at the last look
+  bool source_job_ = false, target_job_ = false;  ///< it had a job at the last look
   bool lost_once_ = false;   ///< the last look found no complete copy; the next one decides
   bool twice_once_ = false;  ///< the last look found two complete copies; the next one decides
   bool there_once_ = false;  ///< the last look found the VM only on the target

@@ -627,3 +627,16 @@ TEST_CASE("director: saved on its target, while its source still has a part: it 
   CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
   CHECK(target.last_end(kVm) > life.seen().hosts.at(kSource).record.last_end(kVm));
 }
+
+TEST_CASE("director: killed, then paused, saved and restored on its target: it has arrived") {
+  Life life;
+  life.there = {{kTarget, paused_migrating}};
+  life.jobs = false;
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1min);
+  CHECK(life.alerts.empty());
+  CHECK(life.destroyed + life.starts == 0);
+  REQUIRE(life.seen().vms.contains(kVm));
+  CHECK(life.seen().vms.at(kVm).actor.host() == kTarget);
+}
