@@ -130,8 +130,7 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
 void Referee::check_abort(const HostId& source, const VmId& vm) {
   const auto here = models_.world().find(source);
   const Domain* domain = models_.world().domain(*here, *models_.world().find(vm));
-  const bool answers = !models_.faults().now(FaultKind::link_lost, source) &&
-                       !models_.faults().now(FaultKind::libvirtd_killed, source);
+  const bool answers = models_.hypervisor().is_heard(*here);
   const auto switched = switched_.find(*models_.world().find(vm));
   const bool unheard = switched != switched_.end() && loop_.now() - switched->second < kNewsTakes;
   if (answers && !unheard && domain && domain->state == DomainState::paused_postcopy)
