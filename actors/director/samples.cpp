@@ -6,6 +6,13 @@ namespace {
 
 constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
 
+// A host that has said goodbye sends no samples. Perhaps the agent of another host said it.
+bool fits_hello(const Host& host, const ports::HostSample& sample) {
+  const auto& hello = host.hello;
+  if (!hello || hello->boot != sample.boot || hello->revision < sample.revision) return false;
+  return hello->state == ports::AgentState::up || host.actor.state() == HostState::suspending;
+}
+
 }  // namespace
 
 // Updates the windows first, and tells the VMs after the whole batch. A host that was cut off sends
@@ -31,9 +38,7 @@ bool Samples::take(Host& host, const ports::HostSample& sample) {
                      host.load.take(stage_.now, sample, pool_.settings, pool_.capacity(host));
   if (!taken && !host.guard.wrong()) return false;
   stage_.touch(host);
-  const auto& hello = host.hello;
-  const bool known = hello && hello->boot == sample.boot && hello->revision >= sample.revision;
-  if (!known) links_.want_hello(host);
+  if (!fits_hello(host, sample)) links_.want_hello(host);
   return taken;
 }
 

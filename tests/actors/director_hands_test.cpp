@@ -592,3 +592,14 @@ TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs 
   REQUIRE(asleep(world));
   CHECK(may_run_on(world.pool(), vm_id("a")) == HostId{"s1"});
 }
+
+TEST_CASE("hands: another agent said goodbye under the name of a host: its samples correct this") {
+  World world = world_of_people();
+  world.give(input::HostWanted{{"s1"}});
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
+  ports::HostHello goodbye = *world.seen("s1").hello;
+  goodbye.state = ports::AgentState::down;
+  world.give(input::Hello{{"s1"}, goodbye});
+  world.run(30s);
+  CHECK(world.state("s1") == HostState::awake);
+}
