@@ -207,6 +207,7 @@ void Sightings::look_if_whole(const Host& host, const VmId& vm, const Part& part
 // Reports a part of a VM that belongs to no migration, when it has been there for a while.
 void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
   if (!is_alone(vm, part)) return part.alone_since.reset();
+  if (!host.linked) return;  // its URI may lead to another machine by now
   if (!part.alone_since) {
     part.alone_since = stage_.now;
     if (!part.left_over) seek(vm);
@@ -246,10 +247,12 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
 
 // If someone else migrates the VM later, we update its place when that migration ends. A migration
 // of an earlier controller needs no ticket, because that controller gave one. Its source must show
-// it, too: any host could start a domain that waits for this VM.
+// it, too: any host could start a domain that waits for this VM. If a third host shows a part, we
+// cannot tell which two belong together, unless the migration is ours.
 void Sightings::adopt(const ports::DomainLook& look) {
   const auto ends = ends_of(pool_, look.vm);
   if (!ends || !pool_.hosts.at(ends->source).passing.contains(look.vm)) return;
+  if (!moved_by_us(pool_, look.vm, *ends) && has_third_part(pool_, look.vm, *ends)) return;
   if (may_adopt(look.vm, *ends)) adopt(look, *ends, Found::under_way);
 }
 

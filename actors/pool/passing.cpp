@@ -76,7 +76,7 @@ std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const
     if (state == DomainState::running_postcopy || state == DomainState::paused_migrating)
       target = id;
   }
-  return source ? target : std::nullopt;
+  return target ? source : std::nullopt;
 }
 
 bool has_both_parts(const Pool& pool, const VmId& vm) {
@@ -87,6 +87,14 @@ bool has_both_parts(const Pool& pool, const VmId& vm) {
     });
   };
   return shown(has_switched) && shown(runs_in_part);
+}
+
+bool has_third_part(const Pool& pool, const VmId& vm, const Ends& ends) {
+  return std::ranges::any_of(pool.hosts, [&](const auto& host) {
+    const auto here = host.second.passing.find(vm);
+    return host.first != ends.source && host.first != ends.target &&
+           here != host.second.passing.end() && is_part(here->second.state);
+  });
 }
 
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm) {
@@ -158,7 +166,7 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on) {
   const std::string& name = on.text;
   const Host& host = pool.hosts.at(on);
   const auto here = host.passing.find(vm);
-  if (here != host.passing.end() && (here->second.left_over || here->second.said) &&
+  if (here != host.passing.end() && (here->second.left_over || here->second.said) && host.linked &&
       !has_both_parts(pool, vm))
     return "an incomplete copy of it is left on " + name + "; to remove it, type " +
            commands_for(

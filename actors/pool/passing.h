@@ -16,10 +16,12 @@ std::optional<Ends> ends_of(const Pool& pool, const VmId& vm);
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
 /// True if this domain was left on the host by an earlier migration.
 bool is_left_over(const Host& host, const ports::DomainLook& look);
-/// The target, if the VM migrates without a fault between two hosts other than this one.
+/// The source, if the VM migrates without a fault between two hosts other than this one.
 std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const HostId& host);
 /// True if two hosts have the two parts of a postcopy migration, even of an earlier one.
 bool has_both_parts(const Pool& pool, const VmId& vm);
+/// True if another host than these two has a part of the VM, even of an earlier migration.
+bool has_third_part(const Pool& pool, const VmId& vm, const Ends& ends);
 /// A second host that also runs a copy of the VM.
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm);
 /// A host that still has an incomplete copy from an earlier migration.

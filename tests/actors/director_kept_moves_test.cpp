@@ -481,6 +481,16 @@ TEST_CASE("director: a migration broke, and a third host claims the VM: no comma
   CHECK(why_not_start(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
 }
 
+TEST_CASE("director: two hosts claim to be the target of somebody's migration: it is not touched") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running_postcopy_failed}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(5s);
+  CHECK(life.record() == nullptr);
+}
+
 TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the VM runs twice") {
   Life life;
   life.read(KeptStage::lost);
