@@ -42,6 +42,7 @@ News stopped(int detail) {
   switch (detail) {
     case VIR_DOMAIN_EVENT_STOPPED_MIGRATED: return News::stopped_migrated;
     case VIR_DOMAIN_EVENT_STOPPED_FAILED: return News::stopped_failed;
+    case VIR_DOMAIN_EVENT_STOPPED_FROM_SNAPSHOT:  // `snapshot-create --halt`, `snapshot-revert`
     case VIR_DOMAIN_EVENT_STOPPED_SHUTDOWN: return News::shut_down;
     case VIR_DOMAIN_EVENT_STOPPED_DESTROYED: return News::destroyed;
     case VIR_DOMAIN_EVENT_STOPPED_SAVED: return News::saved;
@@ -123,6 +124,7 @@ DomainState to_state(int state, int reason) {
 
 Ending to_ending(int reason) {
   switch (reason) {
+    case VIR_DOMAIN_SHUTOFF_FROM_SNAPSHOT:
     case VIR_DOMAIN_SHUTOFF_SHUTDOWN: return Ending::shut_down;
     case VIR_DOMAIN_SHUTOFF_DESTROYED: return Ending::destroyed;
     case VIR_DOMAIN_SHUTOFF_CRASHED: return Ending::crashed;

@@ -202,19 +202,30 @@ class Ends(ByHand):
         self.virsh("h1", "restore", "/var/lib/libvirt/vm0.save")
         self.is_back()
 
-    def test_saved_on_its_target_while_libvirtd_of_its_source_is_dead(self):
-        self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s"}})
+    def ends_on_its_target(self, *words):
+        """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
+        self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"}})
         self.settled()
         self.lab.load("vm0", BUSY, 0)
         self.wait(actor="migration", name="vm0", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
         self.lab("kill-libvirtd", "h1")
         try:
-            self.virsh(target, "managedsave", "vm0")
+            self.virsh(target, *words)
         finally:
             self.lab("start-libvirtd", "h1")
         until(lambda: self.states("vm0").get("h1", "shut off") == "shut off", 90, "the source has no part of it")
         until(lambda: self.seen().get("start"), 60, "status says how to start it")
+        return target
+
+    def test_halted_by_a_snapshot_on_its_target(self):
+        self.ends_on_its_target("snapshot-create-as", "vm0", "--memspec", "file=/var/lib/libvirt/vm0.mem", "--halt",
+                                "--no-metadata")
+        self.no_harm_is_said()
+        self.assertEqual(set(self.states("vm0").values()), {"shut off"})
+
+    def test_saved_on_its_target(self):
+        target = self.ends_on_its_target("managedsave", "vm0")
         self.assertEqual(self.seen()["host"], target)
         run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
         self.assertIn("no", self.virsh(target, "dominfo", "vm0").split("Managed save:")[1].split()[0])
