@@ -131,10 +131,14 @@ void Hosts::say_why_awake(Host& host) {
   stage_.say_of(host, *std::move(why));
 }
 
-// Ignores news about a VM that nemuri migrates, because nemuri caused it.
+// During a migration, nemuri or libvirt may have caused the news. But neither saves a VM or shuts
+// it down.
 void Hosts::take(const input::News& event) {
   std::string what = work_of_people(event.news.news);
-  if (!what.empty() && !pool_.migration_of(event.news.vm)) used(event.news.host, {std::move(what)});
+  const bool surely =
+      event.news.news == ports::News::saved || event.news.news == ports::News::shut_down;
+  if (!what.empty() && (surely || !pool_.migration_of(event.news.vm)))
+    used(event.news.host, {std::move(what)});
 }
 
 void Hosts::used(const HostId& id, UsedByHand how) {

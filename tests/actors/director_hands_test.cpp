@@ -603,3 +603,13 @@ TEST_CASE("hands: another agent said goodbye under the name of a host: its sampl
   world.run(30s);
   CHECK(world.state("s1") == HostState::awake);
 }
+
+TEST_CASE(
+    "hands: a VM is saved on its target before nemuri ends the migration: the host stays up") {
+  World world = world_of_people();
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
+  world.give(input::News{{{"s1"}, vm_id("a"), ports::News::saved}});
+  world.run(100ms);
+  CHECK(world.seen("s1").actor.used_until() > world.now() + 9min);
+}
