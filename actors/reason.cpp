@@ -105,7 +105,8 @@ constexpr auto kRows = std::to_array<Row>({
     {other_machine,
      {"other_machine",
       "left alone: its agent and the libvirt at {detail} are on different machines; check its "
-      "libvirt_uri in conf.yaml, and `host` and `address` in its agent.ini"}},
+      "libvirt_uri in conf.yaml, `host` and `address` in its agent.ini, and that no second agent "
+      "has its name"}},
     {has_duties,
      {"has_duties",
       "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/pool/doubt.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -64,8 +65,7 @@ void Hosts::tell(Host& host, const HostEvent& event) {
 
 // If nemuri itself has closed the connection, libvirt is not at fault.
 void Hosts::put_on_record(const Host& host, const HostChanged& change) {
-  const bool refused = change.reason.code == no_libvirt && host.link_uri.empty() && host.said &&
-                       (host.said->code == same_machine || host.said->code == other_machine);
+  const bool refused = change.reason.code == no_libvirt && is_refused(host);
   const std::string& id = host.plan.name.text;
   stage_.say({ActorKind::host,
               id,

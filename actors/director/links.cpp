@@ -21,6 +21,13 @@ Duration pause_after(const ports::HostHello& hello) {
   return Duration{length / kEachMs};
 }
 
+/// True if the hello comes from another machine at another address, while VMs run on the old one.
+/// Somebody has probably copied agent.ini.
+bool leaves_its_vms(const Host& host, const ports::HostHello& hello) {
+  return host.hello && !host.use.residents.empty() && hello.address != host.hello->address &&
+         is_other_machine(hello, host.record.machine());
+}
+
 /// For a host whose URI does not lead to the machine of its agent.
 Reason why_foreign(const Pool& pool, const Host& host, const std::string& machine) {
   for (const auto& [id, other] : pool.hosts)
@@ -53,8 +60,12 @@ void Links::take(const input::Hello& event) {
     host->read_hello_again = stage_.now + kHelloAgain;
     return stage_.touch(*host);  // its deadline is earlier now
   }
-  if (Host* twin = same_boot(*host, *event.hello))  // the right agent may say hello at any time
-    return refuse(*host, *twin, std::max(kHelloAgain * 5, pause_after(*event.hello)));
+  // The right agent may say hello at any time.
+  const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
+  if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin, soon);
+  if (leaves_its_vms(*host, *event.hello))
+    return refuse(*host, {.code = ReasonCode::other_machine, .detail = pool_.libvirt_uri(*host)},
+                  soon);
   host->reading_hello = false;
   host->read_hello_again = stage_.now + pause_after(*event.hello);
   note_boot(*host, *event.hello);

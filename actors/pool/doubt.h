@@ -1,5 +1,5 @@
-// Source and target of a migration that broke and is not over. Load or sleep on one of these hosts
-// could cost the VM, so nemuri starts nothing there.
+// Hosts on which nemuri starts nothing: source and target of a migration that broke, because load
+// or sleep there could cost the VM; and hosts whose name leads to the wrong machine.
 #pragma once
 
 #include "actors/pool/pool.h"
@@ -9,5 +9,8 @@ namespace actors {
 /// The reason if the host is source or target of a broken migration (stranded, recovering,
 /// clearing); then nothing may move from or to it. None: it is not.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
+
+/// True if nemuri has closed the connection, because the name leads to the wrong machine.
+bool is_refused(const Host& host);
 
 }  // namespace actors

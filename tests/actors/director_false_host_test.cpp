@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "actors/director/director.h"
+#include "actors/pool/doubt.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -27,12 +28,14 @@ class Names {
     inputs.emplace_back(input::Ticked{});
     return director_.turn(now_, inputs);
   }
+  bool agents_report_machines = false;  ///< older agents do not
   /// Its agent says hello, and its libvirt answers.
   void meet(const HostId& name, const std::string& machine, const std::vector<VmId>& vms) {
     ports::HostHello hello = hello_of(0, 0);
     hello.host = name;
     hello.boot = {machine};
     hello.address = machine;
+    if (agents_report_machines) hello.facts.emplace().machine = machine;
     turn({input::Hello{name, hello}});
     std::vector<ports::DomainLook> domains;
     for (const VmId& vm : vms)
@@ -114,6 +117,18 @@ TEST_CASE("director: an agent with the name of another host, on a host that slep
   CHECK(names.pool().vms.contains(vm_id("a")));
   names.meet({"wh1"}, "pc2", {vm_id("a")});
   CHECK(names.pool().vms.at(vm_id("a")).actor.host() == HostId{"wh1"});
+}
+
+TEST_CASE("director: a machine outside of the pool has the name of a host: no VM is gone") {
+  Names names;
+  names.agents_report_machines = true;
+  names.turn({input::RecordRead{{"wh1"}, std::nullopt, std::nullopt}});
+  names.meet({"wh1"}, "pc2", {vm_id("a")});
+  names.meet({"wh1"}, "stranger", {});
+  CHECK(names.pool().vms.contains(vm_id("a")));
+  CHECK(is_refused(names.pool().hosts.at({"wh1"})));
+  names.meet({"wh1"}, "pc2", {vm_id("a")});
+  CHECK(names.pool().hosts.at({"wh1"}).linked);
 }
 
 // It gives the address of another machine, whose agent has not said hello yet.
