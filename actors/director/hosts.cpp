@@ -170,6 +170,7 @@ void Hosts::take(const input::AgentReply& event) {
   if (host->suspend_order != reply.order) return;
   if (reply.kind == ports::ReplyKind::going_down) {
     if (host->hello) host->hello->state = ports::AgentState::down;
+    if (host->hello) host->hello->vms.clear();  // the agent has just checked that there are none
     links_.went_down(*host);
   }
   stage_.touch_use(*host);
