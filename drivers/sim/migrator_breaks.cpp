@@ -19,6 +19,11 @@ constexpr Duration kTargetFails{5'000};
 // Keepalives and TCP of one host give up after this time when the other host is silent.
 constexpr Duration kGivesUp{7'000};
 
+// False for a new domain: its host may have crashed too, and started the VM again.
+bool has_job(const Domain* domain) {
+  return domain != nullptr && domain->job;
+}
+
 }  // namespace
 
 // A precopy can return to the source until the VM runs on the target.
@@ -143,13 +148,15 @@ void Migrator::host_died(std::size_t host) {
 // P2. But if the VM already runs on the target, QEMU only waits for pages and never notices (C5).
 void Migrator::target_noticed(Move& move) {
   const Stage stage = stage_of(move);
-  if (stage == Stage::before_switch || stage == Stage::switched) target_gave_up(move);
+  const bool waits = stage == Stage::before_switch || stage == Stage::switched;
+  if (waits && has_job(world_.domain(move.target, move.vm))) target_gave_up(move);
   finish(move, Error{Errc::outcome_unknown, "the source is gone"});
 }
 
 void Migrator::source_noticed(Move& move) {
   const std::string why = "the target does not answer keepalives";
-  if (!world_.domain(move.source, move.vm)) return finish(move, Error{Errc::outcome_unknown, why});
+  if (!has_job(world_.domain(move.source, move.vm)))
+    return finish(move, Error{Errc::outcome_unknown, why});
   if (stage_of(move) == Stage::before_switch) return give_up(move, why);
   fail_source(move, why);
   finish(move, Error{Errc::outcome_unknown, why});
