@@ -119,13 +119,16 @@ void Migration::mark(const DefinitionKept& event, Turn& turn) {
   if (!event.error) doubt(turn.now);
 }
 
-// If the VM was started again and then shut down, somebody wanted that.
+// If the VM was started again and then shut down, somebody wanted that. The same holds if its
+// definition is gone from the target on which it ran, because nemuri removes only the remains.
 void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   if (endings_.meant()) return end(*endings_.meant(), turn);
   const Ending how = endings_.at_source();
   const bool meant = how == Ending::saved || how == Ending::shut_down;
   if (is_gone(source) && meant) return end(plan_.source, how, turn);
-  if (may_be_meant_ || clearing_.may_be_meant(source, how)) {
+  const bool undefined = resumed_at_ && target_run_ != 0 && target == DomainState::absent &&
+                         source == DomainState::shut_off;
+  if (may_be_meant_ || undefined || clearing_.may_be_meant(source, how)) {
     detail_ = kMayBeMeant;
     return lose(turn);
   }

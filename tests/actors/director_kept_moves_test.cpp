@@ -650,3 +650,19 @@ TEST_CASE("director: killed, then paused, saved and restored on its target: it h
   REQUIRE(life.seen().vms.contains(kVm));
   CHECK(life.seen().vms.at(kVm).actor.host() == kTarget);
 }
+
+TEST_CASE("director: somebody ends and undefines the remains on the target: not started again") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.turn({input::News{{kTarget, kVm, ports::News::resumed_postcopy}}});
+  life.there[kSource] = shut_off;  // it has crashed
+  for (int turn = 0; turn < 100 && life.marks.empty(); ++turn)
+    life.run(100ms);
+  REQUIRE(life.marks == std::vector{KeptStage::clearing});
+  life.there.erase(kTarget);
+  life.run(2min);
+  CHECK(life.starts == 0);
+  CHECK(life.marks.back() == KeptStage::vanished);
+}
