@@ -86,7 +86,7 @@ class Places(ByHand):
         hosts = [{"name": name, "role": "warehouse" if name == "h1" else "server", "may_sleep": False,
                   "libvirt_uri": self.lab("uri", "h2" if name == "h3" else name)} for name in self.lab.names]
         self.lab("migrate", "vm0", "h2", "postcopy")
-        self.run_pool({"hosts": hosts})
+        self.run_pool({"hosts": hosts, "exclude": ["vm0"]})  # else it soon returns to h1
         said = until(lambda: [line for line in self.tail.lines if line.get("name") in ("h2", "h3")
                               and {"h2", "h3"} <= {line["name"], line["reason"].get("about")}], 30,
                      "both names are said")
