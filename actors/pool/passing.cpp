@@ -30,6 +30,14 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
   return state == faulty && host.record.is_shut_off(vm);
 }
 
+// On another host, `in_file` may also mean that somebody removed the memory, as nemuri advised. And
+// nobody can remove it from a host that is broken.
+bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there) {
+  using enum SavedMemory;
+  if (starts_there) return saved == outdated || saved == in_file;
+  return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
+}
+
 bool leaves(const Part& part) {
   return !part.left_over && (has_switched(part.state) || (runs_here(part.state) && part.migrates));
 }
@@ -206,8 +214,7 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
 std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts) {
     const auto saved = host.record.saved_memory(vm);
-    const bool loads = saved == SavedMemory::fresh && &host == &starts;
-    if (!saved || loads || saved == SavedMemory::old_file) continue;
+    if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
     const std::string word =
         host.record.is_shut_off(vm) ? shell_word(host.record.shut_off().at(vm)) : vm.text();
     if (saved == SavedMemory::in_file)

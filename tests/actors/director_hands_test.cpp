@@ -558,6 +558,10 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   const Json off = status(world)["shut_off"][0];
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
+  unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
+  world.give(unseen_save);
+  world.run(1s);
+  CHECK(status(world)["shut_off"][0].contains("start"));
 }
 
 TEST_CASE(
