@@ -66,6 +66,8 @@ void Links::take(const input::Hello& event) {
   if (leaves_its_vms(*host, *event.hello))
     return refuse(*host, {.code = ReasonCode::other_machine, .detail = pool_.libvirt_uri(*host)},
                   soon);
+  if (host->linked && is_other_machine(*event.hello, host->machine))
+    close(*host);  // accept() checks the new connection
   host->reading_hello = false;
   host->read_hello_again = stage_.now + pause_after(*event.hello);
   note_boot(*host, *event.hello);

@@ -617,3 +617,13 @@ TEST_CASE(
   world.run(100ms);
   CHECK(world.seen("s1").actor.used_until() > world.now() + 9min);
 }
+
+TEST_CASE("hands: an agent on another machine says hello while the host is linked: left alone") {
+  World world = quiet_world(1);
+  ports::HostHello copy = *world.seen("wh1").hello;
+  copy.facts->machine = "a machine with a copy of agent.ini";
+  world.give(input::Hello{{"wh1"}, copy});
+  world.run(1s);
+  CHECK(world.count("wh1", ReasonCode::other_machine) == 1);
+  CHECK(world.run_until([&] { return world.seen("wh1").linked; }, 15s));
+}
