@@ -46,7 +46,8 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
       }),
       sampling_(loop, settings_, libvirt_,
                 {[this](HostSample sample) { have_sample(std::move(sample)); },
-                 [this](const DomainList& domains) { have_domains(domains); }}),
+                 [this](const DomainList& domains) { have_domains(domains); },
+                 [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
       redis_(loop, endpoint, {[this] { open_outbox(); }, [this](const auto&) { outbox_.down(); }}),
       orders_(loop, endpoint, keys_.orders(settings_.host),
               {[this](std::int64_t epoch) {

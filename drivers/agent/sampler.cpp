@@ -176,6 +176,7 @@ void Sampling::finish(Reading reading, const reactor::Result<DomainList>& domain
   if (domains.ok()) {
     reading.domains = domains.value();
     domains_ = domains.value();
+    if (libvirt_late_) events_.back();
     events_.domains(domains_);
   }
   if (std::exchange(libvirt_late_, !domains.ok()) == domains.ok()) {

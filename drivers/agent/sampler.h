@@ -62,6 +62,7 @@ struct SamplingEvents {
   /// The receiver sets host, boot and revision.
   std::function<void(actors::ports::HostSample)> sample;
   std::function<void(const DomainList&)> domains;  ///< called with each answer of libvirt
+  std::function<void()> back;                      ///< libvirt answers again
 };
 
 /// Takes a sample each second: reads the host's counters, asks libvirt, and passes the sample on.
