@@ -13,9 +13,9 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstdio>
 #include <cstring>
-#include <ctime>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -139,7 +139,9 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
     struct stat terminal {};
     const bool found = to_number(entry.path().filename().string()) &&  // skips ptmx
                        stat(entry.path().c_str(), &terminal) == 0;
-    const reactor::Duration ago{(std::time(nullptr) - terminal.st_atime) * 1'000};
+    // Not time(): it is coarse, and can be behind the time of a file.
+    const auto ago = std::chrono::system_clock::now() -
+                     std::chrono::system_clock::from_time_t(terminal.st_atime);
     if (found && ago >= reactor::Duration{} && ago < within)
       return user_name(terminal.st_uid) + " works in " + entry.path().string();
   }
