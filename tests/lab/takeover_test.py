@@ -76,9 +76,14 @@ class EndsInTheMiddle(Takeover):
         until(lambda: "up=" in self.lab("stat", "vm0", check=False), 60, "the guest answers")
         self.replay("--all")
 
-    # Who shuts it down does not want it started again, on_lost or not.
+    # Who shuts it down does not want it started again, on_lost or not. On a slow link, the pages that the guest
+    # needs to power off would wait behind all others. So this limits only the pages that nobody asked for.
     def test_guest_powers_itself_off(self):
-        resumed = self.resumed_far_away()
+        self.run_pool({"migration": {**RESTART["migration"], "postcopy_bandwidth": "1MiB/s"}})
+        self.settled()
+        mark = self.tail.mark()
+        self.lab.load("vm0", BUSY)
+        resumed = self.wait(actor="migration", name="vm0", to="resumed", after=mark)
         self.lab("off", "vm0")
         ended = self.wait(actor="migration", name="vm0", to="ended", after=resumed)
         self.report(f"{ended['from']} -> ended: {ended['text']}")
