@@ -17,11 +17,6 @@ bool is_there(DomainState state) {
 }  // namespace
 
 void Endings::heard(End end, Ending how, bool whole) {
-  if (end == End::target) target_unheard_ = false;
-  judge(end, how, whole);
-}
-
-void Endings::judge(End end, Ending how, bool whole) {
   const bool by_people = how == Ending::shut_down || how == Ending::saved;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (by_people || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
@@ -29,11 +24,11 @@ void Endings::judge(End end, Ending how, bool whole) {
 
 // True in these cases. (1) A definition is missing. A person must have removed it: libvirt removes
 // it from the source only when the target has everything, and a VM that ran on the target is
-// defined there. (2) A person ended the VM on the target while nemuri was not connected, or ended
-// its remains on the source. (3) A person moved it from the target to a third host and ended it
-// there. (4) A person moved it from the source to a third host that does not answer yet, so it
-// never reached the target. (5) A person ended it on the target, and only the source's libvirt
-// noticed.
+// defined there. (2) A person ended the VM on the target, where it may have run while nemuri was
+// not connected, or ended its remains on the source. (3) A person moved it from the target to a
+// third host and ended it there. (4) A person moved it from the source to a third host that does
+// not answer yet, so it never reached the target. (5) A person ended it on the target, and only the
+// source's libvirt noticed.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||

@@ -27,7 +27,7 @@ class Endings {
   void looked(const Looked& look, bool whole);
 
   /// The domain that ended on the target was this VM, because the VM had left its source.
-  void target_was_the_vm() { judge(End::target, target_, false); }
+  void target_was_the_vm() { heard(End::target, target_, false); }
   /// The copy on the target ended while the two libvirts were connected. So libvirt had no reason
   /// to destroy it, and perhaps a person did.
   void target_answered() { target_answered_ = true; }
@@ -57,8 +57,6 @@ class Endings {
   }
 
  private:
-  void judge(End end, ports::Ending how, bool whole);
-
   std::optional<Meant> meant_;
   std::optional<End> runs_on_;
   bool target_unheard_ = false;

@@ -214,6 +214,9 @@ TEST_CASE("migration: ended at its target, and no news of it was heard: not star
   CHECK(found(adopted, kHalf, Ending::shut_down) == ended);
   CHECK(found(adopted, kHalf, Ending::destroyed) == lost);    // by a person, or by libvirt
   CHECK(found(adopted, kHalf, Ending::unknown) == clearing);  // its host lost power
+  Life before_first_look = adopted;
+  before_first_look.on(Heard{kTarget, News::destroyed});
+  CHECK(found(before_first_look, kHalf, Ending::destroyed) == lost);
   CHECK(found(adopted, DomainState::shut_off, Ending::shut_down) == lost);  // the source lost power
   Life moved = to_be_restarted(switched_one());
   moved.on(CallEnded{kBroken});
