@@ -85,7 +85,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["uri"] = pool.libvirt_uri(host);
   out["libvirt"] = host.linked ? "linked" : host.link_uri.empty() ? "closed" : "connecting";
   out["power"] = power_status(now, pool, host);
-  if (host.said) out["waits"] = to_text(*host.said);
+  if (const auto& why = host.refused ? host.refused : host.said) out["waits"] = to_text(*why);
   if (host.record.in_maintenance())
     out["waits"] = maintenance_status(now, host.record);
   else if (host.shunned_until)

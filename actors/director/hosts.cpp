@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/pool/doubt.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -65,14 +64,14 @@ void Hosts::tell(Host& host, const HostEvent& event) {
 
 // If nemuri itself has closed the connection, libvirt is not at fault.
 void Hosts::put_on_record(const Host& host, const HostChanged& change) {
-  const bool refused = change.reason.code == no_libvirt && is_refused(host);
+  const bool refused = change.reason.code == no_libvirt && host.refused;
   const std::string& id = host.plan.name.text;
   stage_.say({ActorKind::host,
               id,
               id,
               std::string{name_of(change.from)},
               std::string{name_of(change.to)},
-              refused ? *host.said : change.reason,
+              refused ? *host.refused : change.reason,
               {},
               {}});
 }

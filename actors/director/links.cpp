@@ -111,6 +111,7 @@ bool Links::accept(const input::Linked& event) {
     return false;
   }
   note_machine(*host, event.machine);
+  host->refused.reset();
   host->linked = host->known = host->met = true;
   stage_.touch(*host);
   return true;
@@ -156,8 +157,8 @@ void Links::refuse(Host& host, Host& twin, Duration retry) {
 void Links::refuse(Host& host, const Reason& why, Duration retry) {
   try_later(host, retry);
   host.machine.clear();
-  if (!host.said || host.said->code != why.code) stage_.say_of(host, why);
-  host.said = why;
+  if (!host.refused || host.refused->code != why.code) stage_.say_of(host, why);
+  host.refused = why;
 }
 
 void Links::try_later(Host& host, Duration pause) {

@@ -20,10 +20,4 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
                 .detail = as_name(pool.name_of_vm(*found))};
 }
 
-bool is_refused(const Host& host) {
-  if (host.linked || !host.said) return false;
-  return host.said->code == ReasonCode::same_machine ||
-         host.said->code == ReasonCode::other_machine;
-}
-
 }  // namespace actors

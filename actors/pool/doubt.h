@@ -1,5 +1,5 @@
 // Hosts on which nemuri starts nothing: source and target of a migration that broke, because load
-// or sleep there could cost the VM; and hosts whose name leads to the wrong machine.
+// or sleep there could cost the VM.
 #pragma once
 
 #include "actors/pool/pool.h"
@@ -9,8 +9,5 @@ namespace actors {
 /// The reason if the host is source or target of a broken migration (stranded, recovering,
 /// clearing); then nothing may move from or to it. None: it is not.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
-
-/// True if nemuri has closed the connection, because the name leads to the wrong machine.
-bool is_refused(const Host& host);
 
 }  // namespace actors

@@ -6,7 +6,6 @@
 
 #include "actors/migration/both_ends.h"
 #include "actors/migration/operator_commands.h"
-#include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
 namespace actors {
@@ -189,7 +188,7 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on) {
   if (host.record.in_maintenance() && lists(host, vm))
     return "it ran on " + name + " when that host last reported; if " + name +
            " is off, type `virsh start` on another host";
-  if (is_refused(host))
+  if (host.refused)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
   return "it may run on " + name +
          (host.linked ? ""

@@ -110,8 +110,9 @@ struct Host {
   reactor::Instant read_hello_again{};
   std::string link_uri;  ///< URI of the connection to its libvirt; empty: not connected
   bool linked = false;
-  std::string machine;  ///< the machine at the other end of the link; empty: not known
-  bool known = false;   ///< libvirt has listed its domains on the current link
+  std::optional<Reason> refused;  ///< why nemuri stays away: the name leads to the wrong machine
+  std::string machine;            ///< the machine at the other end of the link; empty: not known
+  bool known = false;             ///< libvirt has listed its domains on the current link
   bool met = false;  ///< libvirt listed them at least once, or the agent said that the host sleeps
   /// Parts of VMs here that no record follows: from a migration that nemuri did not start, or
   /// remains of a lost VM.
@@ -132,7 +133,7 @@ struct Host {
   bool record_read = false;             ///< the saved record was read from Redis
   bool record_changed = false;          ///< the record changed since it was written to Redis
   bool reserve = false;                 ///< stays awake for the next busy VM
-  std::optional<Reason> said;           ///< the last reason that the tail showed
+  std::optional<Reason> said;           ///< what the policy last said about it
   std::optional<ReasonCode> said_idle;  ///< the last reason for staying awake while empty
 
   // The fields below are derived from other data.
@@ -146,8 +147,7 @@ struct Host {
     archive("hello", self.hello)("reading_hello", self.reading_hello);
     archive("read_hello_again", self.read_hello_again);
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
-    archive("machine", self.machine);
-    archive("met", self.met);
+    archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
     archive("suspend_order", self.suspend_order)("record", self.record);

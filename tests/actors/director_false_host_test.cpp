@@ -2,7 +2,6 @@
 #include <doctest/doctest.h>
 
 #include "actors/director/director.h"
-#include "actors/pool/doubt.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -126,7 +125,7 @@ TEST_CASE("director: a machine outside of the pool has the name of a host: no VM
   names.meet({"wh1"}, "pc2", {vm_id("a")});
   names.meet({"wh1"}, "stranger", {});
   CHECK(names.pool().vms.contains(vm_id("a")));
-  CHECK(is_refused(names.pool().hosts.at({"wh1"})));
+  CHECK(names.pool().hosts.at({"wh1"}).refused);
   names.meet({"wh1"}, "pc2", {vm_id("a")});
   CHECK(names.pool().hosts.at({"wh1"}).linked);
 }
