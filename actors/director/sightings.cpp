@@ -99,11 +99,7 @@ void Sightings::place(Host& host, ports::DomainLook look) {
 void Sightings::note_broken(const Host& host, const VmId& vm) {
   const auto known = pool_.vms.find(vm);
   if (known == pool_.vms.end() || known->second.actor.host() != host.plan.name) return;
-  const auto has_all = [&](const auto& other) {
-    const auto part = other.second.passing.find(vm);
-    return part != other.second.passing.end() && runs_here(part->second.state);
-  };
-  if (std::ranges::any_of(pool_.hosts, has_all)) return;
+  if (!hosts_where(pool_, vm, ports::runs_here).empty()) return;
   if (std::exchange(known->second.in_hands, ReasonCode::broken_by_owner) !=
       ReasonCode::broken_by_owner)
     surveys_.judge(vm);

@@ -87,21 +87,23 @@ std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const
   return target ? source : std::nullopt;
 }
 
+std::vector<HostId> hosts_where(const Pool& pool, const VmId& vm, bool (*is_so)(DomainState)) {
+  std::vector<HostId> found;
+  for (const auto& [id, host] : pool.hosts) {
+    const auto here = host.passing.find(vm);
+    if (here != host.passing.end() && is_so(here->second.state)) found.push_back(id);
+  }
+  return found;
+}
+
 bool has_both_parts(const Pool& pool, const VmId& vm) {
-  const auto shown = [&](bool (*is_so)(DomainState)) {
-    return std::ranges::any_of(pool.hosts, [&](const auto& host) {
-      const auto here = host.second.passing.find(vm);
-      return here != host.second.passing.end() && is_so(here->second.state);
-    });
-  };
-  return shown(has_switched) && shown(runs_in_part);
+  return !hosts_where(pool, vm, has_switched).empty() &&
+         !hosts_where(pool, vm, runs_in_part).empty();
 }
 
 bool has_third_part(const Pool& pool, const VmId& vm, const Ends& ends) {
-  return std::ranges::any_of(pool.hosts, [&](const auto& host) {
-    const auto here = host.second.passing.find(vm);
-    return host.first != ends.source && host.first != ends.target &&
-           here != host.second.passing.end() && is_part(here->second.state);
+  return std::ranges::any_of(hosts_where(pool, vm, ports::is_part), [&](const HostId& host) {
+    return host != ends.source && host != ends.target;
   });
 }
 

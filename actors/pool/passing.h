@@ -18,6 +18,9 @@ bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
 bool is_left_over(const Host& host, const ports::DomainLook& look);
 /// The source, if the VM migrates without a fault between two hosts other than this one.
 std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const HostId& host);
+/// The hosts that have a part of the VM in such a state, even of an earlier migration.
+std::vector<HostId> hosts_where(const Pool& pool, const VmId& vm,
+                                bool (*is_so)(ports::DomainState));
 /// True if two hosts have the two parts of a postcopy migration, even of an earlier one.
 bool has_both_parts(const Pool& pool, const VmId& vm);
 /// True if another host than these two has a part of the VM, even of an earlier migration.
