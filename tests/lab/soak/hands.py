@@ -7,13 +7,15 @@ import random
 import threading
 import time
 
+from lab import until
 from losses import NOTICED_S
 from soaked_pool import say
 
 RUNS, PAUSED, OFF = "running", "paused", "shut off"
 # What is typed, of a VM in which state, and in which state it has to stay then.
 ACTS = (("suspend", RUNS, PAUSED), ("resume", PAUSED, RUNS), ("destroy", RUNS, OFF), ("managedsave", RUNS, OFF),
-        ("start", OFF, RUNS), ("migrate", RUNS, RUNS), ("dump", RUNS, RUNS), ("shutdown", RUNS, OFF),
+        *[("start", OFF, RUNS)] * 3,  # or else most VMs would be off for most of the time
+        ("migrate", RUNS, RUNS), ("dump", RUNS, RUNS), ("shutdown", RUNS, OFF),
         ("edit", RUNS, RUNS), ("rename", OFF, OFF), ("undefine", OFF, OFF), ("rename-agent", RUNS, RUNS))
 # The acts that are more than `virsh ACT VM`, and how the VM then gets its name or definition back.
 SCRIPTS = {"dump": "virsh dump $0 /var/lib/libvirt/dump --memory-only",
@@ -152,18 +154,16 @@ class Hands:
         self.wanted[vm], self.ended_at[vm] = RUNS, time.monotonic()
 
     def leave(self):
-        """All VMs run again, and all hosts are awake. What was wrong."""
+        """All VMs run again. What was wrong."""
         self.end()
-        for host in self.pool.lab.names if self.every_s else []:
-            self.wake(host)
-        for vm in self.pool.guests:
-            where = self.pool.states()[vm]
-            if not where:
-                continue  # lost: the operator starts it anew
-            stands = RUNS not in where.values()
-            error = self.tried_often(self.bring_back, vm) if stands or self.wanted[vm] != RUNS else None
-            if error:
-                self.wrong.append(f"{vm}, which its owner left {self.wanted[vm]}, can't be started again: {error}")
+        if self.every_s:
+            # Otherwise a host that was woken for its stopped VMs falls asleep again at once.
+            until(lambda: not self.tried(self.pool.controller.command, "pause"), 60, "nemuri pauses")
+            for vm in self.pool.guests:
+                error = self.tried_often(self.bring_back, vm)
+                if error:
+                    self.wrong.append(f"{vm}, which its owner left {self.wanted[vm]}, can't be started again: {error}")
+            self.pool.controller.command("resume")
         return self.wrong
 
     def tried_often(self, call, *words):
@@ -182,7 +182,12 @@ class Hands:
             self.wrong.append(f"{host} slept with VMs on it")
 
     def bring_back(self, vm):
+        for host in self.pool.lab.names:
+            self.wake(host)
         where = self.pool.states()[vm]
+        assert self.pool.awake() == self.pool.lab.names, "a host fell asleep"
+        if not where or (RUNS in where.values() and self.wanted[vm] == RUNS):
+            return  # the operator starts a lost VM anew
         paused = next((host for host, state in where.items() if state == PAUSED), None)
         if paused and "post-copy" in self.virsh(paused, "domstate", "--reason", vm):
             self.virsh(paused, "destroy", vm)  # his own migration broke, and this is all that is left
