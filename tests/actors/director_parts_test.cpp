@@ -1,0 +1,171 @@
+// Incomplete copies of a VM that belong to no migration of nemuri.
+#include <doctest/doctest.h>
+
+#include "tests/actors/restarted.h"
+
+namespace restarted {
+
+TEST_CASE("director: half of somebody's migration, whose other end does not show: told once") {
+  for (const DomainState state : {paused_postcopy_failed, running_postcopy, paused_migrating}) {
+    Life life;
+    life.there = {{kTarget, state}};
+    life.meet_all();
+    life.read(std::vector<ports::KeptMove>{});
+    const Duration limit = pool().migration.resume_limit;
+    life.run(limit);
+    CHECK(life.said(ReasonCode::other_end_missing) == 0);
+    life.run(limit);
+    CHECK(life.said(ReasonCode::other_end_missing) == 1);
+    CHECK(life.record() == nullptr);
+    CHECK(life.destroyed + life.starts == 0);
+    CHECK(life.seen().hosts.at(kTarget).passing.contains(kVm));
+    life.check_replays();
+  }
+}
+
+TEST_CASE("director: half of a VM that runs elsewhere again: told once, and how to remove it") {
+  HostId whole = kTarget, part = kSource;
+  DomainState state = paused_postcopy_failed;
+  SUBCASE("of the source") {}
+  SUBCASE("of the target, which answers after the host that has all of it") {
+    std::swap(whole, part);
+    state = running_postcopy_failed;
+  }
+  Life life;
+  life.there = {{part, state}, {whole, running}};
+  life.meet(whole);
+  life.meet_all();
+  life.read(std::vector<ports::KeptMove>{});
+  life.run(pool().migration.resume_limit * 3);
+  CHECK(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::part_left_over) == 1);
+  CHECK(left_over_on(life.seen(), kVm) == part);
+  CHECK(life.seen().obstacle(life.seen().hosts.at(part), kVm).has_value());
+  CHECK_FALSE(life.seen().obstacle(life.seen().hosts.at(kOther), kVm));
+  CHECK(why_not_start(life.seen(), kVm, part).find("to remove it, type virsh") !=
+        std::string::npos);
+  CHECK(life.said(ReasonCode::other_end_missing) == 0);
+  CHECK(life.destroyed + life.starts == 0);
+  life.check_replays();
+}
+
+// libvirt would put old memory into a VM if the halves of two migrations were joined.
+TEST_CASE("director: halves of an old migration, while the VM runs on a third host: never joined") {
+  for (const bool kept : {false, true})
+    for (const auto& order : {std::array{kSource, kTarget, kOther}, {kOther, kSource, kTarget}}) {
+      Life life;
+      life.there = {
+          {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
+      life.read(kept ? std::vector{move_of(KeptStage::moving)} : std::vector<ports::KeptMove>{});
+      life.meet_all(order);
+      CHECK(life.record() == nullptr);
+      life.run(5s);
+      CHECK(life.record() == nullptr);
+      CHECK(life.seen().vms.at(kVm).actor.host() == kOther);
+      life.there.erase(kOther);  // its owner ends it: the halves stay what they are
+      life.turn({input::News{{kOther, kVm, ports::News::destroyed}}});
+      life.run(5s);
+      CHECK(life.record() == nullptr);
+      CHECK(life.destroyed + life.starts == 0);
+      life.check_replays();
+    }
+}
+
+// A host that was taken over could otherwise have both halves of any migration destroyed.
+TEST_CASE("director: a VM migrates, and a third host claims it: no half is called left over") {
+  for (const bool kept : {false, true})
+    for (const auto& order : {std::array{kSource, kTarget, kOther},
+                              {kOther, kSource, kTarget},
+                              {kSource, kOther, kTarget},
+                              {kTarget, kOther, kSource}}) {
+      Life life;
+      life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running}};
+      life.read(kept ? std::vector{move_of(KeptStage::moving)} : std::vector<ports::KeptMove>{});
+      life.meet_all(order);
+      life.run(5min);
+      CHECK(life.said(ReasonCode::part_left_over) == 0);
+      CHECK(life.drops + life.destroyed + life.starts == 0);
+      life.check_replays();
+    }
+}
+
+TEST_CASE("director: a migration broke, and a third host claims the VM: no command destroys it") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(1min);
+  CHECK(life.said(ReasonCode::parts_and_copy) == 2);
+  CHECK(life.said(ReasonCode::part_left_over) == 0);
+  CHECK(why_not_start(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
+}
+
+TEST_CASE("director: two hosts claim to be the target of somebody's migration: it is not touched") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running_postcopy_failed}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(5s);
+  CHECK(life.record() == nullptr);
+}
+
+TEST_CASE("director: a host waits for a VM that does not migrate: no migration is followed") {
+  Life life;
+  life.there = {{kSource, running}, {kTarget, paused_migrating}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(5s);
+  CHECK(life.record() == nullptr);
+  CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
+}
+
+TEST_CASE("director: somebody's migration broke, and he started the VM elsewhere: all is said") {
+  Life life;
+  life.there = {{kSource, running}};
+  life.meet_all();
+  life.read(std::vector<ports::KeptMove>{});
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy_failed}};
+  life.turn({input::News{{kSource, kVm, ports::News::postcopy_failed_source}}});
+  life.run(5s);
+  CHECK(life.seen().vms.at(kVm).in_hands == ReasonCode::broken_by_owner);
+  life.there[kOther] = running;
+  life.turn({input::News{{kOther, kVm, ports::News::started}}});
+  life.run(1min);
+  CHECK(life.said(ReasonCode::part_left_over) == 1);
+  CHECK(life.seen().vms.at(kVm).actor.host() == kOther);
+  CHECK_FALSE(life.seen().vms.at(kVm).in_hands);
+  life.check_replays();
+}
+
+TEST_CASE("director: our migration broke, and the VM was started elsewhere: no advice to resume") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy_failed}, {kOther, running}};
+  life.turn({input::News{{kOther, kVm, ports::News::started}}});
+  life.slow = kOther;
+  life.run(10s);
+  REQUIRE(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::broken_by_owner) == 0);
+  CHECK_FALSE(life.seen().vms.at(kVm).in_hands);
+}
+
+TEST_CASE(
+    "director: somebody's migration, both ends there: nobody is told, however long it takes") {
+  Life life;
+  life.there = {{kSource, running}};
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.turn({input::News{{kSource, kVm, ports::News::suspended_postcopy}},
+             input::News{{kTarget, kVm, ports::News::resumed_postcopy}}});
+  life.run(20min);
+  CHECK(life.said(ReasonCode::other_end_missing) == 0);
+}
+
+}  // namespace restarted

@@ -1,0 +1,327 @@
+// VMs that are shut off: where nemuri lists them, and when `nemuri start` starts them.
+#include "tests/actors/people.h"
+
+namespace people {
+
+TEST_CASE("hands: a VM is shut off: its host is left awake, and status says how to start it") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1min);
+  CHECK(world.state("s1") == HostState::awake);
+  const Json off = status(world)["shut_off"];
+  REQUIRE(off.size() == 1);
+  CHECK(off[0]["name"] == "a");
+  CHECK(off[0]["host"] == "s1");
+  CHECK(off[0]["start"] == "nemuri start a");
+  world.cut_off("wh1");  // it may run the VM
+  world.give(input::Unlinked{{"wh1"}, "gone"});
+  world.run(1s);
+  CHECK(status(world)["shut_off"][0]["why_not"] ==
+        "it may run on wh1, which does not answer; if wh1 is off, type `nemuri maintenance wh1`, "
+        "then try again");
+  world.give(input::MaintenanceAsked{{"wh1"}, true});
+  REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 20s));
+  world.run(1s);
+  CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
+  world.give(input::MaintenanceAsked{{"wh1"}, false});
+  world.cut_off("wh1", false);
+  world.add("a", "s1");
+  world.run(1s);
+  CHECK(status(world)["shut_off"].empty());
+}
+
+TEST_CASE("hands: shut off where it ran last: an older definition elsewhere is not offered") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  world.add("a", "wh1");
+  world.run(1s);
+  world.shut_off("a");
+  world.run(1s);
+  REQUIRE(world.pool().hosts.at({"s1"}).record.is_shut_off(vm_id("a")));
+  const Json off = status(world)["shut_off"];
+  REQUIRE(off.size() == 1);
+  CHECK(off[0]["host"] == "wh1");
+}
+
+TEST_CASE("hands: a VM that is shut off on a sleeping host: known, also to the next controller") {
+  World world = with_active_vm(Duration{});
+  world.shut_off("a");
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  const std::string start = "nemuri start a";
+  CHECK(status(world)["shut_off"][0]["start"] == start);
+  CHECK(world.director().pool().name_of_vm(vm_id("a")) == "a");
+
+  world.run_without_controller(1s);
+  world.run(5s);
+  REQUIRE(world.state("s1") == HostState::asleep);
+  CHECK(status(world)["shut_off"][0]["start"] == start);
+  world.check_replays();
+}
+
+TEST_CASE("hands: shut off on a host that sleeps: the next controller prefers it to an older one") {
+  World world = with_active_vm(10s);
+  world.shut_off("a");
+  world.run(1s);
+  world.add("a", "wh1");
+  world.run(1s);
+  world.shut_off("a");
+  world.run(1s);
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+
+  world.run_without_controller(1s);
+  world.run(5s);
+  const Json off = status(world)["shut_off"];
+  REQUIRE(off.size() == 1);
+  CHECK(off[0]["host"] == "wh1");
+}
+
+TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken first") {
+  World world = with_active_vm(Duration{});
+  world.shut_off("a");
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});
+  SUBCASE("it starts") {
+    REQUIRE(world.run_until([&] { return !world.place("a").empty(); }, 20s));
+    world.run(1s);
+    CHECK(world.pool().vms.at(vm_id("a")).actor.host() == HostId{"s1"});
+  }
+  SUBCASE("somebody starts it elsewhere meanwhile: not started twice") {
+    world.add("a", "wh1");
+    CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
+    CHECK(world.place("a") == "wh1");
+  }
+  SUBCASE("somebody starts it where it is defined, too, and no news of this comes") {
+    world.define("a", "wh1");
+    world.run(1s);
+    world.sim().appear(world.host_at("wh1"), world.vm_at("a"), ports::DomainState::running);
+    world.sim().set_state(world.host_at("wh1"), world.vm_at("a"), ports::DomainState::running,
+                          false);
+    CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
+  }
+  SUBCASE("the host does not wake: said, and not tried for ever") {
+    world.fail("s1", FaultKind::wake_never);
+    CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 10min));
+    world.run(30min);
+    CHECK(world.count("a", ReasonCode::not_started) == 1);
+    CHECK(world.place("a").empty());
+  }
+  world.check_replays();
+}
+
+TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it for a VM") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  world.define("a", "wh1");
+  world.give(input::MaintenanceAsked{{"wh1"}, true});
+  world.run(1s);
+  world.cut_off("wh1");
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});
+  world.run(1s);
+  world.give(input::Unlinked{{"wh1"}, "gone"});
+  REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 20s));
+  CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
+}
+
+TEST_CASE("hands: a host in maintenance falls silent with a VM: not started twice, by nobody") {
+  World world = with_active_vm();
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.run(200ms);
+  world.cut_off("s1");
+  world.run_without_controller(20s);
+  world.run(1min);
+  world.define("a", "wh1");
+  world.run(200ms);
+  REQUIRE(world.state("s1") == HostState::silent);
+  const Json off = status(world)["shut_off"];
+  REQUIRE(off.size() == 1);
+  CHECK(off[0].value("why_not", std::string{}).starts_with("it ran on s1 when"));
+  CHECK(silent_host_of(world.pool(), "a") == HostId{"s1"});
+}
+
+TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  world.give(memory_on_s1(ports::Ending::saved));
+  world.add("a", "wh1");
+  world.run(1s);
+  world.stop("a");  // its definition there is gone
+  world.run(1s);
+  CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
+}
+
+TEST_CASE("hands: two hosts define a VM, and it ended unseen: only the right one is offered") {
+  World world = with_active_vm();  // on s1
+  bool seen_running = true;
+  SUBCASE("a controller saw it run on s1") {}
+  SUBCASE("nobody knows") {
+    seen_running = false;
+  }
+  world.define("a", "wh1");
+  world.run(1s);
+  world.stop("a");
+  world.run(1s);
+  world.run_without_controller(1s);
+  if (!seen_running) {
+    world.fail("", FaultKind::redis_emptied);
+    world.mend("", FaultKind::redis_emptied);
+  }
+  world.define("a", "s1");
+  world.run(5s);
+  const Json off = status(world)["shut_off"];
+  REQUIRE(off.size() == 1);
+  CHECK(off[0].contains("start") == seen_running);
+  if (seen_running) CHECK(off[0]["host"] == "s1");
+}
+
+TEST_CASE("hands: old saved memory was removed, which libvirt does not report: started") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  world.give(memory_on_s1(ports::Ending::destroyed));
+  world.run(1s);
+  REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).find("may be old") !=
+          std::string::npos);
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});
+  CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
+}
+
+TEST_CASE("hands: libvirt needs long for a start: that is no failure, unless it never ends") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  const auto off = [&] { return status(world)["shut_off"][0]; };
+  world.host("s1").start_takes = 1min;
+  SUBCASE("it ends") {}
+  SUBCASE("it never ends") {
+    world.host("s1").start_takes = 24h;
+  }
+  const bool ends = world.host("s1").start_takes < 1h;
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});
+  world.run(50s);
+  CHECK(off()["why_not"] == "libvirt still starts it");
+  world.run(3min);
+  CHECK(world.pool().vms.contains(vm_id("a")) == ends);
+  CHECK(world.count("a", ReasonCode::not_started) == (ends ? 0 : 1));
+  CHECK(world.pool().hosts.at({"s1"}).to_start.empty());
+  world.check_replays();
+}
+
+TEST_CASE("hands: a VM on a host in maintenance is not started") {
+  World world = with_active_vm();
+  world.shut_off("a");
+  world.run(1s);
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.run(1s);
+  const Json off = status(world)["shut_off"][0];
+  CHECK_FALSE(off.contains("start"));
+  CHECK(off["why_not"].get<std::string>().find("is in maintenance") != std::string::npos);
+  world.give(input::StartAsked{vm_id("a"), {"s1"}});  // asked for just before
+  world.run(5s);
+  CHECK(world.count("a", ReasonCode::not_started) == 1);
+  CHECK(world.acts(ports::DomainAct::start) == 0);
+}
+
+TEST_CASE("hands: an operator starts many VMs at once: libvirt gets one after the other") {
+  World world = with_active_vm();
+  for (const char* vm : {"c", "d", "e"})
+    world.define(vm, "wh1");
+  world.run(2s);
+  for (const char* vm : {"c", "d", "e"})
+    world.give(input::StartAsked{vm_id(vm), {"wh1"}});
+  for (int started = 1; started <= 3; ++started) {
+    world.run(1s);  // a start takes 2 s
+    CHECK(world.acts(ports::DomainAct::start) == started);
+    REQUIRE(world.run_until([&] { return std::ssize(world.pool().vms) == 2 + started; }, 2s));
+  }
+}
+
+TEST_CASE("hands: an operator starts a VM that sleeps on another host: that host is asked first") {
+  World world = quiet_world(2);
+  Settings settings = world.settings();
+  settings.power.after_hand = 10s;
+  world.set(settings);
+  for (const char* host : {"s1", "s2"}) {
+    world.shut_off("a");
+    world.come_up(host);
+    REQUIRE(world.run_until([&] { return world.state(host) == HostState::awake; }, 20s));
+    world.add("a", host);
+    world.run(1s);
+  }
+  world.shut_off("a");
+  REQUIRE(world.run_until([&] { return asleep(world) && world.state("s2") == HostState::asleep; }));
+  bool runs_on_s1 = false;
+  SUBCASE("it runs there, as somebody started it just as that host fell asleep") {
+    runs_on_s1 = true;
+  }
+  SUBCASE("it does not run there") {}
+  SUBCASE("that host is in maintenance, so nobody can ask it") {
+    world.give(input::MaintenanceAsked{{"s1"}, true});
+  }
+  world.give(input::StartAsked{vm_id("a"), {"s2"}});
+  world.run(100ms);
+  CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");  // somebody may ask once more
+  if (runs_on_s1) {  // the models allow no VM on a sleeping host
+    REQUIRE(world.run_until([&] { return world.up("s1"); }, 10s));
+    world.add("a", "s1");
+  }
+  REQUIRE(world.run_until([&] { return world.pool().vms.contains(vm_id("a")); }, 30s));
+  world.run(1s);
+  CHECK(world.place("a") == (runs_on_s1 ? "s1" : "s2"));
+  CHECK(world.count("a", ReasonCode::not_started) == (runs_on_s1 ? 1 : 0));
+  world.check_replays();
+}
+
+TEST_CASE("hands: another host has saved memory of a VM: it is not booted without this memory") {
+  World world = with_active_vm();  // on s1
+  world.shut_off("a");
+  world.run(1s);
+  input::LookDone unseen_save = memory_on_s1(ports::Ending::saved);
+  unseen_save.host = {"wh1"};
+  world.give(unseen_save);
+  world.run(1s);
+  const Json off = status(world)["shut_off"][0];
+  CHECK(off["host"] == "s1");
+  CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
+  unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
+  world.give(unseen_save);
+  world.run(1s);
+  CHECK(status(world)["shut_off"][0].contains("start"));
+}
+
+TEST_CASE(
+    "hands: a host that defines a VM does not wake: after its maintenance begins, it starts") {
+  World world = with_active_vm();
+  world.load("a", 50);
+  REQUIRE(world.run_until([&] { return world.parked("a"); }));
+  world.define("a", "s1");
+  world.run(1s);
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.shut_off("a");
+  world.fail("s1", FaultKind::wake_never);
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 10s));
+}
+
+TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs are not started") {
+  World world = quiet_world(1);
+  world.shut_off("a");
+  world.run(1s);
+  world.fail("s1", FaultKind::link_lost);
+  ports::HostHello hello = *world.seen("s1").hello;
+  hello.state = ports::AgentState::up;
+  hello.vms = {{.vm = vm_id("a"), .name = "a"}};
+  world.give(input::Hello{{"s1"}, hello});
+  world.run(1s);
+  REQUIRE(asleep(world));
+  CHECK(may_run_on(world.pool(), vm_id("a")) == HostId{"s1"});
+}
+
+}  // namespace people

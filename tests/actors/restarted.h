@@ -1,0 +1,163 @@
+// A controller that starts and finds one VM, or parts of it, on three hosts.
+#pragma once
+
+#include "actors/director/director.h"
+#include "actors/policy/places.h"
+#include "actors/pool/passing.h"
+#include "tests/actors/witness.h"
+#include "tests/vm_id.h"
+
+namespace restarted {
+
+using namespace actors;
+using namespace std::chrono_literals;
+using enum ports::DomainState;
+using ports::DomainState;
+using ports::KeptStage;
+using reactor::Instant;
+
+inline const VmId kVm = vm_id("a");
+inline const HostId kSource{"wh1"}, kTarget{"s1"}, kOther{"s2"};
+
+inline Settings pool() {
+  Settings out;
+  out.power.proof = Proof::off;
+  out.start_patience = 30s;
+  out.migration.on_lost = OnLost::restart;
+  out.hosts = {{.name = kSource, .role = Role::warehouse, .libvirt_uri = {}},
+               {.name = kTarget, .role = Role::server, .libvirt_uri = {}},
+               {.name = kOther, .role = Role::server, .libvirt_uri = {}}};
+  return out;
+}
+
+inline ports::KeptMove move_of(KeptStage stage) {
+  return {.vm = kVm,
+          .name = "a",
+          .vcpus = 2,
+          .max_memory = {1 << 20},
+          .source = kSource,
+          .target = kTarget,
+          .stage = stage};
+}
+
+/// A director that starts; its hosts, and what is on them, answer by themselves.
+class Life {
+ public:
+  explicit Life(Settings settings = pool()) : witness_(settings) { turn({input::Leading{1}}); }
+
+  void read(std::vector<ports::KeptMove> moves) { turn({input::MovesRead{std::move(moves), {}}}); }
+  void read(KeptStage stage) { read(std::vector{move_of(stage)}); }
+
+  void meet(const HostId& host) {
+    ports::HostHello hello;
+    hello.host = host;
+    hello.boot = {"boot of " + host.text};
+    hello.capacity = {1'000};
+    hello.memory = {1 << 22};
+    linked_.insert(host);
+    turn({input::Hello{host, hello}});
+    std::vector<ports::DomainLook> domains;
+    if (there.contains(host)) domains.push_back(look(host));
+    turn({input::Linked{host, std::move(domains)}});
+  }
+  void meet_all(const std::array<HostId, 3>& order = {kSource, kTarget, kOther}) {
+    for (const HostId& host : order)
+      meet(host);
+  }
+
+  /// The last controller knew that the VM was destroyed on kOther before it ran elsewhere.
+  void recall_old_definition() {
+    there[kOther] = shut_off;
+    endings[kOther] = ports::Ending::destroyed;
+    HostRecord record;
+    record.looked(look(kOther));
+    record.ran_elsewhere(kVm);
+    turn({input::RecordRead{kOther, record, {}}});
+  }
+
+  void run(Duration time) {
+    for (const Instant end = now_ + time; now_ < end; now_ += 100ms)
+      turn({input::Ticked{}});
+  }
+
+  void turn(std::vector<Input> inputs) {
+    std::ranges::move(std::exchange(answers_, {}), std::back_inserter(inputs));
+    const Turn done = witness_.turn(now_, std::move(inputs));
+    for (const Effect& effect : done.effects)
+      std::visit([this](const auto& known) { carry(known); }, effect);
+  }
+
+  std::int64_t said(ReasonCode code) const {
+    return std::ranges::count_if(witness_.changes(), [&](const Change& change) {
+      return change.kind == ActorKind::vm && change.id == kVm.text() && change.reason.code == code;
+    });
+  }
+  const Pool& seen() const { return witness_.pool(); }
+  const Migration* record() const { return seen().migration_of(kVm); }
+  void check_replays() { witness_.check_replays(); }
+
+  std::map<HostId, DomainState> there;  ///< the VM, as looks find it
+  std::map<HostId, ports::Ending> endings;
+  HostId slow;       ///< answers searches, but no other looks
+  bool jobs = true;  ///< of incomplete copies
+  std::vector<KeptStage> marks;
+  std::map<AlertKind, int> alerts;
+  int reads = 0, drops = 0, destroyed = 0, starts = 0;
+
+ private:
+  template <class T>
+  void carry(const T&) {}
+  void carry(const effect::ReadMoves&) { ++reads; }
+  void carry(const effect::DropDefinition&) { ++drops; }
+  void carry(const effect::MarkDefinition& effect) {
+    marks.push_back(effect.move.stage);
+    answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
+  }
+  void carry(const effect::Act& effect) {
+    if (effect.act != ports::DomainAct::destroy) return;
+    ++destroyed;
+    there.erase(effect.host);
+  }
+  void carry(const effect::StartAnew& effect) {
+    ++starts;
+    there[effect.host] = running;
+  }
+  void carry(const effect::SendAlert& effect) {
+    const bool of_vm = effect.alert.actor == ActorKind::vm;  // its hosts send no samples
+    if (of_vm && effect.alert.step == AlertStep::raised) ++alerts[effect.alert.kind];
+  }
+  void carry(const effect::LookAt& effect) {
+    if (effect.host == slow) return;
+    answers_.emplace_back(input::LookDone{effect.host, effect.vm, answer(effect.host)});
+  }
+  void carry(const effect::Search& effect) {
+    input::Searched done{effect.migration, {}};
+    for (const HostId& host : effect.hosts)
+      done.answers.push_back({host, answer(host)});
+    answers_.emplace_back(std::move(done));
+  }
+
+  std::optional<ports::DomainLook> answer(const HostId& host) const {
+    return linked_.contains(host) ? std::optional{look(host)} : std::nullopt;
+  }
+
+  ports::DomainLook look(const HostId& host) const {
+    const auto found = there.find(host);
+    const DomainState state = found == there.end() ? absent : found->second;
+    return {.vm = kVm,
+            .run = ports::is_gone(state) ? 0 : 1,
+            .state = state,
+            .ending = endings.contains(host) ? endings.at(host) : ports::Ending::unknown,
+            .job = jobs && ports::is_part(state) ? ports::Job::migration : ports::Job::none,
+            .name = "a",
+            .vcpus = 2,
+            .max_memory = {1 << 20}};
+  }
+
+  Witness witness_;
+  Instant now_{1h};
+  std::set<HostId> linked_;
+  std::vector<Input> answers_;
+};
+
+}  // namespace restarted
