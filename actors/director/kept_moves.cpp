@@ -19,8 +19,12 @@ void KeptMoves::take(const input::MovesRead& event) {
 
 // Saves the mark for VMs that were lost while Redis was away.
 void KeptMoves::keep(const KeptMove& move) {
-  if (const Migration* migration = pool_.migration_of(move.vm))
-    return pool_.migrations.at(migration->plan().id).claim();
+  if (const Migration* migration = pool_.migration_of(move.vm)) {
+    const MigrationPlan& plan = migration->plan();
+    if (!is_over(move.stage) && plan.source == move.source && plan.target == move.target)
+      pool_.migrations.at(plan.id).claim();
+    return;
+  }
   const auto [entry, fresh] = pool_.kept.try_emplace(move.vm, Kept{move});
   if (fresh || is_over(move.stage) || pool_.settings.dry_run) return;
   stage_.ask(effect::MarkDefinition{{{}, entry->second.move}});

@@ -92,7 +92,19 @@ void Sightings::place(Host& host, ports::DomainLook look) {
   if (look.state == DomainState::paused_postcopy_failed) note_broken(host, look.vm);
   if (is_gone(look.state) && host.use.residents.contains(look.vm)) return vanished(here, look);
   if (rests(look)) place_whole(host, look);
+  let_go(look.vm);
   adopt(look);
+}
+
+// The third copy may show up after we began to follow somebody's migration. Source or target may
+// then be false, and our repairs or advice could destroy the real migration.
+void Sightings::let_go(const VmId& vm) {
+  const Migration* migration = pool_.migration_of(vm);
+  if (!migration || migration->plan().ours) return;
+  const MigrationPlan plan = migration->plan();
+  Searched found;
+  found.found_on = third_copy_on(pool_, vm, {plan.source, plan.target});
+  if (found.found_on) migrations_.tell(plan.id, found);
 }
 
 // If the complete VM is on another host, there is no migration to resume.
@@ -243,12 +255,12 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
 
 // If someone else migrates the VM later, we update its place when that migration ends. A migration
 // of an earlier controller needs no ticket, because that controller gave one. Its source must show
-// it, too: any host could start a domain that waits for this VM. If a third host shows a part, we
+// it, too: any host could start a domain that waits for this VM. If a third host has a copy, we
 // cannot tell which two belong together, unless the migration is ours.
 void Sightings::adopt(const ports::DomainLook& look) {
   const auto ends = ends_of(pool_, look.vm);
   if (!ends || !pool_.hosts.at(ends->source).passing.contains(look.vm)) return;
-  if (!moved_by_us(pool_, look.vm, *ends) && has_third_part(pool_, look.vm, *ends)) return;
+  if (!moved_by_us(pool_, look.vm, *ends) && third_copy_on(pool_, look.vm, *ends)) return;
   if (may_adopt(look.vm, *ends)) adopt(look, *ends, Found::under_way);
 }
 

@@ -52,6 +52,7 @@ class Sightings {
   void adopt(const ports::DomainLook& look);
   void adopt(const ports::DomainLook& look, const Ends& ends, Found found);
   void note_broken(const Host& host, const VmId& vm);
+  void let_go(const VmId& vm);
   void note_left_over(const Host& whole, const VmId& vm);
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
   void tell_if_alone(const Host& host, const VmId& vm, Part& part);

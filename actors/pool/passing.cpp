@@ -101,10 +101,11 @@ bool has_both_parts(const Pool& pool, const VmId& vm) {
          !hosts_where(pool, vm, runs_in_part).empty();
 }
 
-bool has_third_part(const Pool& pool, const VmId& vm, const Ends& ends) {
-  return std::ranges::any_of(hosts_where(pool, vm, ports::is_part), [&](const HostId& host) {
-    return host != ends.source && host != ends.target;
-  });
+std::optional<HostId> third_copy_on(const Pool& pool, const VmId& vm, const Ends& ends) {
+  for (const HostId& host :
+       hosts_where(pool, vm, [](DomainState state) { return !is_gone(state); }))
+    if (host != ends.source && host != ends.target) return host;
+  return std::nullopt;
 }
 
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm) {

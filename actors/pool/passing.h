@@ -23,8 +23,8 @@ std::vector<HostId> hosts_where(const Pool& pool, const VmId& vm,
                                 bool (*is_so)(ports::DomainState));
 /// True if two hosts have the two parts of a postcopy migration, even of an earlier one.
 bool has_both_parts(const Pool& pool, const VmId& vm);
-/// True if another host than these two has a part of the VM, even of an earlier migration.
-bool has_third_part(const Pool& pool, const VmId& vm, const Ends& ends);
+/// Another host than these two that has the VM or a part of it, even of an earlier migration.
+std::optional<HostId> third_copy_on(const Pool& pool, const VmId& vm, const Ends& ends);
 /// A second host that also runs a copy of the VM.
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm);
 /// A host that still has an incomplete copy from an earlier migration.

@@ -168,4 +168,32 @@ TEST_CASE(
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
 }
 
+TEST_CASE("director: the real source answers after a false one: the migration is left alone") {
+  for (const DomainState real : {paused_postcopy_failed, running}) {
+    Life life;
+    life.there = {{kOther, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+    life.read(std::vector<ports::KeptMove>{});
+    life.meet_all();
+    life.run(1s);
+    REQUIRE(life.record() != nullptr);
+    life.there[kSource] = real;
+    life.turn({input::News{{kSource, kVm, ports::News::changed}}});
+    life.run(1s);
+    CHECK(life.record() == nullptr);
+    life.run(10min);
+    CHECK(life.record() == nullptr);
+    CHECK(life.said(ReasonCode::part_left_over) == 0);
+  }
+}
+
+TEST_CASE("director: a saved migration between other hosts does not make this one ours") {
+  Life life;
+  life.there = {{kOther, paused_postcopy}, {kTarget, running_postcopy}};
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.record() != nullptr);
+  life.read(KeptStage::moving);
+  CHECK_FALSE(life.record()->plan().ours);
+}
+
 }  // namespace restarted
