@@ -367,8 +367,10 @@ void Migration::resume(Turn& turn) {
 }
 
 // Two running copies can destroy the VM's disk, so suspend one. libvirt continues with the copy on
-// the source, so suspend the one on the target. If somebody resumes it later, leave it alone.
+// the source, so suspend the one on the target. If somebody resumes it later, leave it alone. Only
+// a precopy can cause this: after a switch or a start, the second copy is somebody else's work.
 void Migration::part(DomainState target, Turn& turn) {
+  if (!twice_ && (left_ || anew_ || !plan_.ours)) return taken(plan_.target, turn);
   if (!std::exchange(twice_, true))
     move_to(stranded, {.code = Code::runs_twice, .about = plan_.source.text}, turn);
   parted_ = parted_ || target == DomainState::paused;

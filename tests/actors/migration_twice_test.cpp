@@ -78,3 +78,14 @@ TEST_CASE("migration: whole at both ends before it has begun") {
     life.look(kWhole, kCame);
   CHECK(life.phase() == stranded);
 }
+
+TEST_CASE("migration: whole at both ends, but not by our precopy: no copy is suspended") {
+  Life started = copying_one();
+  started.on(Heard{kTarget, News::started});
+  for (Life life : {resumed_one(), started}) {
+    life.on(CallEnded{kBroken});
+    life.look(kWhole, kCame);
+    CHECK(life.look(kWhole, kCame).effects.empty());
+    CHECK(life.phase() == ended);
+  }
+}
