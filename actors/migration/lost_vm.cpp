@@ -133,9 +133,9 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
     return lose(turn);
   }
   if (is_gone(source) && is_gone(target) && clearing_.is_marked() && !searched(turn)) return;
-  forget_looks();
   for (const ClearingStep step : clearing_.looked(source, target))
     take_step(step, turn);
+  forget_looks();
 }
 
 void Migration::take_step(ClearingStep step, Turn& turn) {
