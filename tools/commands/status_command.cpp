@@ -131,16 +131,16 @@ void print_shut_off(const Json& status) {
              "TO START IT (if you saved it to a file: virsh restore FILE)");
   for (const Json& vm : vms)
     fmt::print(
-        "{:<19} {:<13} {}\n", vm.value("name", ""), vm.value("host", ""),
+        "{:<19} {:<13} {}\n", shown_name(vm), vm.value("host", ""),
         vm.contains("why_not") ? "not now: " + vm.value("why_not", "") : vm.value("start", ""));
 }
 
 void print_migrations(const Json& status) {
   for (const Json& m : status["migrations"])
     fmt::print("\nmigration {} of {}: {} -> {} ({}), {}, began {} ago: {}\n", m.value("id", ""),
-               m.value("vm", ""), m.value("source", ""), m.value("target", ""), m.value("mode", ""),
-               m.value("phase", ""), age_text(m.value("for_ms", std::int64_t{0})),
-               m.value("last", ""));
+               actors::as_name(m.value("vm", "")), m.value("source", ""), m.value("target", ""),
+               m.value("mode", ""), m.value("phase", ""),
+               age_text(m.value("for_ms", std::int64_t{0})), m.value("last", ""));
 }
 
 void print_alerts(const Json& status) {
