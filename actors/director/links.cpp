@@ -10,6 +10,7 @@ namespace {
 constexpr Duration kHelloAgain{1'000};
 constexpr Duration kRefusedAgain{60'000};
 constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
+constexpr Duration kAgentReports{10'000};  // an agent that runs sends a sample within this time
 
 /// The journal keeps each hello. So the longer a hello is, the later the next one is read: about
 /// 32 KB a second, or 1 000 VMs in 4 s.
@@ -21,11 +22,13 @@ Duration pause_after(const ports::HostHello& hello) {
   return Duration{length / kEachMs};
 }
 
-/// True if the hello comes from another machine at another address, while VMs run on the old one.
-/// Somebody has probably copied agent.ini.
-bool leaves_its_vms(const Host& host, const ports::HostHello& hello) {
-  return host.hello && !host.use.residents.empty() && hello.address != host.hello->address &&
-         is_other_machine(hello, host.record.machine());
+/// True if the hello comes from another machine, while the old one still needs the name: its agent
+/// may still report, or VMs run at its address. Somebody has probably copied agent.ini.
+bool takes_a_name(const Stage& stage, const Host& host, const ports::HostHello& hello) {
+  if (!is_other_machine(hello, host.record.machine())) return false;
+  const auto heard = std::max(host.own_sample_at, stage.leads_since);
+  if (hello.boot != host.record.boot() && stage.now - heard < kAgentReports) return true;
+  return host.hello && !host.use.residents.empty() && hello.address != host.hello->address;
 }
 
 /// For a host whose URI does not lead to the machine of its agent.
@@ -63,7 +66,7 @@ void Links::take(const input::Hello& event) {
   // The right agent may say hello at any time.
   const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
   if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin, soon);
-  if (leaves_its_vms(*host, *event.hello))
+  if (takes_a_name(stage_, *host, *event.hello))
     return refuse(*host, {.code = ReasonCode::other_machine, .detail = pool_.libvirt_uri(*host)},
                   soon);
   if (host->linked && is_other_machine(*event.hello, host->machine))

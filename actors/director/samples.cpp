@@ -34,6 +34,7 @@ void Samples::take(const input::Deleted& event) {
 
 // A sample may seem wrong only because the hello is outdated. So it can ask for a new one, too.
 bool Samples::take(Host& host, const ports::HostSample& sample) {
+  if (sample.boot == host.record.boot()) host.own_sample_at = stage_.now;
   const bool taken = believed(host, sample) &&
                      host.load.take(stage_.now, sample, pool_.settings, pool_.capacity(host));
   if (!taken && !host.guard.wrong()) return false;

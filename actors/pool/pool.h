@@ -106,6 +106,7 @@ struct Host {
   Terms terms;
   AdmissionDesk desk;
   std::optional<ports::HostHello> hello;
+  reactor::Instant own_sample_at{};  ///< the last sample from the boot that its record names
   bool reading_hello = false;
   reactor::Instant read_hello_again{};
   std::string link_uri;  ///< URI of the connection to its libvirt; empty: not connected
@@ -145,7 +146,7 @@ struct Host {
     archive("plan", self.plan)("actor", self.actor)("guard", self.guard)("load", self.load);
     archive("terms", self.terms)("desk", self.desk);
     archive("hello", self.hello)("reading_hello", self.reading_hello);
-    archive("read_hello_again", self.read_hello_again);
+    archive("read_hello_again", self.read_hello_again)("own_sample_at", self.own_sample_at);
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);

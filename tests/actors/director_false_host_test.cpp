@@ -130,6 +130,29 @@ TEST_CASE("director: a machine outside of the pool has the name of a host: no VM
   CHECK(names.pool().hosts.at({"wh1"}).linked);
 }
 
+TEST_CASE("director: after a restart, a machine keeps its name as long as its agent reports") {
+  Names names;
+  names.agents_report_machines = true;
+  HostRecord record;
+  record.link_to("pc2");
+  record.booted({"pc2"});
+  names.turn({input::RecordRead{{"wh1"}, record, std::nullopt}});
+  const auto stranger_is_linked = [&] {
+    names.meet({"wh1"}, "stranger", {});
+    return names.pool().hosts.at({"wh1"}).linked;
+  };
+  CHECK_FALSE(stranger_is_linked());  // the right agent may not have connected yet
+  for (std::int64_t seq = 1; seq <= 20; ++seq) {
+    input::Stats stats;
+    stats.samples = {{.host = {"wh1"}, .boot = {"pc2"}, .seq = seq}};
+    names.turn({stats});
+    CHECK_FALSE(stranger_is_linked());
+  }
+  for (int second = 0; second < 10; ++second)
+    names.turn({});
+  CHECK(stranger_is_linked());  // the machine was replaced
+}
+
 // It gives the address of another machine, whose agent has not said hello yet.
 TEST_CASE("director: a false host: after a restart, the name that led to the machine comes first") {
   Names names;
