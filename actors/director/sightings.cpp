@@ -86,7 +86,9 @@ void Sightings::place(Host& host, ports::DomainLook look) {
     return migrations_.tell(
         side->id,
         Looked{side->end, look.state, look.job == ports::Job::migration, look.ending, look.run});
-  if (is_restored(look) && !pool_.kept.contains(look.vm)) look.state = DomainState::paused;
+  const auto kept = pool_.kept.find(look.vm);
+  const bool may_migrate = kept != pool_.kept.end() && !is_over(kept->second.move.stage);
+  if (is_restored(look) && !may_migrate) look.state = DomainState::paused;
   if (rests(look) && found_twice(host, look)) return;
   note_passing(host, look);
   if (look.state == DomainState::paused_postcopy_failed) note_broken(host, look.vm);

@@ -347,4 +347,15 @@ TEST_CASE("director: somebody ends and undefines the remains on the target: not 
   CHECK(life.marks.back() == KeptStage::vanished);
 }
 
+TEST_CASE("director: paused and saved during its migration, restored after it: complete") {
+  Life life;
+  life.there = {{kSource, paused_migrating}};
+  life.jobs = false;
+  life.read(KeptStage::vanished);
+  life.meet_all();
+  life.run(10s);
+  REQUIRE(life.seen().vms.contains(kVm));
+  CHECK(life.seen().vms.at(kVm).in_hands == ReasonCode::paused_by_owner);
+}
+
 }  // namespace restarted
