@@ -180,6 +180,8 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
                      host.plan.name.text + "` ends that";
   else if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
     out["why_not"] = "libvirt still starts it";
+  else if (host.refused)
+    out["why_not"] = "the name of its host leads to the wrong machine; see nemuri tail";
   else if (!host.linked && host.actor.state() == HostState::silent)
     out["why_not"] = "its host does not answer";
   else if (defined.perhaps)

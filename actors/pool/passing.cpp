@@ -225,8 +225,9 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
           "or `virsh start {}` to boot it without the file",
           id.text, word);
     return fmt::format(
-        "{0} has saved memory of it that may be old, and old memory can destroy its disks; if the "
-        "VM has run since it was saved, type `virsh managedsave-remove {1}` on {0}, then `nemuri "
+        "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
+        "`nemuri wake {0}`; then, if the VM has run since it was saved, type `virsh "
+        "managedsave-remove {1}` on {0}, then `nemuri "
         "start {1}`; if you are sure that it has not, type `virsh start {1}` on {0}",
         id.text, word);
   }
