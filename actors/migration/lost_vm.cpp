@@ -112,8 +112,8 @@ void Migration::end(const Endings::Meant& meant, Turn& turn) {
 
 void Migration::mark(const DefinitionKept& event, Turn& turn) {
   if (event.none) {
-    detail_ = *event.error;
-    return lose(turn);
+    ended_at_ = turn.now;
+    return move_to(lost, {.code = Code::lost, .detail = *event.error}, turn);
   }
   clearing_.marked(!event.error);
   if (!event.error) doubt(turn.now);
