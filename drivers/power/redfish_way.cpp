@@ -190,7 +190,8 @@ Result<Unit> push(Talk& talk, const std::string& target, redfish::Request reques
       if (taken == 0) return *not_taken;
       return Error{Errc::outcome_unknown, system.ok() ? still_reads(said, request, taken) : said};
     }
-    const bool may_repeat = taken == 0 || request == redfish::Request::on;
+    // The button would shut down a host that has come on, even if the BMC reported an error.
+    const bool may_repeat = request == redfish::Request::on || (taken == 0 && said == "Off");
     due = system.ok() && may_repeat && steady_clock::now() >= next_push;
   }
 }

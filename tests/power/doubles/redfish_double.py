@@ -48,7 +48,7 @@ class Bmc:
         state = ("Off" if self.power_state() == "On" else "On") if button else AFTER.get(kind)
         if state and self.options.on_status < 300 and self.later is None:
             self.later = (time.monotonic() + self.options.late, state)
-        return self.options.on_status
+        return 503 if self.options.false_errors else self.options.on_status
 
 
 class Service(double.Handler):
@@ -174,6 +174,7 @@ def main():
     parser.add_argument("--late", type=float, default=0.0, help="seconds until a new state shows")
     parser.add_argument("--drops", type=int, default=0, help="resets answered with 204, and forgotten")
     parser.add_argument("--busy", type=int, default=0, help="resets answered with 503")
+    parser.add_argument("--false-errors", action="store_true", help="resets work, but are answered with 503")
     parser.add_argument("--on-status", type=int, default=204)
     parser.add_argument("--suspend-status", type=int, default=501)
     options = parser.parse_args()
