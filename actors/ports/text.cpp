@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 namespace actors {
 
@@ -96,6 +97,28 @@ std::string shell_word(std::string_view text) {
   for (const char c : text)
     out += c == '\'' ? std::string{"'\\''"} : std::string{c};
   return out + "'";
+}
+
+// Outside of strings, each key has one colon. A backslash is valid only in strings.
+bool is_small_json(std::string_view text) {
+  constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;
+  std::array<std::size_t, kDeepest + 1> keys{};
+  std::size_t depth = 0, commas = 0;
+  bool in_string = false;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const char c = text[i];
+    if (c == '\\') ++i;
+    if (c == '"') in_string = !in_string;
+    if (in_string) continue;
+    if (c == '{' || c == '[') {
+      if (++depth > kDeepest) return false;
+      keys[depth] = 0;
+    }
+    if ((c == '}' || c == ']') && depth > 0) --depth;
+    if (c == ':' && ++keys[depth] > kMostKeys) return false;
+    if (c == ',' && ++commas > kMostValues) return false;
+  }
+  return true;
 }
 
 }  // namespace actors

@@ -29,6 +29,11 @@ std::string as_name(std::string_view name);
 /// because people paste them into a shell.
 std::string shell_word(std::string_view text);
 
+/// True if the JSON has few keys in each object, is not deep, and has not too many values. Check
+/// this before you parse: the parser compares each key with all earlier ones, and copies by
+/// recursion.
+bool is_small_json(std::string_view text);
+
 /// Cleans all texts in a described struct (fields.h), including its lists and nested structs.
 template <class T>
 void clean_texts(T& value);

@@ -8,6 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "actors/ports/text.h"
+
 namespace drivers::local {
 
 namespace {
@@ -56,7 +58,8 @@ LineClient::LineClient(const Setting& setting, reactor::Owned<uv_pipe_t> pipe)
 void LineClient::read_on() {
   const auto allocate = [](uv_handle_t* handle, std::size_t, uv_buf_t* room) {
     LineClient* client = owner(handle->data);
-    const std::size_t size = client->buffer_.size() - client->requests_.size();
+    const std::size_t size = std::min(client->buffer_.size(),
+                                      client->setting_.longest_request - client->requests_.size());
     *room = uv_buf_init(client->buffer_.data(), static_cast<unsigned>(size));
   };
   const auto read = [](uv_stream_t* from, ssize_t size, const uv_buf_t*) {
@@ -111,6 +114,7 @@ void LineClient::go_on() {
 void LineClient::serve(const std::string& line) {
   if (line.find_first_not_of(" \t\r") == line.npos) return;
   requested_ = true;
+  if (!actors::is_small_json(line)) return say_error("the request has too many keys or levels");
   const json request = json::parse(line, nullptr, false);
   if (!request.is_object() || !request.contains("op") || !request["op"].is_string())
     return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");

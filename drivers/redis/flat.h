@@ -136,7 +136,7 @@ class FlatReader {
 
   template <class T>
   static bool read_json(const std::string& text, T& value) {
-    if (!is_small_json(text)) return false;
+    if (!actors::is_small_json(text)) return false;
     const auto json = actors::Json::parse(text, nullptr, false);
     return !json.is_discarded() && actors::from_json(json, value);
   }

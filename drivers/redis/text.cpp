@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <string>
 
@@ -17,7 +16,6 @@ using actors::kMostAmount;
 namespace {
 
 constexpr std::size_t kLongestWord = 253;
-constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;  ///< of JSON
 
 bool is_digit(char c) {
   return c >= '0' && c <= '9';
@@ -71,27 +69,6 @@ bool is_text(std::string_view text) {
     const std::size_t length = actors::utf8_length(text);
     if (length == 0 || is_control(text.front())) return false;
     text.remove_prefix(length);
-  }
-  return true;
-}
-
-// Outside of strings, each key has one colon. A backslash is valid only in strings.
-bool is_small_json(std::string_view text) {
-  std::array<std::size_t, kDeepest + 1> keys{};
-  std::size_t depth = 0, commas = 0;
-  bool in_string = false;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c == '\\') ++i;
-    if (c == '"') in_string = !in_string;
-    if (in_string) continue;
-    if (c == '{' || c == '[') {
-      if (++depth > kDeepest) return false;
-      keys[depth] = 0;
-    }
-    if ((c == '}' || c == ']') && depth > 0) --depth;
-    if (c == ':' && ++keys[depth] > kMostKeys) return false;
-    if (c == ',' && ++commas > kMostValues) return false;
   }
   return true;
 }

@@ -24,8 +24,4 @@ bool is_stream_id(std::string_view text);
 /// Valid UTF-8 without control characters, so that it can go into JSON and onto a terminal.
 bool is_text(std::string_view text);
 
-/// JSON of a size that an agent writes: few keys in an object, not deep, not too many values. Check
-/// this before you parse: the parser compares each key of an object with all earlier ones.
-bool is_small_json(std::string_view text);
-
 }  // namespace drivers::redis

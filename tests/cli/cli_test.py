@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """The program as people use it: help, exit codes, a controller with its own Redis, tail and status."""
 import grp
+import itertools
 import json
 import os
 import shutil
 import signal
+import socket
 import stat
 import subprocess
 import tempfile
@@ -239,6 +241,17 @@ class Controller(unittest.TestCase):
         self.until(lambda: "read again" in self.log())
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
+
+    def test_a_request_may_hold_a_long_definition_but_no_deep_json(self):
+        self.start()
+        deep = '{"op":"tail","since_ms":' + "[" * 400_000 + "]" * 400_000 + ',"a":1}'
+        with socket.socket(socket.AF_UNIX) as client, client.makefile() as answers:
+            client.connect(f"{self.socket}.commands")
+            client.sendall(f'{json.dumps({"op": "status", "xml": "x" * 200_000})}\n{deep}\n'.encode())
+            lines = (json.loads(line) for line in answers)
+            first, second = itertools.islice((line for line in lines if line.get("type") != "change"), 2)
+        self.assertEqual(first["state"], "leading")
+        self.assertIn("too many keys or levels", second["error"])
 
 
 if __name__ == "__main__":
