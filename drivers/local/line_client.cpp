@@ -151,7 +151,7 @@ void LineClient::pump() {
 void LineClient::send_batches() {
   while (following_ && !writing_ && !broken_ && next_ < setting_.log.end()) {
     catch_up();
-    if (writing_ || broken_) return;
+    if (writing_ || broken_ || next_ == setting_.log.end()) return;
     const TailLog::Batch& batch = setting_.log.at(next_++);
     next_line_ = batch.first_line + batch.lines;
     write(batch.text);

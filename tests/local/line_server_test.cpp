@@ -247,3 +247,14 @@ TEST_CASE("tail socket: requests that cost much: they wait, and others keep thei
   REQUIRE(fixture.lines_of(client, kRequests));
   CHECK(steady_clock::now() - begin >= 1'700ms);  // 100 ms at once, then a tenth of the time
 }
+
+TEST_CASE("tail socket: one line is longer than a client may be behind: lost, and told") {
+  Tail fixture{64 * 1024, 8 << 20};
+  Client client{fixture.path};
+  client.send("{\"op\":\"tail\"}\n");
+  REQUIRE(fixture.clients(1));
+  fixture.running.run_for(20ms);
+  fixture.server.publish(std::string(100'000, 'x'));
+  REQUIRE(fixture.lines_of(client, 1));
+  CHECK(lost_by(client.lines) == 1);
+}

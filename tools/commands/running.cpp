@@ -6,6 +6,7 @@
 #include <csignal>
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/wall_clock.h"
 
@@ -105,11 +106,17 @@ reactor::Result<reactor::Unit> Running::open() {
 }
 
 void Running::read_config_again() {
+  constexpr std::size_t kLongestText = 4'000;
   auto read = drivers::config::load(options_.config);
   if (auto* config = std::get_if<Loaded>(&read)) return take(std::move(*config));
   const auto& faults = std::get<drivers::config::Faults>(read);
-  const std::string said = options_.config + " has faults, so nemuri keeps the old settings; " +
-                           drivers::config::to_text(faults, options_.config, "; ");
+  keep_settings(
+      " has faults, so nemuri keeps the old settings; " +
+      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kLongestText));
+}
+
+void Running::keep_settings(const std::string& why) {
+  const std::string said = options_.config + why;
   spdlog::error("{}", said);
   controller_.settings_changed(config_.settings, said);
 }

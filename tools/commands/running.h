@@ -49,6 +49,7 @@ class Running {
   actors::ControllerSetup setup();
   void read_config_again();
   void take(drivers::config::Loaded config);
+  void keep_settings(const std::string& why);
   void leave_when_done();
   void leave();
 
