@@ -253,6 +253,13 @@ class Controller(unittest.TestCase):
         self.assertEqual(first["state"], "leading")
         self.assertIn("too many keys or levels", second["error"])
 
+    def test_a_new_policy_waits_for_a_restart(self):
+        process = self.start()
+        self.write(CONF.replace("role: warehouse, ", "").replace("role: server, ", ""))
+        process.send_signal(signal.SIGHUP)
+        self.until(lambda: "keeps all old settings until you restart it" in self.log())
+        self.assertEqual({host["role"] for host in self.status()["hosts"]}, {"warehouse", "server"})
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <csignal>
 #include <utility>
 
@@ -30,6 +31,14 @@ drivers::local::LineServer::Options command_options(const drivers::DriverSetting
           .group = settings.tail.operators,
           .history_bytes = 0,
           .longest_request = 1UL << 20};  // it may contain the definition of a VM
+}
+
+bool changes_policy(const actors::Settings& before, const actors::Settings& after) {
+  const auto has_other_role = [&](const actors::HostPlan& host) {
+    const auto old = std::ranges::find(before.hosts, host.name, &actors::HostPlan::name);
+    return old != before.hosts.end() && old->role != host.role;
+  };
+  return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
 
 drivers::redis::StreamSettings stream_settings(const Loaded& config,
@@ -122,6 +131,9 @@ void Running::keep_settings(const std::string& why) {
 }
 
 void Running::take(Loaded config) {
+  if (changes_policy(config_.settings, config.settings))
+    return keep_settings(
+        " changes the policy or a role, so nemuri keeps all old settings until you restart it");
   config.settings.dry_run = config_.settings.dry_run;
   std::string said;
   for (const std::string& why : keep_unwakeable_awake(config))
