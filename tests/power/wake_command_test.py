@@ -2,6 +2,7 @@
 """nemuri wake: straight from conf.yaml to the ways of waking, without a controller or Redis."""
 import os
 import shutil
+import socket
 import subprocess
 import tempfile
 import time
@@ -54,6 +55,17 @@ class Wake(unittest.TestCase):
         self.assertIn("s1: exec failed: wake command sh: exit status 3: no such card; request sent by exec",
                       done.stdout)
         self.assertEqual(self.log(), ["s1.0", "s1.1"])
+
+    def test_the_text_of_a_failure_is_cleaned(self):
+        done = self.run_wake("s1", hosts=self.host("s1", "printf '\\\\033[2J' >&2; exit 3"))
+        self.assertIn(r"\x1b[2J", done.stdout)
+
+    def test_a_controller_that_hangs_is_not_waited_for(self):
+        with socket.socket(socket.AF_UNIX) as hanging:
+            hanging.bind(f"{self.folder}/nemuri.sock.commands")
+            hanging.listen()
+            done = self.run_wake("s1", hosts=self.host("s1", "true") + f"state_dir: {self.folder}\n")
+        self.assertEqual(done.returncode, 0, done)
 
     def test_no_way_works_is_1_and_the_others_are_woken(self):
         done = self.run_wake("--all", hosts=self.host("s1", "exit 1", "exit 2") + self.host("s2", "true"))

@@ -14,8 +14,10 @@ namespace commands {
 
 class SocketClient {
  public:
-  /// Errors: unreachable (nobody listens there), refused (no permission).
-  static reactor::Result<SocketClient> connect(const std::string& path);
+  /// Errors: unreachable (nobody listens there), refused (no permission). `patience`: the time
+  /// limit of each call; 0: none.
+  static reactor::Result<SocketClient> connect(const std::string& path,
+                                               std::chrono::seconds patience = {});
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
   /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: as ask().

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "actors/ports/json.h"
+#include "actors/ports/text.h"
 #include "drivers/power/way_maker.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
@@ -75,7 +76,7 @@ void Waking::next() {
 void Waking::answered(const Result<Unit>& result) {
   const std::string kind{drivers::kind_of(power_.wake[place_++])};
   if (!result.ok()) {
-    say(kind + " failed: " + result.error().detail);
+    say(kind + " failed: " + actors::clean(result.error().detail));
     return next();
   }
   say("request sent by " + kind);
@@ -100,7 +101,7 @@ void Waking::state(const Result<Power>& result) {
   if (result.ok())
     say("its power state reads " + std::string{actors::name_of(result.value())});
   else
-    say("its power state could not be read: " + result.error().detail);
+    say("its power state could not be read: " + actors::clean(result.error().detail));
   end(true);
 }
 
@@ -153,7 +154,10 @@ void leave_awake(const drivers::DriverSettings& settings, const std::vector<Host
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
-  (void)ask(command_socket(settings.tail_socket()), {{"op", "want"}, {"hosts", std::move(names)}});
+  constexpr std::chrono::seconds kPatience{2};  // the controller may hang
+  if (auto client = SocketClient::connect(command_socket(settings.tail_socket()), kPatience);
+      client.ok())
+    (void)std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
 }
 
 int wake_them(const WakeOptions& options) {
