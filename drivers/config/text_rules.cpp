@@ -5,12 +5,15 @@
 #include <charconv>
 #include <string_view>
 
+#include "drivers/settings.h"
+
 namespace drivers::config {
 
 namespace {
 
 constexpr std::size_t kLongestName = 64;
-constexpr std::size_t kLongestSocketPath = 107;  // sun_path, less its closing zero
+// Linux allows 107 bytes, and the socket for commands has a longer name.
+constexpr std::size_t kLongestSocketPath = 107 - std::string_view{kCommandSocketEnd}.size();
 constexpr std::string_view kDefaultSocket = "/nemuri.sock";
 
 bool plain(char c) {
@@ -49,7 +52,8 @@ TextFault bad_path(const std::string& text) {
 
 TextFault bad_socket_path(const std::string& text) {
   if (text.size() > kLongestSocketPath)
-    return "the path has " + std::to_string(text.size()) + " bytes; a unix socket allows 107";
+    return "the path has " + std::to_string(text.size()) +
+           " bytes; allowed: " + std::to_string(kLongestSocketPath);
   return bad_path(text);
 }
 
@@ -57,8 +61,8 @@ TextFault bad_absolute_path(const std::string& text) {
   if (text.empty()) return "is empty; expected an absolute path";
   if (auto fault = bad_path(text)) return fault;
   if (bad_socket_path(text + std::string{kDefaultSocket}))
-    return "the path is too long: nemuri creates sockets below it, and their paths may have 107 "
-           "bytes";
+    return "the path is too long: nemuri creates sockets below it, and their paths may have " +
+           std::to_string(kLongestSocketPath) + " bytes";
   return {};
 }
 

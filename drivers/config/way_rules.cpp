@@ -119,8 +119,8 @@ TextFault bad_resource_path(const std::string& text) {
 TextFault bad_secret(const std::string& text) {
   if (text.starts_with('/')) return {};
   if (!text.empty() && std::ranges::all_of(text, of_a_name) && text.front() != '.') return {};
-  return "'" + text +
-         "' is neither an absolute path nor a name; expected a file such as /etc/nemuri/bmc, mode "
+  // The text may be the password itself, so it is not repeated.
+  return "is neither an absolute path nor a name; expected a file such as /etc/nemuri/bmc, mode "
          "0600, or a name in $CREDENTIALS_DIRECTORY";
 }
 

@@ -160,7 +160,7 @@ const std::vector<Broken> kWays{
      "4:81: hosts.h1.wake[1].wol.broadcast: 'lan' is not an IPv4 address"},
     {"relative secret",
      "wol: {mac: '52:54:00:00:00:01', broadcast: 10.0.0.255, secure_on_file: a/b}",
-     "4:109: hosts.h1.wake[1].wol.secure_on_file: 'a/b' is neither an absolute path nor a name"},
+     "4:109: hosts.h1.wake[1].wol.secure_on_file: is neither an absolute path nor a name"},
     {"no password", "ipmi: {address: 10.0.1.1, user: u}",
      "4:44: hosts.h1.wake[1].ipmi.password_file: is missing; ipmi needs it"},
     {"password itself", "ipmi: {address: 10.0.1.1, user: u, password_file: x, password: hunter2}",
