@@ -88,6 +88,12 @@ int join(const JoinOptions& options) {
         "join",
         "redis.listen is empty in " + options.config + ", so agents cannot reach nemuri's Redis",
         kBadUsage);
+  if (listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:"))
+    return fail("join",
+                "redis.listen in " + options.config + " is " + listen +
+                    ", so hosts would connect to themselves; write an address of this machine "
+                    "there, and restart nemuri",
+                kBadUsage);
   const auto redis = drivers::redis::endpoint_of(config->drivers);
   const auto secret =
       drivers::redis::read_small_file(config->drivers.state_dir + drivers::redis::kSecrets + "/" +
