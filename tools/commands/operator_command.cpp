@@ -43,8 +43,8 @@ std::optional<std::chrono::seconds> time_until(const std::string& clock) {
   then.tm_sec = 0;
   const char* end = strptime(clock.c_str(), "%H:%M", &then);
   if (end == nullptr || *end != '\0') return std::nullopt;
-  if (std::mktime(&then) <= now) ++then.tm_mday;
-  then.tm_isdst = -1;  // the clocks may change in this night
+  then.tm_isdst = -1;  // the clocks may change until then
+  if (std::tm today = then; std::mktime(&today) <= now) ++then.tm_mday;
   return std::chrono::seconds{std::mktime(&then) - now};
 }
 
