@@ -15,7 +15,8 @@ using reactor::Instant;
 
 namespace {
 
-// A VM that runs twice is `unmanaged`. Afterwards it may stay so for one of these reasons.
+// True if the change shows that the VM no longer runs on two hosts. A VM on two hosts is
+// `unmanaged`. So the VM must leave this state, or stay in it for one of the other reasons below.
 bool runs_once(const Change& change) {
   constexpr std::array kOthers{excluded,        owner_at_work, paused_by_owner,
                                broken_by_owner, unmovable,     no_host_can_take};

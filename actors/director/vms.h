@@ -1,6 +1,5 @@
-// All events to VM actors and admission desks go through here. This records each change and tells
-// the others that it concerns: the desk, the host that the VM left, and the
-// index.
+// Delivers all events to VM actors and admission desks. When a VM changes, this class records the
+// change, and updates the admission desk, the VM's old host and the pool's index of VMs.
 #pragma once
 
 #include "actors/director/stage.h"

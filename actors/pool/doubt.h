@@ -1,5 +1,5 @@
-// Hosts on which nemuri starts nothing: source and target of a migration that broke, because load
-// or sleep there could cost the VM.
+// While a migration is broken, no other VM moves from or to its source and target, and both hosts
+// stay awake. More load or a sleep on these hosts could destroy the migrating VM.
 #pragma once
 
 #include "actors/pool/pool.h"

@@ -32,9 +32,9 @@ std::optional<HostId> left_over_on(const Pool& pool, const VmId& vm);
 /// True if a host has a part of the VM, except what earlier migrations left.
 bool passes(const Pool& pool, const VmId& vm);
 /// A host on which the VM runs or may run, because the host has a part of it or does not answer.
-/// None: the VM can be started. A host in maintenance that does not answer counts as off, except
-/// for VMs that it had at its agent's last report. For a new VM, the last report of every silent
-/// host is enough.
+/// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
+/// agent's last report lists the VM. If `is_new`, the same applies to every silent host that has
+/// reported before.
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
 /// A host that does not answer, and had a VM with this name at its agent's last report.
 std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);

@@ -219,7 +219,8 @@ Result<Unit> Migrator::end_incoming(std::size_t vm, std::size_t host) {
   return Unit{};
 }
 
-// libvirt on the target has already reported the failure.
+// Closes the connection after libvirt on the target has reported the failure. Refused if the
+// target's QEMU has noticed the failure, too, because then no connection is left.
 Result<Unit> Migrator::end_old(Move& move) {
   if (!std::exchange(move.unaware, false))
     return Error{Errc::refused, "its process has no connection on the ports of migrations"};
