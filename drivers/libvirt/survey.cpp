@@ -88,13 +88,19 @@ void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Surv
   into.cpus.push_back(*std::move(read->cpu));
 }
 
-// Compares with the CPUs that QEMU offers on that host. The host's own CPU would be wrong for
-// emulated guests.
+// A guest's CPU is compared with the CPUs that QEMU offers on that host. A host's CPU is compared
+// with the real one: it has features that QEMU never offers, so it would fit no host, not even its
+// own.
+int compared(const Conn& conn, const GuestCpu& cpu) {
+  constexpr unsigned kSayWhy = VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE;
+  if (cpu.of_host) return virConnectCompareCPU(conn.get(), cpu.xml.c_str(), kSayWhy);
+  return virConnectCompareHypervisorCPU(conn.get(), nullptr, cpu.arch.c_str(), nullptr,
+                                        cpu.virt.c_str(), cpu.xml.c_str(), kSayWhy);
+}
+
 CpuVerdict compare(const Conn& conn, const GuestCpu& cpu) {
   CpuVerdict out{cpu.id, CpuFit::unknown, {}};
-  switch (virConnectCompareHypervisorCPU(conn.get(), nullptr, cpu.arch.c_str(), nullptr,
-                                         cpu.virt.c_str(), cpu.xml.c_str(),
-                                         VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE)) {
+  switch (compared(conn, cpu)) {
     case VIR_CPU_COMPARE_IDENTICAL: out.fit = CpuFit::identical; return out;
     case VIR_CPU_COMPARE_SUPERSET: out.fit = CpuFit::superset; return out;
     default: break;
