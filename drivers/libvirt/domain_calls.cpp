@@ -182,7 +182,10 @@ namespace {
 /// Saved memory and snapshots need the definition, so libvirt refuses if there are any.
 int undefine(virDomainPtr domain) {
   if (virDomainIsActive(domain) != 0) return -1;
-  return virDomainUndefineFlags(domain, VIR_DOMAIN_UNDEFINE_KEEP_NVRAM);
+  constexpr unsigned kNvram = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM, kTpm = VIR_DOMAIN_UNDEFINE_KEEP_TPM;
+  if (virDomainUndefineFlags(domain, kNvram | kTpm) == 0) return 0;
+  const bool before_8_9 = last_fault().code == VIR_ERR_INVALID_ARG;  // it cannot keep the TPM
+  return before_8_9 ? virDomainUndefineFlags(domain, kNvram) : -1;
 }
 
 bool is_paused(virDomainPtr domain, int* reason) {
