@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
+#include <filesystem>
 #include <utility>
 
 #include "drivers/xml/domain_xml.h"
@@ -101,7 +103,10 @@ bool on_network_file_system(const std::string& path) {
       0x01021997,  // 9P
   };
   struct statfs found {};
-  if (statfs(path.c_str(), &found) != 0) return false;
+  // NFS with root_squash may keep root out of the folders of the disk.
+  for (std::filesystem::path place = path; statfs(place.c_str(), &found) != 0;
+       place = place.parent_path())
+    if (errno != EACCES || !place.has_relative_path()) return false;
   return std::ranges::find(kNetwork, static_cast<std::uint32_t>(found.f_type)) != kNetwork.end();
 }
 
