@@ -3,6 +3,7 @@
 #include <spdlog/spdlog.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "drivers/agent/files.h"
@@ -85,6 +86,17 @@ std::optional<HostSample> Sampler::take(const Reading& reading) {
   return sample;
 }
 
+void Sampler::meet(const DomainList& domains) {
+  std::map<actors::VmId, Known> known;
+  for (const DomainCounters& counters : domains) {
+    const auto was = known_.find(counters.vm);
+    known[counters.vm] = was == known_.end() ? Known{counters, false, std::nullopt}
+                                             : Known{completed(counters, was->second.counters),
+                                                     false, was->second.process};
+  }
+  known_ = std::move(known);
+}
+
 void Sampler::forget() {
   last_.reset();
   known_.clear();
@@ -164,12 +176,27 @@ void Sampling::read() {
   if (!std::exchange(host_unreadable_, !host.ok()) && !host.ok())
     spdlog::error("no samples: {}", host.error().detail);
   if (!host.ok()) return;
-  Reading reading{boottime(), wall_time(), host.value(), {}, processes_.read(domains_)};
+  const auto reading = std::make_shared<std::optional<Reading>>(
+      Reading{boottime(), wall_time(), host.value(), {}, processes_.read(domains_)});
+  const auto answered = [this, run = run_, reading](const reactor::Result<DomainList>& domains) {
+    if (run != run_) return;
+    if (*reading) return finish(*std::exchange(*reading, std::nullopt), domains);
+    if (domains.ok()) take_late(domains.value());
+  };
+  constexpr reactor::Duration kOutdated{10'000};
+  libvirt_.counters(kOutdated, answered);
   const auto limit = settings_.interval * 2 / 5;
-  libvirt_.counters(limit,
-                    [this, run = run_, reading = std::move(reading)](const auto& domains) mutable {
-                      if (run == run_) finish(std::move(reading), domains);
-                    });
+  loop_.after(limit, [answered, limit] {
+    answered(reactor::Error{reactor::Errc::busy,
+                            fmt::format("libvirt did not answer in {} ms", limit.count())});
+  });
+}
+
+// With hundreds of VMs, each answer may be late. It still tells which VMs there are.
+void Sampling::take_late(const DomainList& domains) {
+  domains_ = domains;
+  sampler_.meet(domains_);
+  events_.domains(domains_);
 }
 
 void Sampling::finish(Reading reading, const reactor::Result<DomainList>& domains) {

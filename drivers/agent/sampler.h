@@ -35,6 +35,9 @@ class Sampler {
   /// The caller sets host, boot and revision of the sample. None: there is no earlier reading.
   std::optional<actors::ports::HostSample> take(const Reading& reading);
 
+  /// libvirt has answered too late for its reading. The next samples have these VMs.
+  void meet(const DomainList& domains);
+
   /// Call this after a sleep. The next reading is then not compared with earlier ones. `seq`
   /// continues.
   void forget();
@@ -83,6 +86,7 @@ class Sampling {
   void schedule(reactor::Instant deadline);
   void read();
   void finish(Reading reading, const reactor::Result<DomainList>& domains);
+  void take_late(const DomainList& domains);
 
   reactor::Loop& loop_;
   const AgentSettings& settings_;

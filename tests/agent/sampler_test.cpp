@@ -154,3 +154,16 @@ TEST_CASE("sampler: a reading in the same millisecond: no sample") {
   (void)sampler.take(reading(1'000, 0, DomainList{}));
   CHECK(!sampler.take(reading(1'000, 10, DomainList{})));
 }
+
+TEST_CASE("sampler: libvirt is always late: its VMs are measured by their processes") {
+  Sampler sampler;
+  std::optional<HostSample> sample;
+  for (std::int64_t second = 1; second <= 3; ++second) {
+    Reading late = reading(second * 1'000, 0, std::nullopt);
+    late.processes[kWeb] = {77, second * 250'000};
+    sample = sampler.take(late);
+    sampler.meet({domain(kWeb, 0)});
+  }
+  REQUIRE(find(*sample, kWeb) != nullptr);
+  CHECK(find(*sample, kWeb)->use.cpu.count == 250);
+}
