@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <iterator>
 #include <map>
 #include <pugixml.hpp>
@@ -35,6 +36,12 @@ std::int64_t kib(const xml_node& amount, const char* number) {
   const std::int64_t factor = prefix == unit.npos ? 1 : std::int64_t{1} << (prefix / 2 * 10);
   const auto bounded = std::clamp(size, std::int64_t{0}, actors::kMostAmount / factor) * factor;
   return prefix == unit.npos ? bounded / 1024 : bounded;
+}
+
+std::string lower_case(std::string text) {
+  for (char& c : text)
+    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return text;
 }
 
 std::string attribute(const xml_node& node, const char* name) {
@@ -203,7 +210,7 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   const xml_node domain = document.child("domain");
   DomainFacts out;
   VmNeeds& needs = out.needs;
-  const auto uuid = actors::VmId::parse(domain.child_value("uuid"));
+  const auto uuid = actors::VmId::parse(lower_case(domain.child_value("uuid")));
   needs.name = domain.child_value("name");
   if (needs.name.empty() || (!uuid && domain.child("uuid"))) return std::nullopt;
   if (uuid) needs.vm = *uuid;

@@ -36,6 +36,13 @@ TEST_CASE("domain XML: what a VM needs of any host") {
   CHECK_FALSE(needs.cpu);
 }
 
+TEST_CASE("domain XML: a UUID in capitals, as people write it") {
+  const auto read = read_domain(
+      "<domain><name>a</name><uuid>6695EB01-F6A4-8304-79AA-97F2502E193F</uuid></domain>");
+  REQUIRE(read);
+  CHECK(read->needs.vm == needs_of("").vm);
+}
+
 TEST_CASE("domain XML: labels that a tool gave it") {
   const VmNeeds needs = needs_of(
       "<metadata><nemuri:labels xmlns:nemuri='urn:nemuri'>db\n rack1 </nemuri:labels></metadata>");
