@@ -149,6 +149,14 @@ TEST_CASE("sim: a recorded run with other settings") {
   CHECK(desk.run(what_if + " --set windw=5s").code == 2);
 }
 
+TEST_CASE("sim: a recorded dry run is simulated with its moves") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  REQUIRE(desk.run("sim small.yaml --set conf.dry_run=true --out result").code == 0);
+  REQUIRE(desk.run("replay --file result/journal.ndjson --scenario hour").code == 0);
+  CHECK(desk.read("hour/scenario.yaml").find("dry_run") == std::string::npos);
+}
+
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
   const Desk desk;
   desk.write("small.yaml", kSmall);

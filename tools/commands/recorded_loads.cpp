@@ -4,6 +4,7 @@
 #include <zlib.h>
 
 #include <algorithm>
+#include <cctype>
 #include <filesystem>
 #include <fstream>
 
@@ -26,14 +27,22 @@ namespace {
 constexpr reactor::Duration kEvery{10'000};
 constexpr std::int64_t kMcoresPerCore = 1'000;
 
-// A comma would end the name in loads.csv.gz.
-std::string as_field(std::string name) {
-  std::ranges::replace(name, ',', '_');
-  return name;
+// Names in a scenario are short words. Two VMs may have had the same name, one after the other.
+template <class Vms>
+std::string unique_word(const std::string& name, const Vms& others) {
+  constexpr std::size_t kLongest = 50;
+  std::string word = name.substr(0, kLongest);
+  std::ranges::replace_if(
+      word, [](unsigned char c) { return std::isalnum(c) == 0 && c != '.' && c != '-'; }, '_');
+  const auto is_word = [&](const auto& other) { return other.second.name == word; };
+  while (word.empty() || std::ranges::any_of(others, is_word))
+    word += "_" + std::to_string(others.size());
+  return word;
 }
 
-/// The settings that differ from the defaults, as in conf.yaml.
+/// The settings that differ from the defaults, as in conf.yaml. A simulation is no dry run.
 Json conf_of(actors::Settings settings) {
+  settings.dry_run = false;
   drivers::config::Loaded now{std::move(settings), {}};
   drivers::config::Loaded usual{drivers::sim::default_settings(), {}};
   const auto table = drivers::config::settings_table(now);
@@ -112,7 +121,8 @@ void RecordedLoads::note_loads(const Pool& pool) {
   for (const auto& [id, vm] : pool.vms) {
     const auto host = pool.hosts.find(vm.actor.host());
     if (host == pool.hosts.end()) continue;
-    VmSeen& seen = vms_.try_emplace(id, VmSeen{as_field(vm.name), host->first}).first->second;
+    if (!vms_.contains(id)) vms_.emplace(id, VmSeen{unique_word(vm.name, vms_), host->first});
+    VmSeen& seen = vms_.at(id);
     seen.vcpus = vm.vcpus;
     seen.memory = vm.max_memory;
     const auto used = pool.average(id);
