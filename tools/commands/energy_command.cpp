@@ -10,6 +10,7 @@
 #include <memory>
 
 #include "actors/ports/json.h"
+#include "actors/ports/text.h"
 #include "drivers/energy/minute_files.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/load_config.h"
@@ -100,7 +101,7 @@ void print_causes(const Joules& all, const drivers::EnergySettings& settings) {
 void print_hosts(const std::map<std::string, Joules>& hosts) {
   fmt::print("{:<20}{:>14}{:>16}{:>8}{:>10}\n", "HOST", "USED", "IF AWAKE", "SAVED", "MEASURED");
   for (const auto& [host, joules] : hosts)
-    fmt::print("{:<20}{:>14}{:>16}{:>6} %{:>8} %\n", host, kwh(joules.total()),
+    fmt::print("{:<20}{:>14}{:>16}{:>6} %{:>8} %\n", actors::clean(host), kwh(joules.total()),
                kwh(joules.all_awake), share(joules.all_awake - joules.total(), joules.all_awake),
                share(joules.metered_ms, joules.covered_ms));
 }
@@ -115,7 +116,7 @@ void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySe
   }
   std::ranges::sort(most, std::greater{});
   for (const auto& [joules, vm] : most)
-    fmt::print("{:<32}{:>14} {:>4} %{}\n", vm, kwh(joules), share(joules, all),
+    fmt::print("{:<32}{:>14} {:>4} %{}\n", actors::clean(vm), kwh(joules), share(joules, all),
                cost(joules, settings));
   fmt::print("The current hour is added when it ends.\n");
 }
@@ -145,8 +146,9 @@ void print_csv(const std::map<std::string, Joules>& hosts) {
   for (const std::string_view cause : names(actors::Cause{}))
     fmt::print(",{}_j", cause);
   for (const auto& [host, joules] : hosts)
-    fmt::print("\n{},{},{},{},{},{},{}", host, joules.covered_ms / 1'000, joules.metered_ms / 1'000,
-               joules.all_awake, joules.ideal, joules.total(), fmt::join(joules.used, ","));
+    fmt::print("\n{},{},{},{},{},{},{}", actors::clean(host), joules.covered_ms / 1'000,
+               joules.metered_ms / 1'000, joules.all_awake, joules.ideal, joules.total(),
+               fmt::join(joules.used, ","));
   fmt::print("\n");
 }
 

@@ -159,7 +159,7 @@ void add_replay(CLI::App& app, int& exit_code) {
       "Repeats the recorded decisions of a controller and reports the first one that differs");
   command->footer(
       "Examples: nemuri replay --what-if --set window=30s\n"
-      "          nemuri replay --scenario /tmp/hour && nemuri sim /tmp/hour");
+      "          nemuri replay --scenario hour && nemuri sim hour");
   command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
   command->add_option("--state-dir", options->state_dir,
                       "Folder of `nemuri run --simulate`, which has no conf.yaml");

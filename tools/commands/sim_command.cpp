@@ -10,7 +10,7 @@ void add_sim(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<sim_tool::SimOptions>();
   CLI::App* command = app.add_subcommand("sim", "Simulates a cluster in virtual time");
   command->footer(
-      "Example: nemuri sim tests/scenarios/paper_simple --migration all --out /tmp/simple\n"
+      "Example: nemuri sim tests/scenarios/paper_simple --migration all --out simple\n"
       "The folder of --out gets report.html, summary.json, and for each run seconds.csv and\n"
       "journal.ndjson (for nemuri replay --file). Several runs get a folder runs/SEED-MIGRATION\n"
       "each. The same seed gives the same journal.");

@@ -43,12 +43,18 @@ check_folder() {
     die "the lab's folder cannot be $LAB: the hosts have that place of their own"
   [ ! -e "$LAB" ] || [ -e "$LAB/.nemuri-lab" ] || [ -z "$(ls -A "$LAB")" ] ||
     die "$LAB has other files in it"
+  [ ! -e "$LAB" ] || check_owner
+}
+
+# Root runs the commands that the folder's conf.yaml names.
+check_owner() {
+  if [ ! -O "$LAB" ] || [ -L "$LAB" ]; then die "$LAB is a link, or belongs to another user; remove it"; fi
 }
 
 make_folder() {
   local count=$1 capacities number home capacity=1
   IFS=, read -ra capacities <<<"$2"
-  mkdir -p "$LAB/hosts" && : >"$LAB/.nemuri-lab" && echo $$ >"$LAB/up.pid" || return 1
+  mkdir -p "$LAB" && check_owner && mkdir -p "$LAB/hosts" && : >"$LAB/.nemuri-lab" && echo $$ >"$LAB/up.pid" || return 1
   echo "$NEMURI" >"$LAB/agent-binary"
   mkdir -p /var/lib/libvirt /var/cache/libvirt /var/log/libvirt || return 1
   for ((number = 1; number <= count; ++number)); do
