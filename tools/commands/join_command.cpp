@@ -28,22 +28,25 @@ struct JoinOptions {
 constexpr const char* kSeconds = "3600";  ///< for which the command works
 
 // The host name and the password have no characters that end the text early: nemuri checked the
-// one, and made the other. Other lines of an older agent.ini stay.
+// one, and made the other. Other lines of an older agent.ini stay, and so does a migration address
+// of its own.
 constexpr const char* kScript = R"(umask 077
 mkdir -p /etc/nemuri
 cat > /etc/nemuri/agent.secret <<'END'
 {secret}
 END
 own=$(grep -Evs '^ *(host|pool|address|migration-address|redis|redis-user|redis-password-file) *=' /etc/nemuri/agent.ini)
+old=$(sed -n 's/^ *address *= *//p' /etc/nemuri/agent.ini 2>/dev/null)
+migration=$(sed -n 's/^ *migration-address *= *//p' /etc/nemuri/agent.ini 2>/dev/null | grep -Fvx "$old") || migration={address}
 cat > /etc/nemuri/agent.ini <<'END'
 host = {host}
 pool = {pool}
 address = {address}
-migration-address = {address}
 redis = {redis}
 redis-user = agent-{host}
 redis-password-file = /etc/nemuri/agent.secret
 END
+echo "migration-address = $migration" >> /etc/nemuri/agent.ini
 [ -z "$own" ] || printf '%s\n' "$own" >> /etc/nemuri/agent.ini
 systemctl restart nemuri-agent || exit
 host={host} address={address}
