@@ -14,12 +14,15 @@ bool is_there(DomainState state) {
   return !is_gone(state) && state != DomainState::shutting_down;
 }
 
+bool is_by_people(Ending how) {
+  return how == Ending::shut_down || how == Ending::saved;
+}
+
 }  // namespace
 
 void Endings::heard(End end, Ending how, bool whole) {
-  const bool by_people = how == Ending::shut_down || how == Ending::saved;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
-  if (by_people || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
+  if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }
 
 // True in these cases. (1) A definition is missing. A person must have removed it: libvirt removes
@@ -45,8 +48,9 @@ void Endings::looked(const Looked& look, bool whole) {
   const bool forgotten = look.ending == Ending::unknown && is_gone(*look.state);
   if (!forgotten) (look.end == End::source ? source_ : target_) = look.ending;
   if (meant_ && meant_->end == look.end && is_there(*look.state)) meant_.reset();
-  if (*look.state == DomainState::shut_off && whole && is_meant(look.ending))
-    meant_ = Meant{look.end, look.ending};
+  const bool ran_here = look.end == End::target && ran_at_target_;
+  const bool meant = whole ? is_meant(look.ending) : ran_here && is_by_people(look.ending);
+  if (*look.state == DomainState::shut_off && meant) meant_ = Meant{look.end, look.ending};
 }
 
 }  // namespace actors

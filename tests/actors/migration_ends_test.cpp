@@ -278,6 +278,10 @@ TEST_CASE("migration: lost, and somebody ends what runs of it before nemuri does
   life.on(CallEnded{kBroken});
   look_twice(life, DomainState::shut_off, DomainState::running_postcopy);
   REQUIRE(life.phase() == clearing);
+  Life unheard = life;  // its guest shuts down while libvirtd is dead
+  unheard.on(Looked{kSource, DomainState::shut_off});
+  unheard.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::shut_down});
+  CHECK(unheard.phase() == ended);
   life.on(Heard{kTarget, News::destroyed});
   life.look(DomainState::shut_off, DomainState::shut_off);
   CHECK(life.phase() == ended);
