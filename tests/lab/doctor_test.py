@@ -57,6 +57,15 @@ class Doctor(PoolTest):
         self.assertEqual(json.loads(text)["unseen"], [])
         self.report(f"2 hosts, 2 VMs in {took:.2f} s: {answer}")
 
+    def test_a_vm_with_the_cpu_of_its_host_fits_an_equal_host(self):
+        with open(f"{self.lab.folder}/hosts/h2/run/cpu.xml", "w", encoding="utf-8") as out:
+            out.write(CLASH.replace("vm1", "own").replace("<os>", "<cpu mode='maximum'/><os>"))
+        self.lab(*VIRSH, "create", "--paused", "/run/cpu.xml")
+        self.addCleanup(self.lab, *VIRSH, "destroy", "own")
+        self.run_pool(self.settings)
+        _, findings = self.cells(self.doctor("--json")[1])["own", "h1"]
+        self.assertEqual([f for f in findings if f["check"] == "cpu"], [])
+
     def test_a_name_that_is_taken_is_a_no_with_its_mend_and_spoils_no_other(self):
         self.run_pool(self.settings)
         self.define_clash()
