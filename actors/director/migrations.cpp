@@ -81,8 +81,15 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Settings& settings) {
-  if (settings.dry_run) return only_looks(effect);
+/// True if a third host has the VM, too. The part on the target may then come from there.
+bool may_be_foreign(const Pool& pool, const MigrationPlan& plan) {
+  const auto third = third_copy_on(pool, plan.vm, {plan.source, plan.target});
+  return third && !pool.hosts.at(*third).passing.at(plan.vm).left_over;
+}
+
+bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
+  if (pool.settings.dry_run) return only_looks(effect);
+  if (effect == MigrationEffect::destroy_at_target && may_be_foreign(pool, plan)) return false;
   return plan.ours || heals(effect);
 }
 
@@ -150,7 +157,7 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   for (PhaseChanged& change : outcome.changes)
     put_on_record(plan, std::move(change));
   for (const MigrationEffect effect : outcome.effects)
-    if (may_do(effect, plan, pool_.settings)) act(plan, effect);
+    if (may_do(effect, plan, pool_)) act(plan, effect);
   if (!outcome.changes.empty()) conclude(id);
 }
 

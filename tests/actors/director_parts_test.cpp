@@ -196,4 +196,18 @@ TEST_CASE("director: a saved migration between other hosts does not make this on
   CHECK_FALSE(life.record()->plan().ours);
 }
 
+TEST_CASE("director: our source ends, while a third host feeds the target: nothing is destroyed") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.record() != nullptr);
+  life.there[kSource] = shut_off;
+  life.turn({input::News{{kSource, kVm, ports::News::saved}}});
+  life.run(10s);
+  CHECK(life.record() == nullptr);
+  CHECK(life.destroyed == 0);
+}
+
 }  // namespace restarted
