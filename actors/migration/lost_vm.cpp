@@ -53,8 +53,9 @@ void Migration::lose(Turn& turn) {
   if (phase_ != clearing && !searched(turn)) return;
   if (ended_on_target()) endings_.target_was_the_vm();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
-  if (has_switched(*source_) && is_gone(*target_) &&
-      phase_ != clearing)  // the target may lose the next VM, too
+  // The target may lose the next VM, too. The word of the source alone is no reason to think so.
+  const bool was_at_target = target_spoke_ || target_run_ != 0;
+  if (has_switched(*source_) && is_gone(*target_) && was_at_target && phase_ != clearing)
     turn.out.effects.push_back(MigrationEffect::shun_target);
   const bool restarts = turn.settings.on_lost == OnLost::restart && phase_ != clearing;
   const auto why_not = why_not_again();

@@ -140,7 +140,7 @@ void Migration::source_says(News news, Turn& turn) {
   const auto ending = news == News::stopped_failed ? Ending::crashed : ending_of(news);
   if (ending) endings_.heard(End::source, *ending, was_complete(End::source));
   if (ending == Ending::saved) owner_paused_ = false;  // libvirt pauses a VM to save it
-  if (news == News::started) anew_ = End::source;
+  if (news == News::started) note_start(End::source);
   const bool anew = news == News::started && phase_ == clearing;
   if (anew) endings_.runs_on(End::source);
   if (news == News::postcopy_failed_source || ending || anew) doubt(turn.now);
@@ -161,7 +161,8 @@ void Migration::target_says(News news, Turn& turn) {
   const bool runs = news == News::resumed_postcopy || news == News::resumed_migrated;
   if (runs && !resumed_at_) resumed_at_ = turn.now;
   if (runs) endings_.runs_on(End::target);
-  if (news == News::started) anew_ = End::target;
+  if (news == News::started) note_start(End::target);
+  target_spoke_ = true;
   if (news == News::postcopy_failed_target) endings_.stands_still();
   if (news == News::resumed_postcopy && (phase_ == copying || phase_ == switched))
     move_to(resumed, {.code = Code::news_heard, .about = plan_.target.text, .detail = "resumed"},
@@ -187,10 +188,15 @@ bool Migration::not_yet_switched() const {
   return !left_ && !stopped_at_ && phase_ != clearing;
 }
 
+// Nothing that the source reports can turn a VM that was started on the target into an arrival.
+void Migration::note_start(End end) {
+  if (anew_ != End::target) anew_ = end;
+}
+
 // A new run number means a new domain: somebody destroyed the old one and started the VM again.
 void Migration::note_run(const Looked& event) {
   std::int64_t& run = event.end == End::source ? source_run_ : target_run_;
-  if (event.run != 0 && run != 0 && event.run != run) anew_ = event.end;
+  if (event.run != 0 && run != 0 && event.run != run) note_start(event.end);
   if (event.run != 0) run = event.run;
 }
 

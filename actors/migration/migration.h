@@ -133,7 +133,7 @@ class Migration {
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
     archive("aborted", self.aborted_)("endings", self.endings_);
     archive("taken_to", self.taken_to_)("nowhere_else", self.nowhere_else_);
-    archive("owner_paused", self.owner_paused_);
+    archive("owner_paused", self.owner_paused_)("target_spoke", self.target_spoke_);
     archive("adopted", self.adopted_)("recovery", self.recovery_)("clearing", self.clearing_);
     archive("switches", self.switches_)("twice_once", self.twice_once_)("twice", self.twice_)(
         "parted", self.parted_)("anew", self.anew_);
@@ -171,6 +171,7 @@ class Migration {
   void end_incoming(Turn& turn);
   void resume(Turn& turn);
   void look_anew(reactor::Instant now);
+  void note_start(End end);
   void note_run(const Looked& event);
   void taken(const HostId& host, Turn& turn);
   void part(ports::DomainState target, Turn& turn);
@@ -231,6 +232,7 @@ class Migration {
   std::optional<HostId> taken_to_;
   bool nowhere_else_ = false;  ///< no other host had the VM at the last search
   bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
+  bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
   std::int64_t switches_ = 0;  ///< how often we tried to switch an adopted migration
   Recovery recovery_;

@@ -509,3 +509,24 @@ TEST_CASE(
     CHECK(life.phase() == ended);
   }
 }
+
+TEST_CASE("migration: only the source says that the VM is lost: the target is not blamed") {
+  const auto shuns = [](Life life) {
+    life.on(CallEnded{kBroken});
+    life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+    const auto outcome = life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+    return std::ranges::count(outcome.effects, MigrationEffect::shun_target);
+  };
+  CHECK(shuns(switched_one()) == 0);
+  CHECK(shuns(resumed_one()) == 1);
+}
+
+TEST_CASE("migration: started on the target: a start and a pause on the source do not pause it") {
+  Life life = copying_one();
+  life.on(Heard{kTarget, News::started});
+  for (const News news : {News::started, News::suspended, News::destroyed})
+    life.on(Heard{kSource, news});
+  for (int i = 0; i < 2; ++i)
+    CHECK(life.look(DomainState::absent, DomainState::running).effects.empty());
+  CHECK(life.phase() == ended);
+}
