@@ -252,7 +252,8 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   const auto kept = pool_.kept.find(vm);
   const bool explained =
       kept != pool_.kept.end() && (kept->second.told || !is_over(kept->second.move.stage));
-  return is_part(part.state) && !explained && !pool_.migration_of(vm) && !ends_of(pool_, vm);
+  const bool watched = pool_.vms.contains(vm) && ends_of(pool_, vm);
+  return is_part(part.state) && !explained && !pool_.migration_of(vm) && !watched;
 }
 
 // If someone else migrates the VM later, we update its place when that migration ends. A migration
@@ -260,6 +261,7 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
 // it, too: any host could start a domain that waits for this VM. If a third host has a copy, we
 // cannot tell which two belong together, unless the migration is ours.
 void Sightings::adopt(const ports::DomainLook& look) {
+  if (is_gone(look.state)) return;  // such a look may not describe the VM
   const auto ends = ends_of(pool_, look.vm);
   if (!ends || !pool_.hosts.at(ends->source).passing.contains(look.vm)) return;
   if (!moved_by_us(pool_, look.vm, *ends) && third_copy_on(pool_, look.vm, *ends)) return;

@@ -107,8 +107,9 @@ TEST_CASE("director: two hosts claim to be the target of somebody's migration: i
       {kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running_postcopy_failed}};
   life.read(std::vector<ports::KeptMove>{});
   life.meet_all();
-  life.run(5s);
+  life.run(10min);
   CHECK(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::other_end_missing) > 0);
 }
 
 TEST_CASE("director: a host waits for a VM that does not migrate: no migration is followed") {
