@@ -66,9 +66,10 @@ void Links::take(const input::Hello& event) {
   // The right agent may say hello at any time.
   const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
   if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin, soon);
-  if (takes_a_name(stage_, *host, *event.hello))
-    return refuse(*host, {.code = ReasonCode::other_machine, .detail = pool_.libvirt_uri(*host)},
-                  soon);
+  if (takes_a_name(stage_, *host, *event.hello)) {
+    const std::string where = host->hello ? pool_.libvirt_uri(*host) : "its earlier address";
+    return refuse(*host, {.code = ReasonCode::other_machine, .detail = where}, soon);
+  }
   if (host->linked && is_other_machine(*event.hello, host->machine))
     close(*host);  // accept() checks the new connection
   host->reading_hello = false;
