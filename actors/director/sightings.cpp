@@ -238,6 +238,9 @@ void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
 Reason Sightings::why_alone(const Host& host, const VmId& vm, const Part& part) const {
   using enum ReasonCode;
   const std::string& here = host.plan.name.text;
+  const auto ends = ends_of(pool_, vm);
+  if (const auto third = ends ? third_copy_on(pool_, vm, *ends) : std::nullopt)
+    return {.code = parts_and_copy, .about = ends->source.text, .detail = third->text};
   const auto known = pool_.vms.find(vm);
   if (known == pool_.vms.end() || known->second.actor.host() == host.plan.name)
     return {.code = other_end_missing, .about = here, .detail = std::string{name_of(part.state)}};
@@ -252,7 +255,8 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   const auto kept = pool_.kept.find(vm);
   const bool explained =
       kept != pool_.kept.end() && (kept->second.told || !is_over(kept->second.move.stage));
-  const bool watched = pool_.vms.contains(vm) && ends_of(pool_, vm);
+  const auto ends = ends_of(pool_, vm);
+  const bool watched = ends && (pool_.vms.contains(vm) || !third_copy_on(pool_, vm, *ends));
   return is_part(part.state) && !explained && !pool_.migration_of(vm) && !watched;
 }
 

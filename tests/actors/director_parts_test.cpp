@@ -109,7 +109,8 @@ TEST_CASE("director: two hosts claim to be the target of somebody's migration: i
   life.meet_all();
   life.run(10min);
   CHECK(life.record() == nullptr);
-  CHECK(life.said(ReasonCode::other_end_missing) > 0);
+  CHECK(life.said(ReasonCode::parts_and_copy) > 0);
+  CHECK(life.said(ReasonCode::other_end_missing) == 0);
 }
 
 TEST_CASE("director: a host waits for a VM that does not migrate: no migration is followed") {
