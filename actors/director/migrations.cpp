@@ -1,5 +1,6 @@
 #include "actors/director/migrations.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/migration/both_ends.h"
@@ -81,10 +82,12 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// True if a third host has the VM, too. The part on the target may then come from there.
+/// True if a third host is the source of a postcopy of the VM. The part on the target may then come
+/// from there.
 bool may_be_foreign(const Pool& pool, const MigrationPlan& plan) {
-  const auto third = third_copy_on(pool, plan.vm, {plan.source, plan.target});
-  return third && !pool.hosts.at(*third).passing.at(plan.vm).left_over;
+  return std::ranges::any_of(hosts_where(pool, plan.vm, has_switched), [&](const HostId& host) {
+    return host != plan.source && !pool.hosts.at(host).passing.at(plan.vm).left_over;
+  });
 }
 
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
