@@ -169,6 +169,8 @@ std::string still_reads(const std::string& said, redfish::Request request, int t
 Result<Unit> push(Talk& talk, const std::string& target, redfish::Request request,
                   const RedfishSettings& settings, const Stop& stop) {
   const Duration between_looks = settings.limit / 30, between_pushes = settings.limit / 3;
+  // A second push could shut the host down, even if the BMC answered the first one with an error.
+  const bool is_button = request != redfish::Request::on;
   steady_clock::time_point next_push;
   int taken = 0;  // requests that the BMC accepted, or may have accepted
   std::optional<Error> not_taken;
@@ -185,14 +187,12 @@ Result<Unit> push(Talk& talk, const std::string& target, redfish::Request reques
     const auto& system = *last;
     const std::string said = system.ok() ? system.value().said : system.error().detail;
     const bool on = system.ok() && (said == "On" || said == "PoweringOn" || said.empty());
-    if (on && taken > 0) return Unit{};
+    if (on && (taken > 0 || (is_button && !said.empty()))) return Unit{};
     if (talk.time_left() < 2 * between_looks) {
       if (taken == 0) return *not_taken;
       return Error{Errc::outcome_unknown, system.ok() ? still_reads(said, request, taken) : said};
     }
-    // The button would shut down a host that has come on, even if the BMC reported an error.
-    const bool may_repeat = request == redfish::Request::on || (taken == 0 && said == "Off");
-    due = system.ok() && may_repeat && steady_clock::now() >= next_push;
+    due = system.ok() && !is_button && steady_clock::now() >= next_push;
   }
 }
 

@@ -171,8 +171,9 @@ TEST_CASE("redfish: no On: the button, on a host that reads Off, once") {
   const Double dropping{"redfish_double.py", {"--allowed", "PushPowerButton", "--drops", "99"}};
   CHECK(Fixture{dropping, 4s}.wake().error().code == Errc::outcome_unknown);
   CHECK(resets(dropping) == Options{"PushPowerButton"});
-  const Double erring{"redfish_double.py", {"--allowed", "PushPowerButton", "--false-errors"}};
-  CHECK_FALSE(Fixture{erring, 4s}.wake().ok());
+  const Double erring{"redfish_double.py",
+                      {"--allowed", "PushPowerButton", "--false-errors", "--late", "1.5"}};
+  CHECK(Fixture{erring, 4s}.wake().ok());
   CHECK(resets(erring) == Options{"PushPowerButton"});
 }
 
