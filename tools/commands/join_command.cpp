@@ -36,8 +36,7 @@ cat > /etc/nemuri/agent.secret <<'END'
 {secret}
 END
 own=$(grep -Evs '^ *(host|pool|address|migration-address|redis|redis-user|redis-password-file) *=' /etc/nemuri/agent.ini)
-old=$(sed -n 's/^ *address *= *//p' /etc/nemuri/agent.ini 2>/dev/null)
-migration=$(sed -n 's/^ *migration-address *= *//p' /etc/nemuri/agent.ini 2>/dev/null | grep -Fvx "$old") || migration={address}
+migration=$(grep -Fqsx 'address = {address}' /etc/nemuri/agent.ini && sed -n 's/^ *migration-address *= *//p' /etc/nemuri/agent.ini)
 cat > /etc/nemuri/agent.ini <<'END'
 host = {host}
 pool = {pool}
@@ -46,7 +45,7 @@ redis = {redis}
 redis-user = agent-{host}
 redis-password-file = /etc/nemuri/agent.secret
 END
-echo "migration-address = $migration" >> /etc/nemuri/agent.ini
+echo "migration-address = ${{migration:-{address}}}" >> /etc/nemuri/agent.ini
 [ -z "$own" ] || printf '%s\n' "$own" >> /etc/nemuri/agent.ini
 systemctl restart nemuri-agent || exit
 host={host} address={address}
