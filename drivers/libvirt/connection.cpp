@@ -48,6 +48,11 @@ void on_metadata(virConnectPtr conn, virDomainPtr domain, int, const char*, void
   on_lifecycle(conn, domain, VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED, opaque);
 }
 
+// A new device may tie the VM to its host, or add memory.
+void on_device(virConnectPtr conn, virDomainPtr domain, const char*, void* opaque) {
+  on_metadata(conn, domain, 0, nullptr, opaque);
+}
+
 void on_job_completed(virConnectPtr, virDomainPtr domain, virTypedParameterPtr params, int count,
                       void* opaque) {
   auto stats = to_stats(params, count);
@@ -154,6 +159,8 @@ Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
   if (hears_close && listen_to(VIR_DOMAIN_EVENT_ID_LIFECYCLE, generic(on_lifecycle), scope, hear) &&
       listen_to(VIR_DOMAIN_EVENT_ID_MIGRATION_ITERATION, generic(on_pass), scope, hear) &&
       listen_to(VIR_DOMAIN_EVENT_ID_METADATA_CHANGE, generic(on_metadata), scope, hear) &&
+      listen_to(VIR_DOMAIN_EVENT_ID_DEVICE_ADDED, generic(on_device), scope, hear) &&
+      listen_to(VIR_DOMAIN_EVENT_ID_DEVICE_REMOVED, generic(on_device), scope, hear) &&
       listen_to(VIR_DOMAIN_EVENT_ID_JOB_COMPLETED, generic(on_job_completed), scope, hear))
     return Unit{};
   return failed(Errc::unreachable, "listening for domain events", last_fault(),

@@ -35,11 +35,18 @@ class Doctor(PoolTest):
 
     def define_clash(self):
         """On h2, a domain that is only defined, with the name of a VM of h1."""
-        path = f"{self.lab.folder}/hosts/h2/run/clash.xml"
-        with open(path, "w", encoding="utf-8") as out:
-            out.write(CLASH)
-        self.lab(*VIRSH, "define", "/run/clash.xml")
+        self.virsh_with(CLASH, "define")
         self.addCleanup(self.undefine, check=False)
+
+    def start_own(self, more=""):
+        """On h2, a VM `own` that boots nothing."""
+        self.virsh_with(CLASH.replace("vm1", "own").replace("<os>", f"{more}<os>"), "create")
+        self.addCleanup(self.lab, *VIRSH, "destroy", "own")
+
+    def virsh_with(self, xml, *words):
+        with open(f"{self.lab.folder}/hosts/h2/run/given.xml", "w", encoding="utf-8") as out:
+            out.write(xml)
+        self.lab(*VIRSH, *words, "/run/given.xml")
 
     def undefine(self, check=True):
         self.lab(*VIRSH, "undefine", "vm1", check=check)
@@ -58,13 +65,19 @@ class Doctor(PoolTest):
         self.report(f"2 hosts, 2 VMs in {took:.2f} s: {answer}")
 
     def test_a_vm_with_the_cpu_of_its_host_fits_an_equal_host(self):
-        with open(f"{self.lab.folder}/hosts/h2/run/cpu.xml", "w", encoding="utf-8") as out:
-            out.write(CLASH.replace("vm1", "own").replace("<os>", "<cpu mode='maximum'/><os>"))
-        self.lab(*VIRSH, "create", "--paused", "/run/cpu.xml")
-        self.addCleanup(self.lab, *VIRSH, "destroy", "own")
+        self.start_own("<cpu mode='maximum'/>")
         self.run_pool(self.settings)
         _, findings = self.cells(self.doctor("--json")[1])["own", "h1"]
         self.assertEqual([f for f in findings if f["check"] == "cpu"], [])
+
+    def test_a_device_that_is_plugged_in_ties_the_vm_at_once(self):
+        self.start_own()
+        self.run_pool(self.settings)
+        self.wait(actor="vm", name="own", to="resting")
+        self.lab("agent", "h2", "kill")  # it would notice the device, too, but later
+        self.addCleanup(self.lab, "agent", "h2", "start")
+        self.virsh_with("<shmem name='own'><model type='ivshmem-plain'/></shmem>", "attach-device", "own")
+        self.assertIn("shmem", self.wait(actor="vm", name="own", to="unmanaged")["text"])
 
     def test_a_name_that_is_taken_is_a_no_with_its_mend_and_spoils_no_other(self):
         self.run_pool(self.settings)
