@@ -80,7 +80,8 @@ HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) 
 void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Survey& into) {
   const Domain domain{conn, vm};
   if (domain.get() == nullptr) return;
-  const auto text = taken(virDomainGetXMLDesc(domain.get(), VIR_DOMAIN_XML_MIGRATABLE));
+  // Not the migratable XML: its CPU model may have features that the running guest lacks.
+  const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
   auto read = text ? xml::read_domain(*text, host_cpu) : std::nullopt;
   if (!read) return;
   into.vms.push_back(std::move(read->needs));
