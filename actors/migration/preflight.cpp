@@ -106,16 +106,20 @@ void ties(const Move& move, Report& report) {
     report.no(text_of(tie.kind).check, text_of(tie.kind).mend, "{}", tie.what);
 }
 
+const char* mend_of(const std::string& by_agent) {
+  if (by_agent == ports::kHasSnapshots)
+    return "delete them with virsh snapshot-delete, because libvirt does not migrate them";
+  if (by_agent.find("local disk") != by_agent.npos) return text_of(TieKind::local_disk).mend;
+  return "remove this from the VM, or leave the VM on its host";
+}
+
 // Only the agent of the VM's host knows whether a file is on shared storage, and whether the VM
 // still has snapshots.
 void disks(const Move& move, Report& report) {
   const auto* by_agent = listed(move);
   if (by_agent && by_agent->unmovable && !report.said(*by_agent->unmovable))
-    report.no(Check::disk,
-              by_agent->unmovable == ports::kHasSnapshots
-                  ? "delete them with virsh snapshot-delete, because libvirt does not migrate them"
-                  : text_of(TieKind::local_disk).mend,
-              "its host says: {}", in_quotes(*by_agent->unmovable));
+    report.no(Check::disk, mend_of(*by_agent->unmovable), "its host says: {}",
+              in_quotes(*by_agent->unmovable));
   if (by_agent) return;
   for (const std::string& file : move.vm.files)
     report.warn(Check::disk, "start `nemuri-agent` there",

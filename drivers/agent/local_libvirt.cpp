@@ -81,19 +81,30 @@ std::string read_machine(virConnectPtr connection) {
   return capabilities ? capabilities->uuid : std::string{};
 }
 
+std::optional<InventoryVm> read_definition(virDomainPtr domain, unsigned flags) {
+  const std::unique_ptr<char, void (*)(void*)> xml{virDomainGetXMLDesc(domain, flags), std::free};
+  return xml ? read_inventory(xml.get(), on_network_file_system) : std::nullopt;
+}
+
+// A migration also moves the definition for the next start, and libvirt does not check that one.
+std::optional<std::string> why_else_unmovable(virDomainPtr domain) {
+  if (virDomainSnapshotNum(domain, 0) > 0) return std::string{actors::ports::kHasSnapshots};
+  if (virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
+    return "it has checkpoints for backups, and a migration would lose them";
+  const auto next = read_definition(domain, VIR_DOMAIN_XML_INACTIVE);
+  if (next && next->unmovable) return "after its next start: " + *next->unmovable;
+  return std::nullopt;
+}
+
 Result<Inventory> read_inventories(virConnectPtr connection) {
   std::string machine = read_machine(connection);
   const Domains domains{connection};
   if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
   for (virDomainPtr domain : domains) {
-    char* xml = virDomainGetXMLDesc(domain, 0);
-    if (xml == nullptr) continue;  // the domain has ended meanwhile
-    auto vm = read_inventory(xml, on_network_file_system);
-    std::free(xml);
-    if (!vm) continue;
-    if (!vm->unmovable && virDomainSnapshotNum(domain, 0) > 0)
-      vm->unmovable = actors::ports::kHasSnapshots;
+    auto vm = read_definition(domain, 0);
+    if (!vm) continue;  // the domain has ended meanwhile
+    if (!vm->unmovable) vm->unmovable = why_else_unmovable(domain);
     inventory.push_back(*std::move(vm));
   }
   std::ranges::sort(inventory, {}, &InventoryVm::vm);

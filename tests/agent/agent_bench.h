@@ -15,6 +15,7 @@
 #include "drivers/agent/agent.h"
 #include "drivers/redis/wire.h"
 #include "tests/redis/redis_fixture.h"
+#include "tests/vm_id.h"
 
 namespace agent_tests {
 
@@ -51,6 +52,16 @@ class TestHost {
     REQUIRE(snapshot != nullptr);
     virDomainSnapshotFree(snapshot);
     virDomainFree(domain);
+  }
+  /// The caller frees the domain.
+  virDomainPtr define(const std::string& name, const std::string& devices) {
+    const std::string xml = "<domain type='test'><name>" + name + "</name><uuid>" +
+                            vm_id(name).text() +
+                            "</uuid><memory>65536</memory><os><type>hvm</type></os><devices>" +
+                            devices + "</devices></domain>";
+    virDomainPtr domain = virDomainDefineXML(connection_, xml.c_str());
+    REQUIRE(domain != nullptr);
+    return domain;
   }
   void destroy(const std::string& name) {
     virDomainPtr domain = virDomainLookupByName(connection_, name.c_str());

@@ -55,6 +55,30 @@ TEST_CASE("agent: a VM with a snapshot: cannot move, because libvirt refuses it"
   CHECK(hello->vms[0].unmovable == actors::ports::kHasSnapshots);
 }
 
+TEST_CASE("agent: a VM with a checkpoint, or with a host's disk at its next start: cannot move") {
+  Bench bench;
+  virDomainPtr domain =
+      bench.libvirt.define("web1",
+                           "<disk type='network'><driver type='qcow2'/><source protocol='rbd' "
+                           "name='a/b'/><target dev='vda'/></disk>");
+  REQUIRE(virDomainCreate(domain) == 0);
+  std::string why = "checkpoints";
+  SUBCASE("checkpoint") {
+    REQUIRE(virDomainCheckpointFree(
+                virDomainCheckpointCreateXML(domain, "<domaincheckpoint/>", 0)) == 0);
+  }
+  SUBCASE("next start") {
+    virDomainFree(bench.libvirt.define(
+        "web1", "<disk type='block'><source dev='/dev/sdb'/><target dev='vdb'/></disk>"));
+    why = "after its next start: local disk";
+  }
+  virDomainFree(domain);
+  REQUIRE(bench.start_and_wait());
+  const auto hello = bench.controller.hello();
+  REQUIRE(hello->vms.size() == 1);
+  CHECK(hello->vms[0].unmovable.value_or("").find(why) != std::string::npos);
+}
+
 TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revision") {
   Bench bench;
   REQUIRE(bench.start_and_wait());
