@@ -206,9 +206,10 @@ TEST_CASE("director: our source ends, while a third host feeds the target: nothi
   life.run(1s);
   REQUIRE(life.record() != nullptr);
   life.there[kSource] = shut_off;
+  life.turn({});  // the answers that still show the source's part
   life.turn({input::News{{kSource, kVm, ports::News::saved}}});
   life.run(10s);
-  CHECK(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
   CHECK(life.destroyed == 0);
 }
 
