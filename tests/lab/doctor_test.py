@@ -71,7 +71,7 @@ class Doctor(PoolTest):
         self.assertEqual([f for f in findings if f["check"] == "cpu"], [])
 
     def test_a_device_that_is_plugged_in_ties_the_vm_at_once(self):
-        self.start_own()
+        self.start_own("<features><acpi/></features>")
         self.run_pool(self.settings)
         self.wait(actor="vm", name="own", to="resting")
         self.lab("agent", "h2", "kill")  # it would notice the device, too, but later
