@@ -34,10 +34,11 @@ class Run {
       : run_{std::get<Scenario>(read_scenario(kWorld + deed)),
              {.journal = false,
               .tail = [this](const auto& line) { tail += tests::plain_text(line) + "\n"; }}} {
-    run_.run_until(Instant{Duration{80'000}});
+    const Instant end{Duration{80'000}};
+    run_.run_until(end);
     for (const std::string& broken : run_.referee().broken())
       tail += "BROKEN " + broken + "\n";
-    for (const std::string& wrong : unsettled(run_.models(), run_.director()))
+    for (const std::string& wrong : unsettled(run_.models(), run_.director(), end))
       tail += "WRONG " + wrong + "\n";
   }
 

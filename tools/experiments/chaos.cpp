@@ -83,7 +83,7 @@ std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario)
   std::vector<std::string> stays;
   for (Duration at = first; at <= end; at += kBetweenLooks) {
     run.run_until(Instant{at});
-    std::vector<std::string> wrong = unsettled(run.models(), run.director());
+    std::vector<std::string> wrong = unsettled(run.models(), run.director(), Instant{at});
     std::ranges::sort(wrong);
     stays = at == first ? wrong : in_both(stays, wrong);
     if (stays.empty()) break;

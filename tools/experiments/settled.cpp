@@ -16,8 +16,8 @@ namespace {
 /// Collects what is wrong.
 class Look {
  public:
-  Look(const Models& models, const actors::Director& director)
-      : world_(models.world()), models_(models), director_(director) {}
+  Look(const Models& models, const actors::Director& director, reactor::Instant now)
+      : world_(models.world()), models_(models), director_(director), now_(now) {}
 
   std::vector<std::string> run() {
     if (director_.blind()) wrong("blind", *director_.why_blind());
@@ -116,9 +116,20 @@ class Look {
     const auto& power = director_.pool().settings.power;
     const bool to_prove = power.proof == actors::Proof::required &&
                           !known.record.woke_at();  // still waits for its test
-    if (awake && !used && known.plan.may_sleep && !known.reserve && !to_prove)
+    if (awake && !used && known.plan.may_sleep && !known.reserve && !to_prove &&
+        !is_tried_again(known))
       wrong("awake for nothing", name);
     look_at_desk(known);
+  }
+
+  // A precopy of a busy VM may never end. With the short cool-downs of a chaos run, the next
+  // attempt can come before its target has been empty for long enough.
+  bool is_tried_again(const actors::Host& host) const {
+    const actors::Pool& pool = director_.pool();
+    const auto cools = [&](const auto& vm) { return vm.second.actor.free_at() > now_; };
+    const reactor::Instant sleeps = host.actor.idle_at(host.plan, pool.settings.power);
+    return pool.settings.migration.mode == actors::ports::MigrationMode::precopy && sleeps > now_ &&
+           sleeps != reactor::Instant::max() && std::ranges::any_of(pool.vms, cools);
   }
 
   // Finds tickets and requests in the desk that belong to no VM. look_at_vm() checks the VMs.
@@ -140,13 +151,15 @@ class Look {
   const World& world_;
   const Models& models_;
   const actors::Director& director_;
+  reactor::Instant now_;
   std::vector<std::string> wrong_;
 };
 
 }  // namespace
 
-std::vector<std::string> unsettled(const Models& models, const actors::Director& director) {
-  return Look{models, director}.run();
+std::vector<std::string> unsettled(const Models& models, const actors::Director& director,
+                                   reactor::Instant now) {
+  return Look{models, director, now}.run();
 }
 
 }  // namespace experiments

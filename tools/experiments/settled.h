@@ -12,12 +12,12 @@ namespace experiments {
 namespace sim = drivers::sim;
 
 /// Returns what is wrong, each as "what: who". In a normal state
-/// - every VM runs on one host, and the director knows which; or the VM is lost, and the director
-/// has
-///   reported that,
+/// - every VM runs on one host, and the director knows which; or the VM is lost, and the
+///   director has reported that,
 /// - no VM has a ticket or waits in a queue,
 /// - no definition of a complete VM is still saved,
 /// - every host is awake or asleep, and hosts without VMs are asleep if they may sleep.
-std::vector<std::string> unsettled(const sim::Models& models, const actors::Director& director);
+std::vector<std::string> unsettled(const sim::Models& models, const actors::Director& director,
+                                   reactor::Instant now);
 
 }  // namespace experiments
