@@ -138,14 +138,15 @@ class OwnRedis(RedisTest):
     def next_one_starts_with_nothing(self, epoch):
         self.lab.load("vm0", BUSY)
         self.controller.end(signal.SIGKILL)
-        self.lab("fault", "redis-emptied", "--for", "0")
         self.lab("wake", "h2")
+        emptied = time.monotonic()  # the agents keep their samples from now on, until Redis is back
+        self.lab("fault", "redis-emptied", "--for", "0")
         self.controller = self.start()
         self.tail = self.controller.follow()
         leading = self.wait(actor="pool", to="leading")
         full = self.wait(actor="vm", name="vm0", to="resting", after=leading)
-        took = (full["t_ms"] - leading["t_ms"]) / 1000
-        self.report(f"{leading['text']} with nothing; its windows are full {took:.1f} s later")
+        took = full["t_ms"] / 1000 - emptied
+        self.report(f"{leading['text']} with nothing; its windows are full {took:.1f} s after Redis was emptied")
         self.assertGreater(took, WINDOW_S / 2)  # half a second by the statistics of an earlier controller
         self.wait(actor="vm", name="vm0", to="waiting", after=full)
         self.assertGreater(self.tail.find(to="waiting")[0].index, full.index)
