@@ -234,8 +234,8 @@ constexpr auto kRows = std::to_array<Row>({
       "{detail}"}},
     {parts_and_copy,
      {"parts_and_copy",
-      "{about} and another host have the two parts of a broken migration of this VM, which can be "
-      "resumed. But {detail} runs the VM, too. nemuri touches neither copy; decide which one is "
+      "{about} and another host have the two parts of a migration of this VM, and {detail} has a "
+      "second copy. nemuri touches neither copy; decide which one is "
       "wrong, and type `virsh destroy` with the VM's UUID where it is; NEEDS OPERATOR"}},
     {ends_not_named,
      {"ends_not_named",

@@ -38,6 +38,8 @@ class Clearing {
   /// Whether the last mark was saved. If not, each look tries again.
   void marked(bool is_saved);
   bool is_marked() const { return saved_ != Mark::none; }
+  /// True if this or an earlier controller saw that the remains were gone from both hosts.
+  bool is_done() const { return started_ || saved_ == Mark::starting; }
   /// The last attempt does not count, because an order was never sent.
   void not_ordered();
 

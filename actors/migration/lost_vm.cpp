@@ -120,9 +120,17 @@ void Migration::mark(const DefinitionKept& event, Turn& turn) {
   if (!event.error) doubt(turn.now);
 }
 
+// True if the VM was started again, and somebody already migrates it. Its parts look like remains.
+bool Migration::migrates_anew(DomainState source, DomainState target) const {
+  const bool runs_anew = clearing_.is_done() || anew_ == End::source || runs_here(source);
+  const bool leaves = has_switched(source) || source_job_;
+  return (runs_anew && leaves) || (clearing_.is_done() && is_part(target));
+}
+
 // If the VM was started again and then shut down, somebody wanted that. The same holds if its
 // definition is gone from the target on which it ran, because nemuri removes only the remains.
 void Migration::clear(DomainState source, DomainState target, Turn& turn) {
+  if (migrates_anew(source, target)) return taken(plan_.source, turn);
   if (endings_.meant()) return end(*endings_.meant(), turn);
   const Ending how = endings_.at_source();
   const bool meant = how == Ending::saved || how == Ending::shut_down;

@@ -190,6 +190,7 @@ class Migration {
   bool is_whole_at_source() const;
   bool goes_on_copying() const;
   void mark(const DefinitionKept& event, Turn& turn);
+  bool migrates_anew(ports::DomainState source, ports::DomainState target) const;
   void clear(ports::DomainState source, ports::DomainState target, Turn& turn);
   void look(Turn& turn);
   void keep_to_limit(Turn& turn);

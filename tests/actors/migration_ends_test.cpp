@@ -456,6 +456,23 @@ TEST_CASE("migration: started anew, and it takes its time to come up: not destro
   CHECK(life.migration.reason().code == ReasonCode::started_anew);
 }
 
+TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
+  using enum DomainState;
+  for (const auto& [source, target] : {std::pair{running, paused_migrating},
+                                       {paused_postcopy, running_postcopy},
+                                       {paused_postcopy, absent},
+                                       {shut_off, running_postcopy}}) {
+    Life life = cleared_one();
+    life.after(10s, Tick{});
+    life.marks_start(shut_off);
+    life.look(shut_off, absent);
+    life.after(10s, Tick{});
+    life.on(Looked{kSource, source, !is_gone(source)});
+    CHECK(life.on(Looked{kTarget, target}).effects.empty());
+    CHECK(life.migration.taken_to());
+  }
+}
+
 TEST_CASE("migration: its last words come twice, and in any order: complete, once") {
   for (const bool source_first : {false, true}) {
     Life life = resumed_one();
