@@ -14,7 +14,7 @@ using ports::Ending;
 
 namespace {
 
-constexpr auto kMayBeMeant = "not started again, as somebody may have ended it";
+constexpr auto kMayBeMeant = "not started again, as somebody may have ended or paused it";
 constexpr auto kEndedAtSource =
     "not started again, as it ended before it left its source: with its host, or because somebody "
     "ended it";

@@ -163,6 +163,7 @@ void Migration::target_says(News news, Turn& turn) {
   if (runs) endings_.runs_on(End::target);
   if (news == News::started) note_start(End::target);
   target_spoke_ = true;
+  if (news == News::suspended) may_be_meant_ = true;
   if (news == News::postcopy_failed_target) endings_.stands_still();
   if (news == News::resumed_postcopy && (phase_ == copying || phase_ == switched))
     move_to(resumed, {.code = Code::news_heard, .about = plan_.target.text, .detail = "resumed"},

@@ -425,6 +425,14 @@ TEST_CASE("migration: lost while its owner had paused it: not started anew") {
   }
 }
 
+TEST_CASE("migration: its owner pauses it on the target, which then crashes: not started anew") {
+  Life life = to_be_restarted(resumed_one());
+  life.on(CallEnded{kBroken});
+  life.on(Heard{kTarget, News::suspended});
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
+  CHECK(life.phase() == lost);
+}
+
 TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
   Life life = to_be_restarted(copying_one());
   life.on(Heard{kSource, News::suspended_migrating});

@@ -253,7 +253,7 @@ TEST_CASE("breaks: the controller is killed between destroy and start: the next 
 TEST_CASE(
     "breaks: the controller is killed, then an end dies: told, or started anew if it is sure") {
   const std::string killed = "\n  - {kind: controller_killed, at: 10800ms, until: 40s}";
-  const std::string unsure = "not started again, as somebody may have ended it";
+  const std::string unsure = "not started again, as somebody may have ended or paused it";
   const std::string anew_text = "started again on srv";
   for (const auto& [fault, then] :
        {std::pair{"{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}", unsure},
