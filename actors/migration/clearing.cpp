@@ -29,6 +29,7 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
   if (in_part(target)) steps.push_back(destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
   if (saved_ == Mark::starting) {
+    if (std::exchange(starts_, true)) return {};
     started_ = true;
     return {start_at_source};
   }
@@ -50,10 +51,15 @@ bool Clearing::may_be_meant(DomainState source, ports::Ending how) const {
 // Saving a mark is no attempt.
 void Clearing::marked(bool is_saved) {
   if (is_saved) saved_ = asked_;
-  not_ordered();
+  do_not_count();
 }
 
-void Clearing::not_ordered() {
+void Clearing::failed(bool tried) {
+  starts_ = false;
+  if (!tried) do_not_count();
+}
+
+void Clearing::do_not_count() {
   if (std::exchange(counts_, false)) --tries_;
 }
 

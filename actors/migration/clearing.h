@@ -40,14 +40,15 @@ class Clearing {
   bool is_marked() const { return saved_ != Mark::none; }
   /// True if this or an earlier controller saw that the remains were gone from both hosts.
   bool is_done() const { return started_ || saved_ == Mark::starting; }
-  /// The last attempt does not count, because an order was never sent.
-  void not_ordered();
+  /// A call failed. If it was not even `tried`, the attempt does not count. Only after this is the
+  /// VM started once more: else its owner could end it between two starts.
+  void failed(bool tried);
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("asked", self.asked_)("saved", self.saved_)("tries", self.tries_);
     archive("counts", self.counts_)("started", self.started_)("destroyed", self.destroyed_);
-    archive("started_before", self.started_before_);
+    archive("started_before", self.started_before_)("starts", self.starts_);
   }
 
  private:
@@ -57,10 +58,13 @@ class Clearing {
                       std::string_view{"starting"}};
   }
 
+  void do_not_count();
+
   Mark asked_ = Mark::none, saved_ = Mark::none;
   std::int64_t tries_ = 0;       ///< attempts to remove the remains and start the VM
   bool counts_ = false;          ///< the last attempt counts
   bool started_ = false;         ///< the VM was started on its source; it may appear late
+  bool starts_ = false;          ///< the last start has not failed
   bool destroyed_ = false;       ///< the source's remains were destroyed; nothing seen there since
   bool started_before_ = false;  ///< an earlier controller may have started the VM
 };

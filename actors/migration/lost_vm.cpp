@@ -163,11 +163,8 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 
 void Migration::take(const NotCleared& event, Turn&) {
   if (phase_ != clearing) return;
-  if (event.tried) {
-    detail_ = event.why;
-  } else {
-    clearing_.not_ordered();
-  }
+  if (event.tried) detail_ = event.why;
+  clearing_.failed(event.tried);
 }
 
 }  // namespace actors

@@ -49,6 +49,16 @@ TEST_CASE("clearing: nothing is started before that is marked, and a mark is no 
   }
 }
 
+TEST_CASE("clearing: it is started a second time only if the first start has failed") {
+  Clearing clearing = marked_one();
+  clearing.looked(kGone, kGone);
+  clearing.marked(true);
+  CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
+  CHECK(clearing.looked(kGone, kGone).empty());
+  clearing.failed(true);
+  CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
+}
+
 TEST_CASE("clearing: an earlier controller may have started it: destroyed since means destroyed") {
   for (const bool started : {false, true}) {
     Clearing clearing;
@@ -69,8 +79,8 @@ TEST_CASE("clearing: given up after so many tries, of which one that was never o
   Clearing clearing = marked_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
-    clearing.not_ordered();
-    clearing.not_ordered();  // each part of it says so
+    clearing.failed(false);
+    clearing.failed(false);  // each part of it says so
   }
   for (std::int64_t tries = 0; tries < Clearing::kTries; ++tries)
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
