@@ -119,7 +119,7 @@ bool Hands::pause(Spot at) {
 
 // The VM is paused while its memory is written to disk.
 bool Hands::save(Spot at) {
-  if (migrator_.migrating(at.vm)) return false;
+  if (migrator_.migrating(at.vm) || !runs_here(world_.domain(at.host, at.vm)->state)) return false;
   world_.wish(at.vm, Wish::off);
   world_.set_state(at.host, at.vm, DomainState::paused, false);
   world_.set_busy(at.host, at.vm, true);
