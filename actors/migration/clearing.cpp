@@ -2,17 +2,11 @@
 
 #include <utility>
 
+#include "actors/migration/both_ends.h"
+
 namespace actors {
 
 using ports::DomainState;
-
-namespace {
-
-bool in_part(DomainState state) {
-  return !is_gone(state) && !runs_here(state);
-}
-
-}  // namespace
 
 std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState target) {
   using enum ClearingStep;
@@ -22,11 +16,10 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
   }
   if (++tries_ > kTries) return {give_up};
   counts_ = true;
-  const bool comes_up = started_ && source == DomainState::paused_migrating;
   std::vector<ClearingStep> steps;
-  if (source != DomainState::absent) destroyed_ = in_part(source) && !comes_up;
-  if (in_part(source) && !comes_up) steps.push_back(destroy_at_source);
-  if (in_part(target)) steps.push_back(destroy_at_target);
+  if (source != DomainState::absent) destroyed_ = has_switched(source);
+  if (has_switched(source)) steps.push_back(destroy_at_source);
+  if (is_part(target)) steps.push_back(destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
   if (saved_ == Mark::starting) {
     if (std::exchange(starts_, true)) return {};

@@ -121,10 +121,13 @@ void Migration::mark(const DefinitionKept& event, Turn& turn) {
 }
 
 // True if the VM was started again, and somebody already migrates it. Its parts look like remains.
+// But remains are on one host only, never change their side, and never come back.
 bool Migration::migrates_anew(DomainState source, DomainState target) const {
-  const bool runs_anew = clearing_.is_done() || anew_ == End::source || runs_here(source);
-  const bool leaves = has_switched(source) || source_job_;
-  return (runs_anew && leaves) || (clearing_.is_done() && is_part(target));
+  const auto is_new = [&](End end) { return clearing_.is_done() || anew_ == end; };
+  const bool leaves = (runs_here(source) && source_job_) || (runs_here(target) && target_job_);
+  const bool other_side = has_switched(target) || runs_in_part(source);
+  return leaves || other_side || (is_part(source) && is_part(target)) ||
+         (has_switched(source) && is_new(End::source)) || (is_part(target) && is_new(End::target));
 }
 
 // If the VM was started again and then shut down, somebody wanted that. The same holds if its

@@ -467,19 +467,27 @@ TEST_CASE("migration: started anew, and it takes its time to come up: not destro
 
 TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
   using enum DomainState;
-  for (const auto& [source, target] : {std::pair{running, paused_migrating},
-                                       {paused_postcopy, running_postcopy},
-                                       {paused_postcopy, absent},
-                                       {shut_off, running_postcopy}}) {
-    Life life = cleared_one();
-    life.after(10s, Tick{});
-    life.marks_start(shut_off);
-    life.look(shut_off, absent);
+  const auto lets_be = [](Life life, DomainState source, DomainState target) {
     life.after(10s, Tick{});
     life.on(Looked{kSource, source, !is_gone(source)});
-    CHECK(life.on(Looked{kTarget, target}).effects.empty());
-    CHECK(life.migration.taken_to());
-  }
+    return life.on(Looked{kTarget, target, !is_gone(target)}).effects.empty() &&
+           life.migration.taken_to();
+  };
+  CHECK(lets_be(cleared_one(), running, paused_migrating));
+  CHECK(lets_be(cleared_one(), paused_postcopy, running_postcopy));
+  CHECK(lets_be(cleared_one(), running_postcopy, paused_postcopy));
+  CHECK(lets_be(cleared_one(), shut_off, paused_postcopy));
+  Life started = cleared_one();
+  started.after(10s, Tick{});
+  started.marks_start(shut_off);
+  started.look(shut_off, absent);
+  CHECK(lets_be(started, paused_postcopy, absent));
+  CHECK(lets_be(started, shut_off, running_postcopy));
+}
+
+TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
+  Life life = cleared_one();
+  CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
 }
 
 TEST_CASE("migration: its last words come twice, and in any order: complete, once") {
