@@ -84,7 +84,7 @@ std::optional<std::string> Migration::why_not_again() const {
   // libvirt reports the owner's pause like the stop before the switch.
   if (!left_ && !resumed_at_ && !source_gone_ && phase_ != clearing) return kMayBeMeant;
   if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
-  if (owner_paused_) return "not started again, as its owner had paused it";
+  if (owner_paused_ || paused_there_) return "not started again, as its owner had paused it";
   return std::nullopt;
 }
 

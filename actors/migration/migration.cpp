@@ -160,10 +160,10 @@ void Migration::note_pause(News news, Turn& turn) {
 void Migration::target_says(News news, Turn& turn) {
   const bool runs = news == News::resumed_postcopy || news == News::resumed_migrated;
   if (runs && !resumed_at_) resumed_at_ = turn.now;
-  if (runs) endings_.runs_on(End::target);
+  if (runs || news == News::started) endings_.runs_on(End::target);
   if (news == News::started) note_start(End::target);
   target_spoke_ = true;
-  if (news == News::suspended) may_be_meant_ = true;
+  if (news == News::suspended || news == News::resumed) paused_there_ = news == News::suspended;
   if (news == News::postcopy_failed_target) endings_.stands_still();
   if (news == News::resumed_postcopy && (phase_ == copying || phase_ == switched))
     move_to(resumed, {.code = Code::news_heard, .about = plan_.target.text, .detail = "resumed"},

@@ -137,7 +137,8 @@ class Migration {
     archive("adopted", self.adopted_)("recovery", self.recovery_)("clearing", self.clearing_);
     archive("switches", self.switches_)("twice_once", self.twice_once_)("twice", self.twice_)(
         "parted", self.parted_)("anew", self.anew_);
-    archive("seen", self.seen_)("may_be_meant", self.may_be_meant_);
+    archive("seen", self.seen_)("may_be_meant", self.may_be_meant_)("paused_there",
+                                                                    self.paused_there_);
   }
 
  private:
@@ -233,6 +234,7 @@ class Migration {
   std::optional<HostId> taken_to_;
   bool nowhere_else_ = false;  ///< no other host had the VM at the last search
   bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
+  bool paused_there_ = false;  ///< somebody paused it on the target
   bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
   std::int64_t switches_ = 0;  ///< how often we tried to switch an adopted migration

@@ -426,11 +426,22 @@ TEST_CASE("migration: lost while its owner had paused it: not started anew") {
 }
 
 TEST_CASE("migration: its owner pauses it on the target, which then crashes: not started anew") {
-  Life life = to_be_restarted(resumed_one());
-  life.on(CallEnded{kBroken});
-  life.on(Heard{kTarget, News::suspended});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
-  CHECK(life.phase() == lost);
+  for (const bool resumes : {false, true}) {
+    Life life = to_be_restarted(resumed_one());
+    life.on(CallEnded{kBroken});
+    life.on(Heard{kTarget, News::suspended});
+    if (resumes) life.on(Heard{kTarget, News::resumed});
+    look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
+    CHECK(life.phase() == (resumes ? clearing : lost));
+  }
+}
+
+TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
+  Life life = cleared_one();
+  life.on(Heard{kTarget, News::started});
+  life.on(Heard{kTarget, News::destroyed});
+  look_twice(life, DomainState::shut_off, DomainState::shut_off);
+  CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
