@@ -32,13 +32,13 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
 
 void Clearing::go_on(bool may_have_started) {
   saved_ = Mark::clearing;
-  started_ = started_before_ = may_have_started;
+  started_ = may_have_run_ = may_have_started;
 }
 
 // Without a definition, a domain is also absent when nemuri has destroyed it.
 bool Clearing::may_be_meant(DomainState source, ports::Ending how) const {
   if (destroyed_ || !is_gone(source)) return false;
-  return source == DomainState::absent || (started_before_ && how == ports::Ending::destroyed);
+  return source == DomainState::absent || (may_have_run_ && how == ports::Ending::destroyed);
 }
 
 // Saving a mark is no attempt.
@@ -47,9 +47,9 @@ void Clearing::marked(bool is_saved) {
   do_not_count();
 }
 
-void Clearing::failed(bool tried) {
-  starts_ = false;
-  if (!tried) do_not_count();
+void Clearing::failed(reactor::Errc why) {
+  if (std::exchange(starts_, false) && why == reactor::Errc::outcome_unknown) may_have_run_ = true;
+  if (why == reactor::Errc::busy) do_not_count();
 }
 
 void Clearing::do_not_count() {

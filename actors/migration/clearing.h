@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/ports/facts.h"
+#include "reactor/result.h"
 
 namespace actors {
 
@@ -32,23 +33,23 @@ class Clearing {
   std::vector<ClearingStep> looked(ports::DomainState source, ports::DomainState target);
   /// Continues after the marks of an earlier controller.
   void go_on(bool may_have_started);
-  /// Somebody removed the VM's definition from its source, or destroyed it after an earlier
-  /// controller had started it again. `how`: the end that the source shows.
+  /// Somebody removed the VM's definition from its source, or destroyed it after a start
+  /// whose outcome is not known. `how`: the end that the source shows.
   bool may_be_meant(ports::DomainState source, ports::Ending how) const;
   /// Whether the last mark was saved. If not, each look tries again.
   void marked(bool is_saved);
   bool is_marked() const { return saved_ != Mark::none; }
   /// True if this or an earlier controller saw that the remains were gone from both hosts.
   bool is_done() const { return started_ || saved_ == Mark::starting; }
-  /// A call failed. If it was not even `tried`, the attempt does not count. Only after this is the
-  /// VM started once more: else its owner could end it between two starts.
-  void failed(bool tried);
+  /// A call failed. If it was never sent (`busy`), the attempt does not count. Only after this is
+  /// the VM started once more: else its owner could end it between two starts.
+  void failed(reactor::Errc why);
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("asked", self.asked_)("saved", self.saved_)("tries", self.tries_);
     archive("counts", self.counts_)("started", self.started_)("destroyed", self.destroyed_);
-    archive("started_before", self.started_before_)("starts", self.starts_);
+    archive("may_have_run", self.may_have_run_)("starts", self.starts_);
   }
 
  private:
@@ -61,12 +62,12 @@ class Clearing {
   void do_not_count();
 
   Mark asked_ = Mark::none, saved_ = Mark::none;
-  std::int64_t tries_ = 0;       ///< attempts to remove the remains and start the VM
-  bool counts_ = false;          ///< the last attempt counts
-  bool started_ = false;         ///< the VM was started on its source; it may appear late
-  bool starts_ = false;          ///< the last start has not failed
-  bool destroyed_ = false;       ///< the source's remains were destroyed; nothing seen there since
-  bool started_before_ = false;  ///< an earlier controller may have started the VM
+  std::int64_t tries_ = 0;     ///< attempts to remove the remains and start the VM
+  bool counts_ = false;        ///< the last attempt counts
+  bool started_ = false;       ///< the VM was started on its source; it may appear late
+  bool starts_ = false;        ///< the last start has not failed
+  bool destroyed_ = false;     ///< the source's remains were destroyed; nothing seen there since
+  bool may_have_run_ = false;  ///< the outcome of a start is not known
 };
 
 }  // namespace actors

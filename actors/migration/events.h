@@ -33,7 +33,7 @@ struct ResumeEnded {
 /// The remains could not be destroyed, or the VM could not be started.
 struct NotCleared {
   std::string why;
-  bool tried = true;  ///< false: the order was never sent
+  reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
 };
 /// The answer to the order that the target's agent closes the connection.
 struct IncomingEnded {

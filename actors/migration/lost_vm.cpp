@@ -166,8 +166,8 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 
 void Migration::take(const NotCleared& event, Turn&) {
   if (phase_ != clearing) return;
-  if (event.tried) detail_ = event.why;
-  clearing_.failed(event.tried);
+  if (event.code != reactor::Errc::busy) detail_ = event.why;
+  clearing_.failed(event.code);
 }
 
 }  // namespace actors

@@ -5,6 +5,7 @@
 using namespace actors;
 using enum ClearingStep;
 using ports::DomainState;
+using reactor::Errc;
 using Steps = std::vector<ClearingStep>;
 
 namespace {
@@ -55,8 +56,11 @@ TEST_CASE("clearing: it is started a second time only if the first start has fai
   clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   CHECK(clearing.looked(kGone, kGone).empty());
-  clearing.failed(true);
+  clearing.failed(Errc::refused);
+  CHECK(!clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
+  clearing.failed(Errc::outcome_unknown);  // it may have run, and its owner may have ended it
+  CHECK(clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
 }
 
 TEST_CASE("clearing: an earlier controller may have started it: destroyed since means destroyed") {
@@ -79,8 +83,8 @@ TEST_CASE("clearing: given up after so many tries, of which one that was never o
   Clearing clearing = marked_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
-    clearing.failed(false);
-    clearing.failed(false);  // each part of it says so
+    clearing.failed(Errc::busy);
+    clearing.failed(Errc::busy);  // each part of it says so
   }
   for (std::int64_t tries = 0; tries < Clearing::kTries; ++tries)
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});

@@ -380,7 +380,7 @@ MigrationEvent any_event(Dice& dice, bool shuts_down) {
     }
     case 6: return Counted{};
     case 7: return EndUnlinked{end};
-    case 9: return NotCleared{"no", dice.one_in(2)};
+    case 9: return NotCleared{"no", dice.one_in(2) ? reactor::Errc::refused : reactor::Errc::busy};
     default: return Tick{};
   }
 }
