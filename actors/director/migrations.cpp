@@ -207,7 +207,6 @@ void Migrations::act(const MigrationPlan& plan, MigrationEffect effect) {
     case MigrationEffect::switch_over: return act(plan.source, plan.vm, DomainAct::switch_over);
     case MigrationEffect::suspend_source: return act(plan.source, plan.vm, DomainAct::suspend);
     case MigrationEffect::suspend_target: return act(plan.target, plan.vm, DomainAct::suspend);
-    case MigrationEffect::undefine_source: return act(plan.source, plan.vm, DomainAct::undefine);
     case MigrationEffect::shun_target: return shun(plan.target);
     case MigrationEffect::abort: return act(plan.source, plan.vm, DomainAct::abort);
     case MigrationEffect::start_at_source:

@@ -401,14 +401,9 @@ void Migration::arrive(Turn& turn) {
   return stats_ || adopted_ || was_there ? finish(turn) : look_anew(turn.now);
 }
 
-// The source keeps its definition if its libvirtd died meanwhile. With `autostart`, it would start
-// the VM a second time. If somebody else may have migrated the VM, this may be its only definition.
 void Migration::finish(Turn& turn) {
   ended_at_ = turn.now;
   if (owner_paused_) turn.out.effects.push_back(MigrationEffect::suspend_target);
-  const bool old_definition = source_ == DomainState::shut_off && left_ && phase_ != clearing;
-  if (old_definition && !anew_ && !adopted_)
-    turn.out.effects.push_back(MigrationEffect::undefine_source);
   move_to(complete, stats_ && !adopted_ ? summary() : arrival(), turn);
 }
 

@@ -55,7 +55,6 @@ enum class MigrationEffect {
   switch_over,
   suspend_source,
   suspend_target,
-  undefine_source,
   shun_target  ///< no other VM moves there for a while
 };
 

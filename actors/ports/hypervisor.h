@@ -48,7 +48,6 @@ enum class DomainAct {
   suspend,         ///< pauses the domain; nothing is lost
   start,           ///< starts it as it is defined there
   destroy,         ///< ends what a migration left of a VM; refused if the complete VM is there
-  undefine,        ///< removes its definition, if it does not run
   abort,           ///< stops a migration that has not switched; on the source
   switch_over,     ///< switches a running migration to postcopy, if migrate() does not do that
   pause_postcopy,  ///< stops the source's side of a broken postcopy, so that it can be resumed
@@ -56,7 +55,7 @@ enum class DomainAct {
   switch_off,      ///< as shut_down, but without asking the guest
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,   "undefine"sv,  "abort"sv,
+  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,   "abort"sv,
                     "switch_over"sv, "pause_postcopy"sv, "shut_down"sv, "switch_off"sv};
 }
 constexpr bool stops(DomainAct act) {

@@ -167,7 +167,6 @@ std::string_view doing(DomainAct act) {
     case DomainAct::suspend: return "suspending";
     case DomainAct::start: return "starting";
     case DomainAct::destroy: return "destroying";
-    case DomainAct::undefine: return "removing the old definition of";
     case DomainAct::abort: return "aborting the migration of";
     case DomainAct::switch_over: return "switching to postcopy";
     case DomainAct::shut_down:
@@ -239,7 +238,6 @@ int call(const Conn& conn, virDomainPtr domain, DomainAct act) {
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:
     case DomainAct::destroy: return virDomainDestroy(domain);
-    case DomainAct::undefine: return undefine(domain);
     case DomainAct::abort: return abort_job(conn, domain);
     case DomainAct::pause_postcopy:
       return virDomainAbortJobFlags(domain, VIR_DOMAIN_ABORT_JOB_POSTCOPY);

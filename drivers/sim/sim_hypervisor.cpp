@@ -310,12 +310,9 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm, DomainAct a
     case DomainAct::switch_over: return migrator_.switch_over(vm);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
-    case DomainAct::switch_off: return Error{Errc::refused, "simulated VMs cannot be stopped"};
-    case DomainAct::undefine: break;
+    case DomainAct::switch_off: break;
   }
-  if (world_.domain(host, vm)) return Error{Errc::refused, "domain is running"};
-  world_.undefine(host, vm);
-  return Unit{};
+  return Error{Errc::refused, "simulated VMs cannot be stopped"};
 }
 
 Result<Unit> SimHypervisor::suspend(std::size_t host, std::size_t vm) {

@@ -16,14 +16,12 @@ TEST_CASE("migration: in doubt for a minute: stranded, looked at every ten secon
   }
 }
 
-// Its source keeps the definition, which may be the only one.
 TEST_CASE("migration: stranded, and its owner starts it on the target: it has not arrived") {
   Life life = stranded_one(switched_one());
   life.on(Heard{kTarget, News::started});
-  const auto out = life.look(DomainState::shut_off, DomainState::running);
+  life.look(DomainState::shut_off, DomainState::running);
   CHECK(life.phase() == ended);
   CHECK(life.migration.taken_to().has_value());
-  CHECK(std::ranges::count(out.effects, MigrationEffect::undefine_source) == 0);
 }
 
 TEST_CASE("migration: stranded, both ends failed: it is resumed, and completes") {

@@ -362,20 +362,8 @@ TEST_CASE(
     }
 }
 
-TEST_CASE("migration: the source's libvirtd died meanwhile: its old definition is removed") {
-  for (const bool by_hand : {false, true}) {  // started on the source and migrated by its owner
-    Life life = resumed_one();
-    life.on(CallEnded{kBroken});
-    if (by_hand) life.on(Heard{kSource, News::started});
-    life.look(DomainState::shut_off, DomainState::running_migrated);
-    const auto last = life.look(DomainState::shut_off, DomainState::running_migrated).effects;
-    CHECK(std::ranges::count(last, MigrationEffect::undefine_source) == (by_hand ? 0 : 1));
-    CHECK(life.phase() == complete);
-  }
-}
-
 // It ran on its target, so it was defined there. The source's libvirtd died before it could remove
-// the old definition.
+// its own definition.
 TEST_CASE("migration: ended and undefined on its target unseen: not started anew on its source") {
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
