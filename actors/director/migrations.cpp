@@ -82,17 +82,20 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// True if a third host is the source of a postcopy of the VM. The part on the target may then come
-/// from there.
+/// True if a third host takes part in a migration of the VM. A part on our source or target may
+/// then belong to that migration.
 bool may_be_foreign(const Pool& pool, const MigrationPlan& plan) {
-  return std::ranges::any_of(hosts_where(pool, plan.vm, has_switched), [&](const HostId& host) {
-    return host != plan.source && !pool.hosts.at(host).passing.at(plan.vm).left_over;
+  return std::ranges::any_of(hosts_where(pool, plan.vm, ports::is_part), [&](const HostId& host) {
+    return host != plan.source && host != plan.target &&
+           !pool.hosts.at(host).passing.at(plan.vm).left_over;
   });
 }
 
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
   if (pool.settings.dry_run) return only_looks(effect);
-  if (effect == MigrationEffect::destroy_at_target && may_be_foreign(pool, plan)) return false;
+  const bool destroys =
+      effect == MigrationEffect::destroy_at_source || effect == MigrationEffect::destroy_at_target;
+  if (destroys && may_be_foreign(pool, plan)) return false;
   return plan.ours || heals(effect);
 }
 

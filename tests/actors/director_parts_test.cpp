@@ -213,4 +213,21 @@ TEST_CASE("director: our source ends, while a third host feeds the target: nothi
   CHECK(life.destroyed == 0);
 }
 
+TEST_CASE("director: our target ends, while our source feeds a third host: nothing is destroyed") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.record() != nullptr);
+  life.there[kOther] = running_postcopy;
+  life.turn({input::News{{kOther, kVm, ports::News::resumed_postcopy}}});
+  life.there[kTarget] = shut_off;
+  life.turn({});  // the answers that still show the target's part
+  life.turn({input::News{{kTarget, kVm, ports::News::destroyed}}});
+  life.run(10s);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
+  CHECK(life.destroyed == 0);
+}
+
 }  // namespace restarted
