@@ -48,7 +48,10 @@ void Clearing::marked(bool is_saved) {
 }
 
 void Clearing::failed(reactor::Errc why) {
-  if (std::exchange(starts_, false) && why == reactor::Errc::outcome_unknown) may_have_run_ = true;
+  if (std::exchange(starts_, false) && why == reactor::Errc::outcome_unknown) {
+    may_have_run_ = true;
+    destroyed_ = false;
+  }
   if (why == reactor::Errc::busy) do_not_count();
 }
 

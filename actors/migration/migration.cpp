@@ -164,6 +164,7 @@ void Migration::target_says(News news, Turn& turn) {
   if (news == News::started) note_start(End::target);
   target_spoke_ = true;
   if (news == News::suspended || news == News::resumed) paused_there_ = news == News::suspended;
+  if (news == News::resumed) owner_paused_ = false;
   if (news == News::postcopy_failed_target) endings_.stands_still();
   if (news == News::resumed_postcopy && (phase_ == copying || phase_ == switched))
     move_to(resumed, {.code = Code::news_heard, .about = plan_.target.text, .detail = "resumed"},

@@ -52,6 +52,7 @@ TEST_CASE("clearing: nothing is started before that is marked, and a mark is no 
 
 TEST_CASE("clearing: it is started a second time only if the first start has failed") {
   Clearing clearing = marked_one();
+  clearing.looked(kLeft, kGone);
   clearing.looked(kGone, kGone);
   clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});

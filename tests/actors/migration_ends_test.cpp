@@ -162,6 +162,12 @@ TEST_CASE("migration: its owner pauses it on its way: given up, and paused where
     CHECK(has(life.on(Counted{}), MigrationEffect::suspend_target));
     CHECK(life.phase() == complete);
   }
+  SUBCASE("too late, and he resumes it on the target") {
+    life.on(Heard{kTarget, News::resumed_migrated});
+    life.on(Heard{kTarget, News::resumed});
+    life.on(Heard{kSource, News::stopped_migrated});
+    CHECK_FALSE(has(life.on(Counted{}), MigrationEffect::suspend_target));
+  }
   SUBCASE("nobody heard that he thought better of it") {
     life.on(CallEnded{kBroken});
     CHECK_FALSE(
