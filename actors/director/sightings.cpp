@@ -121,7 +121,9 @@ void Sightings::note_broken(const Host& host, const VmId& vm) {
 
 // After a migration the source has no definition, so libvirt cannot tell how the VM ended.
 void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
-  const bool left = pool_.vms.at(look.vm).migrated_away;
+  bool& migrated = pool_.vms.at(look.vm).migrated_away;
+  if (look.ending == ports::Ending::migrated) migrated = true;  // the event may have been missed
+  const bool left = migrated;
   const ports::Ending how = left ? ports::Ending::migrated : look.ending;
   vms_.tell(look.vm, Vanished{{.code = ReasonCode::stopped,
                                .about = here.text,

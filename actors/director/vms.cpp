@@ -59,6 +59,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   const bool gone = vm.state() == VmState::gone;
   if (vm.host() != host || gone) changed_place(id, host);
   const bool arrived = vm.host() != host && vm.state() != VmState::moving;
+  if (arrived) note_unseen_end(id, host);
   if (arrived || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;
   if (const Host* last = pool_.find(vm.host()); last && last->record_read)
@@ -71,6 +72,13 @@ void Vms::note_run(const VmId& id) {
   const HostId& here = pool_.vms.at(id).actor.host();
   for (auto& [name, host] : pool_.hosts)
     if (name != here && host.record.ran_elsewhere(id) && host.record_read) stage_.keep_record(name);
+}
+
+void Vms::note_unseen_end(const VmId& id, const HostId& on) {
+  Host* host = pool_.find(on);
+  if (!host || host->linked || !host->record_read) return;
+  host->record.left_unseen(id);
+  stage_.keep_record(on);
 }
 
 void Vms::put_on_record(const VmId& id, const VmActor& vm, const VmChanged& change) {

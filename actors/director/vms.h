@@ -28,6 +28,7 @@ class Vms {
   void withdraw(const HostId& desk, const VmId& vm);
   void changed_place(const VmId& vm, const HostId& from);
   void note_run(const VmId& id);
+  void note_unseen_end(const VmId& id, const HostId& on);
   void restart_window(Host& host);
   void tell_desk(Host& host, const DeskEvent& event);
   void answer(const HostId& desk, const RequestChanged& change);

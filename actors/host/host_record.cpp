@@ -25,7 +25,8 @@ std::optional<SavedMemory> mark_after(std::optional<SavedMemory> known, Ending e
   using enum SavedMemory;
   if (ending != Ending::saved && ending != Ending::unknown)
     return has_memory == true ? std::optional{outdated} : std::nullopt;
-  if (known == outdated || known == old_file) return has_memory == false ? old_file : known;
+  if (known == outdated || known == old_file)
+    return has_memory ? std::optional{*has_memory ? outdated : old_file} : known;
   if (ending == Ending::saved) return has_memory == false ? in_file : fresh;
   return known ? std::optional{in_file} : std::nullopt;
 }
@@ -98,6 +99,11 @@ bool HostRecord::ran_elsewhere(const VmId& vm) {
   const bool changed = last_end(vm) != kOldDefinition || saved_memory(vm) != known;
   ended(vm, kOldDefinition);
   return changed;
+}
+
+void HostRecord::left_unseen(const VmId& vm) {
+  ended(vm, kOldDefinition);
+  note_memory(vm, Ending::destroyed, true);
 }
 
 std::optional<SavedMemory> HostRecord::saved_memory(const VmId& vm) const {

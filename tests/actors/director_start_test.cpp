@@ -152,6 +152,24 @@ TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
   CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
 }
 
+TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is old") {
+  World world = with_active_vm();
+  world.cut_off("s1");
+  world.run(15s);
+  world.shut_off("a");
+  world.add("a", "wh1");
+  world.run(1s);
+  world.stop("a");
+  world.run(1s);
+  CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
+}
+
+TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
+  World world = with_active_vm();
+  world.give(memory_on_s1(ports::Ending::migrated));
+  CHECK(world.kept_record("s1").last_end(vm_id("a")) < 0);
+}
+
 TEST_CASE("hands: two hosts define a VM, and it ended unseen: only the right one is offered") {
   World world = with_active_vm();  // on s1
   bool seen_running = true;

@@ -137,6 +137,9 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     record.ran_elsewhere(vm);
     record.looked(file);
     CHECK(record.saved_memory(vm) == SavedMemory::old_file);
+    file.has_memory = true;  // started and saved again, unseen
+    record.looked(file);
+    CHECK(record.saved_memory(vm) == SavedMemory::outdated);
   }
   SUBCASE("it ran elsewhere since then, so the memory is too old") {
     record.ran_elsewhere(vm);
