@@ -490,6 +490,16 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
   CHECK(lets_be(started, shut_off, running_postcopy));
 }
 
+TEST_CASE("migration: started anew, and its host crashes at once: started once more") {
+  Life life = cleared_one();
+  life.after(10s, Tick{});
+  life.marks_start(DomainState::shut_off);
+  life.look(DomainState::shut_off, DomainState::absent);
+  life.on(EndUnlinked{kSource});
+  CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
+        std::vector{MigrationEffect::start_at_source});
+}
+
 TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
   Life life = cleared_one();
   CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
