@@ -1,34 +1,7 @@
-// Ends of a migration that are no fault of it: its guest is shut down meanwhile, or nobody answers
-// for long before it was switched. And what is not counted against one that is cleared away.
+// Migrations that end although nothing is wrong with them: somebody ends, pauses or moves the VM
+// meanwhile, or a host does not answer for long.
 #include "tests/actors/migration_life.h"
 #include "tests/actors/snapshot.h"
-
-namespace {
-
-/// Two pairs of looks, as one alone may mix two moments.
-void look_twice(Life& life, DomainState source, DomainState target) {
-  for (int i = 0; i < 2; ++i) {
-    life.after(life.settings.look_again, Tick{});
-    life.look(source, target);
-  }
-}
-
-Life to_be_restarted(Life life) {
-  life.settings.on_lost = OnLost::restart;
-  return life;
-}
-
-/// Of which one end is left, to be destroyed, before it is started anew.
-Life cleared_one() {
-  Life life = to_be_restarted(resumed_one());
-  life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-  REQUIRE(life.phase() == clearing);
-  life.on(DefinitionKept{});  // it is kept that this one is being cleared
-  return life;
-}
-
-}  // namespace
 
 TEST_CASE("migration: its guest shuts itself down: ended, and not started anew") {
   for (const auto& [begun, end] :
@@ -132,14 +105,6 @@ TEST_CASE("migration: on neither end, and another host is silent: not lost befor
   for (int i = 0; i < 20; ++i)
     look_twice(life, DomainState::absent, DomainState::absent);
   CHECK(life.phase() == lost);
-}
-
-TEST_CASE(
-    "migration: being cleared away, and somebody started the VM elsewhere: not started again") {
-  Life life = cleared_one();
-  life.elsewhere.found_on = HostId{"h9"};
-  life.look(DomainState::shut_off, DomainState::absent);
-  CHECK(life.phase() == ended);
 }
 
 // libvirt lets it run again at either end.
@@ -293,15 +258,6 @@ TEST_CASE("migration: lost, and somebody ends what runs of it before nemuri does
   CHECK(life.phase() == ended);
 }
 
-TEST_CASE("migration: started anew, and then its guest shuts down: not started again") {
-  Life life = cleared_one();
-  life.look(DomainState::shut_off, DomainState::absent);
-  life.on(Heard{kSource, News::started});
-  life.on(Heard{kSource, News::shut_down});
-  life.look(DomainState::shut_off, DomainState::absent);
-  CHECK(life.phase() == ended);
-}
-
 TEST_CASE("migration: paused by its owner, and its call failed: it stays as it is") {
   Life life = copying_one();
   life.on(CallEnded{kBroken});
@@ -325,28 +281,6 @@ TEST_CASE("migration: nobody answered for long, and it has gone on copying: so d
     life.on(Heard{kSource, News::suspended_postcopy});
     CHECK(life.phase() == switched);
   }
-}
-
-TEST_CASE("migration: cleared away: what the controller could not order does not count") {
-  Life life = cleared_one();
-  life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
-  for (int i = 0; i < 20; ++i) {
-    for (int part = 0; part < 2; ++part)  // each part of it says so
-      life.on(NotCleared{"the journal can't be written now", reactor::Errc::busy});
-    life.after(10s, Tick{});
-    CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
-          std::vector{MigrationEffect::start_at_source});
-  }
-  CHECK(life.phase() == clearing);
-}
-
-TEST_CASE("migration: cleared away, and then its owner undefined it: not started") {
-  Life life = cleared_one();
-  life.look(DomainState::shut_off, DomainState::absent);
-  life.after(10s, Tick{});
-  CHECK(life.look(DomainState::absent, DomainState::absent).effects.empty());
-  CHECK(life.phase() == lost);
 }
 
 TEST_CASE(
@@ -430,79 +364,12 @@ TEST_CASE("migration: its owner pauses it on the target, which then crashes: not
   }
 }
 
-TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
-  Life life = cleared_one();
-  life.on(Heard{kTarget, News::started});
-  life.on(Heard{kTarget, News::destroyed});
-  look_twice(life, DomainState::shut_off, DomainState::shut_off);
-  CHECK(life.phase() == ended);
-}
-
 TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
   Life life = to_be_restarted(copying_one());
   life.on(Heard{kSource, News::suspended_migrating});
   life.on(CallEnded{kBroken});
   look_twice(life, DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == lost);
-}
-
-TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
-  Life life = cleared_one();
-  for (int i = 0; i < 6; ++i) {
-    life.after(10s, Tick{});
-    life.look(DomainState::shut_off, DomainState::absent);
-    life.on(NotCleared{"no disk"});
-  }
-  CHECK(life.phase() == lost);
-  CHECK(life.migration.reason().detail == "no disk");
-}
-
-TEST_CASE("migration: started anew, and it takes its time to come up: not destroyed again") {
-  Life life = cleared_one();
-  life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
-  life.look(DomainState::shut_off, DomainState::absent);
-  life.after(10s, Tick{});
-  CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
-  life.after(10s, Tick{});
-  life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
-  CHECK(life.migration.reason().code == ReasonCode::started_anew);
-}
-
-TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
-  using enum DomainState;
-  const auto lets_be = [](Life life, DomainState source, DomainState target) {
-    life.after(10s, Tick{});
-    life.on(Looked{kSource, source, !is_gone(source)});
-    return life.on(Looked{kTarget, target, !is_gone(target)}).effects.empty() &&
-           life.migration.taken_to();
-  };
-  CHECK(lets_be(cleared_one(), running, paused_migrating));
-  CHECK(lets_be(cleared_one(), paused_postcopy, running_postcopy));
-  CHECK(lets_be(cleared_one(), running_postcopy, paused_postcopy));
-  CHECK(lets_be(cleared_one(), shut_off, paused_postcopy));
-  Life started = cleared_one();
-  started.after(10s, Tick{});
-  started.marks_start(shut_off);
-  started.look(shut_off, absent);
-  CHECK(lets_be(started, paused_postcopy, absent));
-  CHECK(lets_be(started, shut_off, running_postcopy));
-}
-
-TEST_CASE("migration: started anew, and its host crashes at once: started once more") {
-  Life life = cleared_one();
-  life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
-  life.look(DomainState::shut_off, DomainState::absent);
-  life.on(EndUnlinked{kSource});
-  CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
-        std::vector{MigrationEffect::start_at_source});
-}
-
-TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
-  Life life = cleared_one();
-  CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
 }
 
 TEST_CASE("migration: its last words come twice, and in any order: complete, once") {

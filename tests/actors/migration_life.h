@@ -93,3 +93,26 @@ inline Life stranded_one(Life life) {
   REQUIRE(life.phase() == stranded);
   return life;
 }
+
+/// Two pairs of looks, because one pair may mix two moments.
+inline void look_twice(Life& life, DomainState source, DomainState target) {
+  for (int i = 0; i < 2; ++i) {
+    life.after(life.settings.look_again, Tick{});
+    life.look(source, target);
+  }
+}
+
+inline Life to_be_restarted(Life life) {
+  life.settings.on_lost = OnLost::restart;
+  return life;
+}
+
+/// A lost migration with remains on its source, which nemuri is about to destroy.
+inline Life cleared_one() {
+  Life life = to_be_restarted(resumed_one());
+  life.on(CallEnded{kBroken});
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  REQUIRE(life.phase() == clearing);
+  life.on(DefinitionKept{});  // it is kept that this one is being cleared
+  return life;
+}

@@ -1,0 +1,108 @@
+// `on_lost: restart`: what may happen while nemuri destroys the remains of a lost VM and starts it.
+#include "tests/actors/migration_life.h"
+
+TEST_CASE(
+    "migration: being cleared away, and somebody started the VM elsewhere: not started again") {
+  Life life = cleared_one();
+  life.elsewhere.found_on = HostId{"h9"};
+  life.look(DomainState::shut_off, DomainState::absent);
+  CHECK(life.phase() == ended);
+}
+
+TEST_CASE("migration: started anew, and then its guest shuts down: not started again") {
+  Life life = cleared_one();
+  life.look(DomainState::shut_off, DomainState::absent);
+  life.on(Heard{kSource, News::started});
+  life.on(Heard{kSource, News::shut_down});
+  life.look(DomainState::shut_off, DomainState::absent);
+  CHECK(life.phase() == ended);
+}
+
+TEST_CASE("migration: cleared away: what the controller could not order does not count") {
+  Life life = cleared_one();
+  life.after(10s, Tick{});
+  life.marks_start(DomainState::shut_off);
+  for (int i = 0; i < 20; ++i) {
+    for (int part = 0; part < 2; ++part)  // each part of it says so
+      life.on(NotCleared{"the journal can't be written now", reactor::Errc::busy});
+    life.after(10s, Tick{});
+    CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
+          std::vector{MigrationEffect::start_at_source});
+  }
+  CHECK(life.phase() == clearing);
+}
+
+TEST_CASE("migration: cleared away, and then its owner undefined it: not started") {
+  Life life = cleared_one();
+  life.look(DomainState::shut_off, DomainState::absent);
+  life.after(10s, Tick{});
+  CHECK(life.look(DomainState::absent, DomainState::absent).effects.empty());
+  CHECK(life.phase() == lost);
+}
+
+TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
+  Life life = cleared_one();
+  life.on(Heard{kTarget, News::started});
+  life.on(Heard{kTarget, News::destroyed});
+  look_twice(life, DomainState::shut_off, DomainState::shut_off);
+  CHECK(life.phase() == ended);
+}
+
+TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
+  Life life = cleared_one();
+  for (int i = 0; i < 6; ++i) {
+    life.after(10s, Tick{});
+    life.look(DomainState::shut_off, DomainState::absent);
+    life.on(NotCleared{"no disk"});
+  }
+  CHECK(life.phase() == lost);
+  CHECK(life.migration.reason().detail == "no disk");
+}
+
+TEST_CASE("migration: started anew, and it takes its time to come up: not destroyed again") {
+  Life life = cleared_one();
+  life.after(10s, Tick{});
+  life.marks_start(DomainState::shut_off);
+  life.look(DomainState::shut_off, DomainState::absent);
+  life.after(10s, Tick{});
+  CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
+  life.after(10s, Tick{});
+  life.look(DomainState::running, DomainState::absent);
+  CHECK(life.phase() == stayed);
+  CHECK(life.migration.reason().code == ReasonCode::started_anew);
+}
+
+TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
+  using enum DomainState;
+  const auto lets_be = [](Life life, DomainState source, DomainState target) {
+    life.after(10s, Tick{});
+    life.on(Looked{kSource, source, !is_gone(source)});
+    return life.on(Looked{kTarget, target, !is_gone(target)}).effects.empty() &&
+           life.migration.taken_to();
+  };
+  CHECK(lets_be(cleared_one(), running, paused_migrating));
+  CHECK(lets_be(cleared_one(), paused_postcopy, running_postcopy));
+  CHECK(lets_be(cleared_one(), running_postcopy, paused_postcopy));
+  CHECK(lets_be(cleared_one(), shut_off, paused_postcopy));
+  Life started = cleared_one();
+  started.after(10s, Tick{});
+  started.marks_start(shut_off);
+  started.look(shut_off, absent);
+  CHECK(lets_be(started, paused_postcopy, absent));
+  CHECK(lets_be(started, shut_off, running_postcopy));
+}
+
+TEST_CASE("migration: started anew, and its host crashes at once: started once more") {
+  Life life = cleared_one();
+  life.after(10s, Tick{});
+  life.marks_start(DomainState::shut_off);
+  life.look(DomainState::shut_off, DomainState::absent);
+  life.on(EndUnlinked{kSource});
+  CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
+        std::vector{MigrationEffect::start_at_source});
+}
+
+TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
+  Life life = cleared_one();
+  CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
+}
