@@ -132,7 +132,9 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
   out["vm"] = pool.name_of_vm(plan.vm);
   out["source"] = plan.source.text;
   out["target"] = plan.target.text;
-  out["mode"] = name_of(plan.mode);
+  const auto vm = pool.vms.find(plan.vm);
+  const bool found = vm != pool.vms.end() && vm->second.actor.motive() == Motive::found;
+  out["mode"] = found ? "unknown" : name_of(plan.mode);
   out["phase"] = name_of(migration.phase());
   out["for_ms"] = age(now, migration.began_at());
   out["last"] = to_text(migration.reason());

@@ -1,7 +1,9 @@
 // Migrations that are in the middle when the director comes: the controller before it was killed.
 #include <doctest/doctest.h>
 
+#include "actors/controller/status.h"
 #include "actors/director/director.h"
+#include "actors/ports/json.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -42,6 +44,7 @@ TEST_CASE("director: a postcopy found under way: followed to its end, and held w
     World world = met_under_way("wh1", "s1", phase);
     REQUIRE(world.run_until([&] { return record(world) != nullptr; }, 2s));
     CHECK(world.vm_state("a") == VmState::moving);
+    CHECK(status_of(world.now(), world.director())["migrations"][0]["mode"] == "unknown");
     if (phase == Phase::copying)
       REQUIRE(world.models().migrator().switch_over(world.vm_at("a")).ok());
     REQUIRE(world.run_until([&] { return record(world)->phase() == Phase::resumed; }, 5s));
