@@ -262,10 +262,10 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   return is_part(part.state) && !explained && !pool_.migration_of(vm) && !watched;
 }
 
-// If someone else migrates the VM later, we update its place when that migration ends. A migration
-// of an earlier controller needs no ticket, because that controller gave one. Its source must show
-// it, too: any host could start a domain that waits for this VM. If a third host has a copy, we
-// cannot tell which two belong together, unless the migration is ours.
+// Takes over a running migration. No ticket is needed: an earlier controller gave one. The source
+// must report the migration too, because any host could pretend to be a target. If a third host has
+// a copy, we know source and target only for our own migrations. If someone else migrates the VM
+// later, we update its place when that migration ends.
 void Sightings::adopt(const ports::DomainLook& look) {
   if (is_gone(look.state)) return;  // such a look may not describe the VM
   const auto ends = ends_of(pool_, look.vm);

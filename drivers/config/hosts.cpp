@@ -27,7 +27,7 @@ std::string label_of(const YAML::Node& node, std::size_t place) {
   return "hosts[" + std::to_string(place) + "].";
 }
 
-// A proof that nobody can give would keep the host from ever counting as asleep.
+// If `suspend.verify` cannot read the power state, sleep is never confirmed.
 void check_proof(Reader& reader, const std::string& label, const YAML::Mark& mark,
                  const Host& host) {
   const auto fault = [&](const char* why) {

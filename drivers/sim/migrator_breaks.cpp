@@ -19,7 +19,7 @@ constexpr Duration kTargetFails{5'000};
 // Keepalives and TCP of one host give up after this time when the other host is silent.
 constexpr Duration kGivesUp{7'000};
 
-// False for a new domain: its host may have crashed too, and started the VM again.
+// A domain that was started again after its host crashed has no migration job.
 bool has_job(const Domain* domain) {
   return domain != nullptr && domain->job;
 }
