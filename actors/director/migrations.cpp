@@ -82,20 +82,24 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// True if a third host takes part in a migration of the VM. A part on our source or target may
-/// then belong to that migration.
-bool may_be_foreign(const Pool& pool, const MigrationPlan& plan) {
-  return std::ranges::any_of(hosts_where(pool, plan.vm, ports::is_part), [&](const HostId& host) {
-    return host != plan.source && host != plan.target &&
-           !pool.hosts.at(host).passing.at(plan.vm).left_over;
-  });
+/// A third host whose part of the VM would complete the part on this end. The two may belong to
+/// another migration. A part that counts as left over is no exception, because a lie can cause
+/// that.
+std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, End end) {
+  const auto receives = [](ports::DomainState state) {
+    return is_part(state) && !has_switched(state);
+  };
+  for (const HostId& host :
+       hosts_where(pool, plan.vm, end == End::target ? has_switched : +receives))
+    if (host != plan.source && host != plan.target) return host;
+  return std::nullopt;
 }
 
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
+  using enum MigrationEffect;
   if (pool.settings.dry_run) return only_looks(effect);
-  const bool destroys =
-      effect == MigrationEffect::destroy_at_source || effect == MigrationEffect::destroy_at_target;
-  if (destroys && may_be_foreign(pool, plan)) return false;
+  if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
+  if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
   return plan.ours || heals(effect);
 }
 
@@ -176,8 +180,12 @@ void Migrations::put_on_record(const MigrationPlan& plan, PhaseChanged change) {
 
 // If an operator has to continue, the reason contains the commands.
 void Migrations::add_commands(const MigrationPlan& plan, Reason& reason) const {
-  const std::string commands = commands_for(reason.code, trouble_of(pool_, plan));
+  std::string commands = commands_for(reason.code, trouble_of(pool_, plan));
   if (commands.empty()) return;
+  for (const End end : {End::source, End::target})
+    if (const auto third = completed_by(pool_, plan, end))
+      commands =
+          third->text + " has a part of this VM, too; find out which two parts belong together";
   reason.detail += (reason.detail.empty() ? "" : "; ") + commands;
 }
 

@@ -230,4 +230,32 @@ TEST_CASE("director: our target ends, while our source feeds a third host: nothi
   CHECK(life.destroyed == 0);
 }
 
+TEST_CASE("director: our source lies that it has all of the VM, and ends: nothing is destroyed") {
+  Life life;
+  life.there = {
+      {kSource, running}, {kTarget, running_postcopy_failed}, {kOther, paused_postcopy_failed}};
+  life.read(KeptStage::moving);
+  life.meet_all({kOther, kTarget, kSource});
+  life.run(1s);
+  REQUIRE(left_over_on(life.seen(), kVm));
+  life.there[kSource] = shut_off;
+  life.endings[kSource] = ports::Ending::saved;
+  life.turn({});
+  life.turn({input::News{{kSource, kVm, ports::News::saved}}});
+  life.run(1min);
+  CHECK(life.destroyed == 0);
+}
+
+TEST_CASE("director: our migration hangs, while a third host feeds the target: no commands") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy_failed}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(10min);
+  CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
+  CHECK(life.tail().find("ss -K") == std::string::npos);
+  CHECK(life.tail().find("destroy ") == std::string::npos);
+}
+
 }  // namespace restarted

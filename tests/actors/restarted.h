@@ -92,6 +92,12 @@ class Life {
       return change.kind == ActorKind::vm && change.id == kVm.text() && change.reason.code == code;
     });
   }
+  std::string tail() const {
+    std::string out;
+    for (const Change& change : witness_.changes())
+      out += to_text(change.reason) + "\n";
+    return out;
+  }
   const Pool& seen() const { return witness_.pool(); }
   const Migration* record() const { return seen().migration_of(kVm); }
   void check_replays() { witness_.check_replays(); }
