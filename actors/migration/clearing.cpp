@@ -22,6 +22,7 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
   if (is_part(target)) steps.push_back(destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
   if (saved_ == Mark::starting) {
+    if (refused_) return {give_up};
     if (std::exchange(starts_, true)) return {};
     started_ = true;
     return {start_at_source};
@@ -47,7 +48,9 @@ void Clearing::marked(bool is_saved) {
   do_not_count();
 }
 
+// If the owner destroys the VM while it starts, libvirt only reports that the start failed.
 void Clearing::failed(reactor::Errc why) {
+  if (starts_ && why == reactor::Errc::refused) refused_ = true;
   if (std::exchange(starts_, false) && why == reactor::Errc::outcome_unknown) {
     may_have_run_ = true;
     destroyed_ = false;

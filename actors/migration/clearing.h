@@ -41,15 +41,15 @@ class Clearing {
   bool is_marked() const { return saved_ != Mark::none; }
   /// True if this or an earlier controller saw that the remains were gone from both hosts.
   bool is_done() const { return started_ || saved_ == Mark::starting; }
-  /// A call failed. If it was never sent (`busy`), the attempt does not count. Only after this is
-  /// the VM started once more: else its owner could end it between two starts.
+  /// A call failed. If it was never sent (`busy`), the attempt does not count. A start is repeated
+  /// only if libvirt did not answer: else a second start could undo the owner's `virsh destroy`.
   void failed(reactor::Errc why);
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("asked", self.asked_)("saved", self.saved_)("tries", self.tries_);
     archive("counts", self.counts_)("started", self.started_)("destroyed", self.destroyed_);
-    archive("may_have_run", self.may_have_run_)("starts", self.starts_);
+    archive("may_have_run", self.may_have_run_)("starts", self.starts_)("refused", self.refused_);
   }
 
  private:
@@ -66,6 +66,7 @@ class Clearing {
   bool counts_ = false;        ///< the last attempt counts
   bool started_ = false;       ///< the VM was started on its source; it may appear late
   bool starts_ = false;        ///< the last start has not failed
+  bool refused_ = false;       ///< libvirt has refused the start
   bool destroyed_ = false;     ///< the source's remains were destroyed; nothing seen there since
   bool may_have_run_ = false;  ///< the outcome of a start is not known
 };

@@ -50,14 +50,17 @@ TEST_CASE("clearing: nothing is started before that is marked, and a mark is no 
   }
 }
 
-TEST_CASE("clearing: it is started a second time only if the first start has failed") {
+TEST_CASE("clearing: it is started a second time only if libvirt did not answer") {
   Clearing clearing = marked_one();
   clearing.looked(kLeft, kGone);
   clearing.looked(kGone, kGone);
   clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   CHECK(clearing.looked(kGone, kGone).empty());
-  clearing.failed(Errc::refused);
+  Clearing refused = clearing;
+  refused.failed(Errc::refused);
+  CHECK(refused.looked(kGone, kGone) == Steps{give_up});
+  clearing.failed(Errc::unreachable);
   CHECK(!clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   clearing.failed(Errc::outcome_unknown);  // it may have run, and its owner may have ended it
