@@ -389,7 +389,7 @@ void Migrations::take(const input::Searched& event) {
       found.found_on = answer.host;
     if (!answer.look || !is_meant(answer.look->ending)) continue;
     if (host && host->record.last_end(answer.look->vm) == kOldDefinition) {
-      found.old_end = true;
+      found.old_end = found.old_end || answer.look->ending != ports::Ending::crashed;
     } else {
       found.ended_on = answer.host;
       found.ending = answer.look->ending;

@@ -276,6 +276,22 @@ TEST_CASE("director: an old definition on a third host does not hide that the VM
   CHECK(life.starts == 0);  // libvirt does not say when it was destroyed there
 }
 
+TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
+  Life life;
+  life.recall_old_definition();
+  life.endings[kOther] = ports::Ending::crashed;
+  life.there[kSource] = paused_postcopy_failed;
+  life.there[kTarget] = running_postcopy_failed;
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there[kTarget] = shut_off;
+  life.endings[kTarget] = ports::Ending::crashed;
+  life.turn({input::News{{kTarget, kVm, ports::News::stopped_failed}}});
+  life.run(1min);
+  CHECK(life.starts == 1);
+}
+
 TEST_CASE("director: killed, then saved on its target: not lost, and it ran last there") {
   Life life;
   life.there = {{kTarget, shut_off}};
