@@ -133,7 +133,8 @@ bool Migration::migrates_anew(DomainState source, DomainState target) const {
 // If the VM was started again and then shut down, somebody wanted that. The same holds if its
 // definition is gone from the target on which it ran, because nemuri removes only the remains.
 void Migration::clear(DomainState source, DomainState target, Turn& turn) {
-  if (migrates_anew(source, target)) return taken(plan_.source, turn);
+  if (at_both(source, target) || migrates_anew(source, target))
+    return taken(is_gone(target) ? plan_.source : plan_.target, turn);
   if (endings_.meant()) return end(*endings_.meant(), turn);
   const Ending how = endings_.at_source();
   const bool meant = how == Ending::saved || how == Ending::shut_down;

@@ -275,7 +275,8 @@ void Migration::judge(Turn& turn) {
   const bool by_hand = anew_ == End::target && phase_ != clearing;  // its owner started it there
   if (runs_here(target) && is_gone(source) && !by_hand) return arrive(turn);
   if (is_whole_at_source() && is_gone(target) && !under_way) return stay(turn);
-  if (phase_ == clearing) return clear(source, target, turn);
+  const bool starts_there = target == DomainState::paused_migrating && !target_job_;
+  if (phase_ == clearing) return clear(source, starts_there ? DomainState::paused : target, turn);
   if (anew_ && runs_here(*anew_ == End::source ? source : target) && !at_both(source, target))
     return taken(*anew_ == End::source ? plan_.source : plan_.target, turn);
   const bool twice = at_both(source, target) && !source_job_;

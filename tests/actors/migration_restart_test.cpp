@@ -102,6 +102,14 @@ TEST_CASE("migration: started anew, and its host crashes at once: started once m
         std::vector{MigrationEffect::start_at_source});
 }
 
+TEST_CASE("migration: cleared away, and its owner starts it on the target: the remains go") {
+  Life life = cleared_one();
+  CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::paused_migrating).effects ==
+        std::vector{MigrationEffect::destroy_at_source});
+  life.look(DomainState::running, DomainState::running);  // nemuri was a moment too late
+  CHECK(life.migration.taken_to() == HostId{"s1"});
+}
+
 TEST_CASE("migration: cleared away, and its owner is starting it: not destroyed") {
   Life life = cleared_one();
   CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
