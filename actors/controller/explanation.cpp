@@ -65,6 +65,9 @@ class Explanation {
                           " cannot move now: " + (*why)["why"].get<std::string>()
                     : "it is not `resting`; try again later");
     }
+    if (const auto stays = actor.fixed(now_); stays && stays->code == ReasonCode::stop_asked)
+      return no("it " + to_text(*stays) + "; see nemuri explain " +
+                shell_word(pool_.name_of_vm(id)));
     const auto source = pool_.hosts.find(actor.host());
     if (source == pool_.hosts.end() || source->second.actor.state() != HostState::awake)
       return no("its host " + actor.host().text + " does not answer; check the host and its agent");

@@ -93,6 +93,16 @@ TEST_CASE("stop: a move that has not begun is called off, and the guest has time
   world.check_replays();
 }
 
+TEST_CASE("stop: `nemuri migrate` is refused meanwhile, because a loss would start the VM again") {
+  World world = small_hosts(2);
+  const auto may_move = [&] {
+    return destination_of(world.now(), world.director(), "a", {"h2"}).ok();
+  };
+  CHECK(may_move());
+  world.give(input::StopAsked{vm_id("a")});
+  CHECK_FALSE(may_move());
+}
+
 TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   World world = small_hosts(2);
   world.give(input::StopAsked{vm_id("a")});
