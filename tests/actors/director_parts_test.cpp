@@ -234,6 +234,7 @@ TEST_CASE("director: our source lies that it has all of the VM, and ends: nothin
   Life life;
   life.there = {
       {kSource, running}, {kTarget, running_postcopy_failed}, {kOther, paused_postcopy_failed}};
+  life.busy = kSource;  // so the saved migration is not dropped
   life.read(KeptStage::moving);
   life.meet_all({kOther, kTarget, kSource});
   life.run(1s);
@@ -243,6 +244,7 @@ TEST_CASE("director: our source lies that it has all of the VM, and ends: nothin
   life.turn({});
   life.turn({input::News{{kSource, kVm, ports::News::saved}}});
   life.run(1min);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
   CHECK(life.destroyed == 0);
 }
 

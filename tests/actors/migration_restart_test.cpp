@@ -42,6 +42,7 @@ TEST_CASE("migration: cleared away, and then its owner undefined it: not started
 
 TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
   Life life = cleared_one();
+  life.on(Heard{kTarget, News::postcopy_failed_target});  // the old copy no longer runs there
   life.on(Heard{kTarget, News::started});
   life.on(Heard{kTarget, News::destroyed});
   look_twice(life, DomainState::shut_off, DomainState::shut_off);

@@ -105,6 +105,7 @@ class Life {
   std::map<HostId, DomainState> there;  ///< the VM, as looks find it
   std::map<HostId, ports::Ending> endings;
   HostId slow;       ///< answers searches, but no other looks
+  HostId busy;       ///< its complete copy has a job
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::map<AlertKind, int> alerts;
@@ -154,7 +155,9 @@ class Life {
             .run = ports::is_gone(state) ? 0 : 1,
             .state = state,
             .ending = endings.contains(host) ? endings.at(host) : ports::Ending::unknown,
-            .job = jobs && ports::is_part(state) ? ports::Job::migration : ports::Job::none,
+            .job = jobs && ports::is_part(state)      ? ports::Job::migration
+                   : host == busy && runs_here(state) ? ports::Job::other
+                                                      : ports::Job::none,
             .name = "a",
             .vcpus = 2,
             .max_memory = {1 << 20}};
