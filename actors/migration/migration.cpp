@@ -39,7 +39,11 @@ constexpr std::optional<Ending> ending_of(News news) {
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
   Migration found{std::move(plan)};
   found.phase_ = is_clearing(how) ? clearing : copying;
-  if (is_clearing(how)) found.clearing_.go_on(how == Found::starting);
+  if (is_clearing(how)) {
+    found.clearing_.go_on(how == Found::starting);
+    found.endings_.runs_on(End::target);  // it may have run there, so a shutdown there counts
+    found.endings_.stands_still();        // but the earlier controller may have destroyed it
+  }
   found.seen_ = how != Found::nowhere;
   found.adopted_ = true;
   found.plan_.mode = ports::MigrationMode::precopy;

@@ -276,6 +276,18 @@ TEST_CASE("director: an old definition on a third host does not hide that the VM
   CHECK(life.starts == 0);  // libvirt does not say when it was destroyed there
 }
 
+TEST_CASE("director: killed as it removed the remains, which then shut down: not started") {
+  for (const auto how : {ports::Ending::shut_down, ports::Ending::destroyed}) {
+    Life life;
+    life.there = {{kSource, shut_off}, {kTarget, shut_off}};
+    life.endings[kTarget] = how;
+    life.read(KeptStage::clearing);
+    life.meet_all();
+    life.run(1min);
+    CHECK(life.starts == (how == ports::Ending::destroyed ? 1 : 0));
+  }
+}
+
 TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
   Life life;
   life.recall_old_definition();
