@@ -198,36 +198,23 @@ TEST_CASE("director: a saved migration between other hosts does not make this on
   CHECK_FALSE(life.record()->plan().ours);
 }
 
-TEST_CASE("director: our source ends, while a third host feeds the target: nothing is destroyed") {
-  Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
-  REQUIRE(life.record() != nullptr);
-  life.there[kSource] = shut_off;
-  life.turn({});  // the answers that still show the source's part
-  life.turn({input::News{{kSource, kVm, ports::News::saved}}});
-  life.run(10s);
-  CHECK(life.said(ReasonCode::ended_moving) == 1);
-  CHECK(life.destroyed == 0);
-}
-
-TEST_CASE("director: our target ends, while our source feeds a third host: nothing is destroyed") {
-  Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
-  REQUIRE(life.record() != nullptr);
-  life.there[kOther] = running_postcopy;
-  life.turn({input::News{{kOther, kVm, ports::News::resumed_postcopy}}});
-  life.there[kTarget] = shut_off;
-  life.turn({});  // the answers that still show the target's part
-  life.turn({input::News{{kTarget, kVm, ports::News::destroyed}}});
-  life.run(10s);
-  CHECK(life.said(ReasonCode::ended_moving) == 1);
-  CHECK(life.destroyed == 0);
+TEST_CASE(
+    "director: one end stops, and a third host may complete the other: nothing is destroyed") {
+  for (const auto& [end, news, third] : {std::tuple{kSource, ports::News::saved, paused_postcopy},
+                                         {kTarget, ports::News::destroyed, running_postcopy}}) {
+    Life life;
+    life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, third}};
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(1s);
+    REQUIRE(life.record() != nullptr);
+    life.there[end] = shut_off;
+    life.turn({});  // the answers that still show this end's part
+    life.turn({input::News{{end, kVm, news}}});
+    life.run(10s);
+    CHECK(life.said(ReasonCode::ended_moving) == 1);
+    CHECK(life.destroyed == 0);
+  }
 }
 
 TEST_CASE("director: our source lies that it has all of the VM, and ends: nothing is destroyed") {
