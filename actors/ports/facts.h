@@ -272,7 +272,7 @@ constexpr auto names(Job) {
 
 struct DomainLook {
   VmId vm;
-  /// libvirt's number of this run on this host. The VM's next start or arrival has another one.
+  /// libvirt's domain ID on this host. It changes each time the VM starts or migrates here.
   std::int64_t run = 0;
   DomainState state = DomainState::absent;
   Ending ending = Ending::unknown;  ///< only if the domain is shut off
