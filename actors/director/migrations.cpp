@@ -413,7 +413,8 @@ void Migrations::take(const input::ResumeDone& event) {
 
 void Migrations::take(const input::ActDone& event) {
   const auto at = side(event.host, event.vm);
-  if (at && event.failure) tell(at->id, NotCleared{event.failure->detail, event.failure->code});
+  if (at && event.failure)
+    tell(at->id, NotCleared{event.act, event.failure->detail, event.failure->code});
 }
 
 void Migrations::take(const input::AgentReply& event) {

@@ -21,19 +21,18 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
   if (has_switched(source)) steps.push_back(destroy_at_source);
   if (is_part(target)) steps.push_back(destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
-  if (saved_ == Mark::starting) {
-    if (refused_) return {give_up};
-    if (std::exchange(starts_, true)) return {};
-    started_ = true;
-    return {start_at_source};
+  if (saved_ != Mark::starting) {
+    asked_ = Mark::starting;
+    return {mark_start};
   }
-  asked_ = Mark::starting;
-  return {mark_start};
+  if (start_ == Start::refused) return {give_up};
+  if (std::exchange(start_, Start::sent) == Start::sent) return {};
+  return {start_at_source};
 }
 
 void Clearing::go_on(bool may_have_started) {
   saved_ = Mark::clearing;
-  started_ = may_have_run_ = may_have_started;
+  may_have_run_ = may_have_started;
 }
 
 // Without a definition, a domain is also absent when nemuri has destroyed it.
@@ -49,13 +48,13 @@ void Clearing::marked(bool is_saved) {
 }
 
 // If the owner destroys the VM while it starts, libvirt only reports that the start failed.
-void Clearing::failed(reactor::Errc why) {
-  if (starts_ && why == reactor::Errc::refused) refused_ = true;
-  if (std::exchange(starts_, false) && why == reactor::Errc::outcome_unknown) {
-    may_have_run_ = true;
-    destroyed_ = false;
-  }
+void Clearing::failed(ports::DomainAct act, reactor::Errc why) {
   if (why == reactor::Errc::busy) do_not_count();
+  if (act != ports::DomainAct::start || start_ != Start::sent) return;
+  start_ = why == reactor::Errc::refused ? Start::refused : Start::due;
+  if (why != reactor::Errc::outcome_unknown) return;
+  may_have_run_ = true;
+  destroyed_ = false;
 }
 
 void Clearing::do_not_count() {

@@ -8,8 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "actors/ports/facts.h"
-#include "reactor/result.h"
+#include "actors/ports/hypervisor.h"
 
 namespace actors {
 
@@ -40,23 +39,28 @@ class Clearing {
   void marked(bool is_saved);
   bool is_marked() const { return saved_ != Mark::none; }
   /// True if this or an earlier controller saw that the remains were gone from both hosts.
-  bool is_done() const { return started_ || saved_ == Mark::starting; }
+  bool is_done() const { return may_have_run_ || saved_ == Mark::starting; }
   /// A call failed. If it was never sent (`busy`), the attempt does not count. A start is repeated
   /// only if libvirt did not answer: else a second start could undo the owner's `virsh destroy`.
-  void failed(reactor::Errc why);
+  void failed(ports::DomainAct act, reactor::Errc why);
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("asked", self.asked_)("saved", self.saved_)("tries", self.tries_);
-    archive("counts", self.counts_)("started", self.started_)("destroyed", self.destroyed_);
-    archive("may_have_run", self.may_have_run_)("starts", self.starts_)("refused", self.refused_);
+    archive("counts", self.counts_)("destroyed", self.destroyed_);
+    archive("start", self.start_)("may_have_run", self.may_have_run_);
   }
 
  private:
   enum class Mark { none, clearing, starting };
   friend constexpr auto names(Mark) {
-    return std::array{std::string_view{"none"}, std::string_view{"clearing"},
-                      std::string_view{"starting"}};
+    using namespace std::string_view_literals;
+    return std::array{"none"sv, "clearing"sv, "starting"sv};
+  }
+  enum class Start { due, sent, refused };
+  friend constexpr auto names(Start) {
+    using namespace std::string_view_literals;
+    return std::array{"due"sv, "sent"sv, "refused"sv};
   }
 
   void do_not_count();
@@ -64,10 +68,8 @@ class Clearing {
   Mark asked_ = Mark::none, saved_ = Mark::none;
   std::int64_t tries_ = 0;     ///< attempts to remove the remains and start the VM
   bool counts_ = false;        ///< the last attempt counts
-  bool started_ = false;       ///< the VM was started on its source; it may appear late
-  bool starts_ = false;        ///< the last start has not failed
-  bool refused_ = false;       ///< libvirt has refused the start
   bool destroyed_ = false;     ///< the source's remains were destroyed; nothing seen there since
+  Start start_ = Start::due;   ///< `due` again if libvirt did not answer
   bool may_have_run_ = false;  ///< the outcome of a start is not known
 };
 

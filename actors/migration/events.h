@@ -32,6 +32,7 @@ struct ResumeEnded {
 };
 /// The remains could not be destroyed, or the VM could not be started.
 struct NotCleared {
+  ports::DomainAct act;
   std::string why;
   reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
 };

@@ -168,7 +168,7 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 void Migration::take(const NotCleared& event, Turn&) {
   if (phase_ != clearing) return;
   if (event.code != reactor::Errc::busy) detail_ = event.why;
-  clearing_.failed(event.code);
+  clearing_.failed(event.act, event.code);
 }
 
 }  // namespace actors

@@ -226,7 +226,8 @@ void Migration::take(const Counted& event, Turn& turn) {
 
 void Migration::take(const EndUnlinked& event, Turn& turn) {
   endings_.unheard(event.end);
-  if (event.end == End::source) clearing_.failed(reactor::Errc::outcome_unknown);
+  if (event.end == End::source)
+    clearing_.failed(ports::DomainAct::start, reactor::Errc::outcome_unknown);
   doubt(turn.now);
 }
 

@@ -4,6 +4,7 @@
 
 using namespace actors;
 using enum ClearingStep;
+using ports::DomainAct;
 using ports::DomainState;
 using reactor::Errc;
 using Steps = std::vector<ClearingStep>;
@@ -56,14 +57,16 @@ TEST_CASE("clearing: it is started a second time only if libvirt did not answer"
   clearing.looked(kGone, kGone);
   clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
+  clearing.failed(DomainAct::destroy, Errc::refused);  // a late answer to another call
   CHECK(clearing.looked(kGone, kGone).empty());
   Clearing refused = clearing;
-  refused.failed(Errc::refused);
+  refused.failed(DomainAct::start, Errc::refused);
   CHECK(refused.looked(kGone, kGone) == Steps{give_up});
-  clearing.failed(Errc::unreachable);
+  clearing.failed(DomainAct::start, Errc::unreachable);
   CHECK(!clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
-  clearing.failed(Errc::outcome_unknown);  // it may have run, and its owner may have ended it
+  clearing.failed(DomainAct::start,
+                  Errc::outcome_unknown);  // it may have run, and its owner may have ended it
   CHECK(clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
 }
 
@@ -87,8 +90,8 @@ TEST_CASE("clearing: given up after so many tries, of which one that was never o
   Clearing clearing = marked_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
-    clearing.failed(Errc::busy);
-    clearing.failed(Errc::busy);  // each part of it says so
+    clearing.failed(DomainAct::destroy, Errc::busy);
+    clearing.failed(DomainAct::destroy, Errc::busy);  // each part of it says so
   }
   for (std::int64_t tries = 0; tries < Clearing::kTries; ++tries)
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});

@@ -24,7 +24,8 @@ TEST_CASE("migration: cleared away: what the controller could not order does not
   life.marks_start(DomainState::shut_off);
   for (int i = 0; i < 20; ++i) {
     for (int part = 0; part < 2; ++part)  // each part of it says so
-      life.on(NotCleared{"the journal can't be written now", reactor::Errc::busy});
+      life.on(NotCleared{ports::DomainAct::start, "the journal can't be written now",
+                         reactor::Errc::busy});
     life.after(10s, Tick{});
     CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
           std::vector{MigrationEffect::start_at_source});
@@ -54,7 +55,7 @@ TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
   for (int i = 0; i < 6; ++i) {
     life.after(10s, Tick{});
     life.look(DomainState::shut_off, DomainState::absent);
-    life.on(NotCleared{"no disk"});
+    life.on(NotCleared{ports::DomainAct::start, "no disk"});
   }
   CHECK(life.phase() == lost);
   CHECK(life.migration.reason().detail == "no disk");
