@@ -67,6 +67,7 @@ void Director::feed_hosts() {
       take(input::MaintenanceAsked{host->plan.name, false});
     hosts_.feed(*host);
     commands_.go_on(*host);
+    surveys_.ask_again(*host);
     if (ticked_) tick(*host);
     if (host->record_changed) stage_.keep_record(host->plan.name);
     note_due(*host);

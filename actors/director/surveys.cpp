@@ -65,6 +65,20 @@ void Surveys::ask(const HostId& host, const VmId& vm) {
   stage_.ask(effect::Survey{{host, {vm}, {}}});
 }
 
+// Saved memory on a host keeps its VM from moving there. libvirt sends no event when somebody
+// removes it.
+void Surveys::ask_again(Host& host) {
+  constexpr Duration kEvery{30'000};
+  if (!host.linked || !host.offers ||
+      std::ranges::none_of(host.offers->defined, &ports::DefinedDomain::saved))
+    return;
+  if (stage_.now >= host.survey_again) {
+    host.survey_again = stage_.now + kEvery;
+    stage_.ask(effect::Survey{{host.plan.name, {}, {}}});
+  }
+  stage_.agenda.look_again(host, host.survey_again);
+}
+
 void Surveys::take(const input::Surveyed& event) {
   Host* host = pool_.find(event.host);
   if (!host) return;

@@ -19,6 +19,8 @@ class Surveys {
   void ask(Host& host, const std::vector<ports::DomainLook>& domains);
   /// Asks about one VM that started or was redefined.
   void ask(const HostId& host, const VmId& vm);
+  /// Call this for each host on the agenda.
+  void ask_again(Host& host);
   void take(const input::Surveyed& event);
   /// True if a migration to the host need not wait for its answer.
   bool answered(const HostId& host) const;

@@ -123,6 +123,7 @@ struct Host {
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
   reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
+  reactor::Instant survey_again{};     ///< if it has saved memory of a VM: when to ask again
   std::optional<OrderId> suspend_order;
   HostRecord record;
   reactor::Instant keep_record_at{};  ///< it is not written before this time
@@ -151,6 +152,7 @@ struct Host {
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
+    archive("survey_again", self.survey_again);
     archive("suspend_order", self.suspend_order)("record", self.record);
     archive("record_changed", self.record_changed)("keep_record_at", self.keep_record_at);
     archive("to_start", self.to_start);

@@ -61,6 +61,23 @@ TEST_CASE("preflight: unmanaged: the line says how to mend it") {
         "both have");
 }
 
+TEST_CASE("preflight: somebody removes saved memory on a host: noticed without an event") {
+  World world = choosy_world({"s1"});
+  const auto has_saved_memory = [&] {
+    return !world.pool().hosts.at({"wh1"}).offers->defined.empty();
+  };
+  ports::Survey survey{.offers = *world.pool().hosts.at({"wh1"}).offers};
+  survey.offers.defined = {{.vm = vm_id("c"), .name = "c", .saved = true}};
+  for (int answer = 0; answer < 2; ++answer) {  // the model itself reports no saved memory
+    world.give(input::Surveyed{.host = {"wh1"}, .survey = survey});
+    world.run(1s);
+  }
+  REQUIRE(has_saved_memory());
+  world.run(30s);
+  CHECK_FALSE(has_saved_memory());
+  world.check_replays();
+}
+
 TEST_CASE("preflight: a domain of its name runs on a host: no candidate, till it is gone") {
   Settings settings = pool_of(1, 1);
   settings.vms_per_server_node = 2;
