@@ -91,7 +91,7 @@ void Readiness::note_use(Host& host) {
 void Readiness::take(const input::Linked& event) {
   Host* host = pool_.find(event.host);
   if (!host) return;
-  host->record.listed(event.domains);
+  if (host->record.listed(event.domains) && host->record_read) stage_.keep_record(event.host);
   find_old_definitions(*host);
 }
 

@@ -112,13 +112,15 @@ std::optional<SavedMemory> HostRecord::saved_memory(const VmId& vm) const {
   return found == saved_->end() ? std::nullopt : std::optional{found->second};
 }
 
-void HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
+bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
+  const auto before = saved_;
   shut_off_.reset();
   for (const ports::DomainLook& domain : domains)
     looked(domain);
   const auto is_gone = [this](const auto& entry) { return !is_shut_off(entry.first); };
   if (ends_) std::erase_if(*ends_, is_gone);
   if (saved_) std::erase_if(*saved_, is_gone);
+  return saved_ != before;
 }
 
 void HostRecord::take_shut_off(const HostRecord& newer) {

@@ -68,9 +68,10 @@ class HostRecord {
   /// nemuri gave up; the ways up to `way` were tried.
   void failed(const HostPlan& plan, std::int64_t way);
 
-  /// Updates the record from a look at one domain, or at all domains.
+  /// Updates the record from a look at one domain.
   void looked(const ports::DomainLook& domain);
-  void listed(const std::vector<ports::DomainLook>& domains);
+  /// The same for all domains. True if this corrected what the record said about saved memory.
+  bool listed(const std::vector<ports::DomainLook>& domains);
   void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
   /// VMs that are defined there and do not run, with their names.

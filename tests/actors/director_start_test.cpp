@@ -162,6 +162,11 @@ TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is
   world.stop("a");
   world.run(1s);
   CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
+  world.sim().undefine(world.host_at("s1"), world.vm_at("a"));
+  world.cut_off("s1", false);
+  REQUIRE(world.run_until([&] { return world.pool().hosts.at({"s1"}).linked; }, 2min));
+  world.run(100ms);
+  CHECK_FALSE(world.kept_record("s1").saved_memory(vm_id("a")));
 }
 
 TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
