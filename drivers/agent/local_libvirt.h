@@ -71,7 +71,8 @@ class LocalLibvirt {
   };
   using Connection = std::unique_ptr<virConnect, Close>;
 
-  /// Blocks. In an error `unreachable`, the detail is only what was tried.
+  /// A blocking call to libvirt. If it fails as `unreachable`, its detail names only the action,
+  /// such as "listing the domains". failed() adds the URI and libvirt's message.
   template <class T>
   using Call = std::function<reactor::Result<T>(virConnectPtr)>;
 

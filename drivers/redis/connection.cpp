@@ -226,8 +226,8 @@ void Connection::settle() {
   --calling_;
 }
 
-// If this runs far too late, our own loop was blocked, and answers may be waiting unread. So this
-// time does not count. An idle connection gets a PING, so that its end is noticed, too.
+// Drops the connection if an answer is overdue. Time in which our own loop was blocked does not
+// count, because the answer may be waiting unread. Sends PING if idle, to notice a dead connection.
 void Connection::look() {
   const Instant now = loop_.now();
   const Duration late = now - std::exchange(looked_, now) - kLookEvery;

@@ -22,11 +22,11 @@ using reactor::Fd;
 using reactor::Instant;
 using reactor::Result;
 
-// KEYS: lease, epoch, hashes of hosts. ARGV: value, its part "NAME ", lifetime in ms, our epoch or
-// 0. Returns {1, epoch} or {0, holder}. If the lease and the epoch are still ours, the epoch stays
-// the same. Otherwise there is a new epoch. Numbers are doubles in Lua, so epochs above 10^14 are
-// ignored. For an epoch in a host's hash the limit is 10^13, so that the epoch can still rise after
-// a host has written a false one.
+// Takes or renews the lease. Returns {1, epoch}, or {0, holder} if another controller has it.
+// KEYS: lease, epoch, hashes of hosts. ARGV: "NAME PID", "NAME ", lifetime in ms, our epoch or 0.
+// The epoch rises, unless the lease and the epoch are still ours. Numbers are doubles in Lua, so
+// epochs above 10^14 are ignored. For an epoch in a host's hash the limit is 10^13, so that the
+// epoch can still rise after a host has written a false one.
 // `allow-oom`: this also works when hosts have filled Redis.
 constexpr const char* kTake = R"(#!lua flags=allow-oom
 local held, mine = redis.call('GET', KEYS[1]), ARGV[1]

@@ -60,7 +60,8 @@ bool read_numbers(std::string_view& text, std::array<std::int64_t, kVmNumbers>& 
   return true;
 }
 
-// A space and the number, or nothing. Newer agents may add more words after it.
+// Reads the optional CPU wait at the end of a VM's figures: a space and a number. Ignores further
+// words, because newer agents may add some.
 bool read_wait(std::string_view text, Mcores& wait) {
   if (text.empty()) return true;
   const std::string_view number = text.substr(1, text.find(' ', 1) - 1);

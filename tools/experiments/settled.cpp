@@ -132,7 +132,7 @@ class Look {
            sleeps != reactor::Instant::max() && std::ranges::any_of(pool.vms, cools);
   }
 
-  // Finds tickets and requests in the desk that belong to no VM. look_at_vm() checks the VMs.
+  // Reports admission tickets and requests of this host that belong to no VM, and a stuck queue.
   void look_at_desk(const actors::Host& host) {
     const std::string& name = host.plan.name.text;
     const std::int64_t out = host.desk.tickets_out(), waiting = host.desk.waiting();

@@ -1,8 +1,7 @@
-// A wall clock that can be stepped, for one process: preloaded, it adds to what the kernel says the
-// seconds that stand in the file $LAB_CLOCK (a text; empty or not there: none). Whatever counts by
-// the steady clocks is not touched.
+// A library for LD_PRELOAD that shifts the wall clock of one process. The file $LAB_CLOCK contains
+// the seconds to add, as text. An empty or missing file means 0. Monotonic clocks do not change.
 //
-// It neither allocates nor looks anything up, since allocators ask for the time before they work.
+// This code must not allocate memory or call dlsym(), because allocators read the clock.
 #include <fcntl.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
