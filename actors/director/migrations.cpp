@@ -84,13 +84,12 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
 
 /// A third host whose part of the VM would complete the part on this end. The two may belong to
 /// another migration. A part that counts as left over is no exception, because a lie can cause
-/// that.
+/// that. `paused_migrating` can be either side of a migration.
 std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, End end) {
-  const auto receives = [](ports::DomainState state) {
-    return is_part(state) && !has_switched(state);
-  };
-  for (const HostId& host :
-       hosts_where(pool, plan.vm, end == End::target ? has_switched : +receives))
+  using ports::DomainState;
+  const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };
+  const auto receives = [](DomainState state) { return is_part(state) && !has_switched(state); };
+  for (const HostId& host : hosts_where(pool, plan.vm, end == End::target ? +sends : +receives))
     if (host != plan.source && host != plan.target) return host;
   return std::nullopt;
 }

@@ -10,6 +10,8 @@ using ports::DomainState;
 
 std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState target) {
   using enum ClearingStep;
+  source_empty_ = source_empty_ || is_gone(source);
+  target_empty_ = target_empty_ || is_gone(target);
   if (!is_marked()) {
     asked_ = Mark::clearing;
     return {mark};
@@ -32,7 +34,7 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
 
 void Clearing::go_on(bool may_have_started) {
   saved_ = Mark::clearing;
-  may_have_run_ = may_have_started;
+  may_have_run_ = source_empty_ = target_empty_ = may_have_started;
 }
 
 // Without a definition, a domain is also absent when nemuri has destroyed it.

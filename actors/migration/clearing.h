@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <vector>
 
-#include "actors/ports/hypervisor.h"
+#include "actors/migration/events.h"
 
 namespace actors {
 
@@ -38,8 +38,9 @@ class Clearing {
   /// Whether the last mark was saved. If not, each look tries again.
   void marked(bool is_saved);
   bool is_marked() const { return saved_ != Mark::none; }
-  /// True if this or an earlier controller saw that the remains were gone from both hosts.
-  bool is_done() const { return may_have_run_ || saved_ == Mark::starting; }
+  /// True if this or an earlier controller saw that the host had no remains. Whatever appears there
+  /// later belongs to somebody else.
+  bool was_empty(End end) const { return end == End::source ? source_empty_ : target_empty_; }
   /// A call failed. If it was never sent (`busy`), the attempt does not count. A start is repeated
   /// only if libvirt did not answer: else a second start could undo the owner's `virsh destroy`.
   void failed(ports::DomainAct act, reactor::Errc why);
@@ -49,19 +50,14 @@ class Clearing {
     archive("asked", self.asked_)("saved", self.saved_)("tries", self.tries_);
     archive("counts", self.counts_)("destroyed", self.destroyed_);
     archive("start", self.start_)("may_have_run", self.may_have_run_);
+    archive("source_empty", self.source_empty_)("target_empty", self.target_empty_);
   }
 
  private:
   enum class Mark { none, clearing, starting };
-  friend constexpr auto names(Mark) {
-    using namespace std::string_view_literals;
-    return std::array{"none"sv, "clearing"sv, "starting"sv};
-  }
+  friend constexpr auto names(Mark) { return std::array{"none"sv, "clearing"sv, "starting"sv}; }
   enum class Start { due, sent, refused };
-  friend constexpr auto names(Start) {
-    using namespace std::string_view_literals;
-    return std::array{"due"sv, "sent"sv, "refused"sv};
-  }
+  friend constexpr auto names(Start) { return std::array{"due"sv, "sent"sv, "refused"sv}; }
 
   void do_not_count();
 
@@ -71,6 +67,7 @@ class Clearing {
   bool destroyed_ = false;     ///< the source's remains were destroyed; nothing seen there since
   Start start_ = Start::due;   ///< `due` again if libvirt did not answer
   bool may_have_run_ = false;  ///< the outcome of a start is not known
+  bool source_empty_ = false, target_empty_ = false;
 };
 
 }  // namespace actors

@@ -120,10 +120,10 @@ void Migration::mark(const DefinitionKept& event, Turn& turn) {
   if (!event.error) doubt(turn.now);
 }
 
-// True if the VM was started again, and somebody already migrates it. Its parts look like remains.
+// True if somebody migrates the VM, or another one with its UUID. Its parts look like remains.
 // But remains are on one host only, never change their side, and never come back.
 bool Migration::migrates_anew(DomainState source, DomainState target) const {
-  const auto is_new = [&](End end) { return clearing_.is_done() || anew_ == end; };
+  const auto is_new = [&](End end) { return clearing_.was_empty(end) || anew_ == end; };
   const bool leaves = (runs_here(source) && source_job_) || (runs_here(target) && target_job_);
   const bool other_side = has_switched(target) || runs_in_part(source);
   return leaves || other_side || (is_part(source) && is_part(target)) ||

@@ -201,6 +201,7 @@ TEST_CASE("director: a saved migration between other hosts does not make this on
 TEST_CASE(
     "director: one end stops, and a third host may complete the other: nothing is destroyed") {
   for (const auto& [end, news, third] : {std::tuple{kSource, ports::News::saved, paused_postcopy},
+                                         {kSource, ports::News::saved, paused_migrating},
                                          {kTarget, ports::News::destroyed, running_postcopy}}) {
     Life life;
     life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, third}};

@@ -86,6 +86,7 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
   CHECK(lets_be(cleared_one(), paused_postcopy, running_postcopy));
   CHECK(lets_be(cleared_one(), running_postcopy, paused_postcopy));
   CHECK(lets_be(cleared_one(), shut_off, paused_postcopy));
+  CHECK(lets_be(cleared_one(), shut_off, paused_migrating));  // the target had no remains
   Life started = cleared_one();
   started.after(10s, Tick{});
   started.marks_start(shut_off);
