@@ -29,11 +29,14 @@ std::string destroy_if(const char* state, const std::string& uri, const VmId& vm
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
-// the connection of one VM.
+// the connection of one VM. The source chooses its address, and ss reads names such as "all" as
+// wildcards. So the operator must fill in every address that is not numeric.
 std::string end_incoming(const Trouble& trouble) {
   const std::string& source = trouble.source_address;
-  const std::string from = source.empty() ? "" : " dst " + shell_word(source);
-  return "on the target as root: ss -K state established" + from +
+  const bool numeric = source.starts_with('[') ||
+                       (!source.empty() && source.find_first_not_of("0123456789.") == source.npos);
+  return "on the target as root: ss -K state established dst " +
+         (numeric ? shell_word(source) : "IP_OF_THE_SOURCE") +
          " sport ge :" + std::to_string(trouble.first_port) +
          " sport le :" + std::to_string(trouble.last_port);
 }

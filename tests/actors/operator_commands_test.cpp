@@ -50,16 +50,18 @@ TEST_CASE("commands: a URI with a command in it stays a word of virsh's") {
   }
 }
 
-TEST_CASE("commands: half open: can be pasted whether or not the source's address is known") {
+TEST_CASE("commands: half open: closes only the connections from one IP address") {
   Trouble trouble{.vm = vm_id("a"), .source_address = "10.77.0.1"};
   CHECK(first_of(commands_for(ReasonCode::half_open, trouble)) ==
         "on the target as root: ss -K state established dst 10.77.0.1 sport ge :49152 sport le "
         ":49215");
-  trouble.source_address.clear();
   trouble.first_port = 50'000;
   trouble.last_port = 50'099;
-  CHECK(first_of(commands_for(ReasonCode::half_open, trouble)) ==
-        "on the target as root: ss -K state established sport ge :50000 sport le :50099");
+  for (const char* address : {"", "all"}) {
+    trouble.source_address = address;
+    CHECK(first_of(commands_for(ReasonCode::half_open, trouble))
+              .ends_with(" dst IP_OF_THE_SOURCE sport ge :50000 sport le :50099"));
+  }
 }
 
 TEST_CASE("commands: what can be tried says how it is given up, too") {
