@@ -67,7 +67,7 @@ class Explanation {
     }
     if (const auto stays = actor.fixed(now_); stays && stays->code == ReasonCode::stop_asked)
       return no("it " + to_text(*stays) + "; see nemuri explain " +
-                shell_word(pool_.name_of_vm(id)));
+                vm_word(pool_.name_of_vm(id), id));
     const auto source = pool_.hosts.find(actor.host());
     if (source == pool_.hosts.end() || source->second.actor.state() != HostState::awake)
       return no("its host " + actor.host().text + " does not answer; check the host and its agent");
@@ -75,7 +75,7 @@ class Explanation {
       const Host* best = rooms_.place(id, Partners::stay);
       return best ? Result{Destination{id, best->plan.name}}
                   : no("no other host can take it now; see nemuri explain " +
-                       shell_word(pool_.name_of_vm(id)));
+                       vm_word(pool_.name_of_vm(id), id));
     }
     const auto host = pool_.hosts.find(wanted);
     if (host == pool_.hosts.end()) return no("no host '" + wanted.text + "' in the pool");
@@ -157,7 +157,7 @@ class Explanation {
     const Host* to = rooms_.place(vm, Partners::follow);
     if (!to)
       return plain("has no place on another host; for details: nemuri explain " +
-                   shell_word(pool_.name_of_vm(vm)));
+                   vm_word(pool_.name_of_vm(vm), vm));
     return plain(
         (!rooms_.of(*to).is_in_use() ? "has a place only on an empty host: " : "has a place on ") +
         to->plan.name.text);

@@ -36,7 +36,7 @@ std::string why_not_stop(const Pool& pool, const VmId& vm) {
            "; decide which copy is wrong, and type `virsh destroy` on its host";
   if (pool.migration_of(vm) || ends_of(pool, vm))
     return "the VM migrates, or its migration broke; see nemuri explain " +
-           shell_word(pool.name_of_vm(vm));
+           vm_word(pool.name_of_vm(vm), vm);
   const auto host = pool.hosts.find(here);
   const bool answers = host != pool.hosts.end() && host->second.linked;
   return answers ? "" : "its host " + here.text + " does not answer";

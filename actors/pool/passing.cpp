@@ -218,7 +218,7 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
     const auto saved = host.record.saved_memory(vm);
     if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
     const std::string word =
-        host.record.is_shut_off(vm) ? shell_word(host.record.shut_off().at(vm)) : vm.text();
+        host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
     if (saved == SavedMemory::in_file)
       return fmt::format(
           "somebody saved it to a file, which holds its memory; on {}, type `virsh restore FILE`, "

@@ -99,6 +99,10 @@ std::string shell_word(std::string_view text) {
   return out + "'";
 }
 
+std::string vm_word(std::string_view name, const VmId& vm) {
+  return shell_word(name) == name && !name.starts_with('-') ? std::string{name} : vm.text();
+}
+
 // Outside of strings, each key has one colon. A backslash is valid only in strings.
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;

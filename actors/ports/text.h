@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/ports/ids.h"
 #include "actors/ports/json_text.h"
 
 namespace actors {
@@ -28,6 +29,10 @@ std::string as_name(std::string_view name);
 /// Quotes a word of a command if the shell needs it. Use it for every command that nemuri prints,
 /// because people paste them into a shell.
 std::string shell_word(std::string_view text);
+
+/// Names a VM in a command. Uses the UUID unless the name is a plain word, because a host could
+/// choose a name that reads like advice from nemuri, or like an option.
+std::string vm_word(std::string_view name, const VmId& vm);
 
 /// True if the JSON has few keys in each object, is not deep, and has not too many values. Check
 /// this before you parse: the parser compares each key with all earlier ones, and copies by

@@ -63,8 +63,8 @@ TEST_CASE("explanation: the name of a VM cannot put a command into the advice") 
   world.add("x$(id)", "wh1");
   REQUIRE(world.run_until([&] { return world.parked("x$(id)"); }));
   world.run(1min);
-  CHECK(why(world, "wh1", "x$(id)").ends_with("nemuri explain 'x$(id)'"));
+  CHECK(why(world, "wh1", "x$(id)").ends_with("nemuri explain " + vm_id("x$(id)").text()));
   const auto refused = destination_of(world.now(), world.director(), "x$(id)", {});
   REQUIRE_FALSE(refused.ok());
-  CHECK(refused.error().detail.ends_with("nemuri explain 'x$(id)'"));
+  CHECK(refused.error().detail.ends_with("nemuri explain " + vm_id("x$(id)").text()));
 }
