@@ -42,8 +42,10 @@ class RunningPool(unittest.TestCase):
     def end(cls):
         cls.run_.kill()
         cls.run_.wait()
+        # Redis outlives a killed controller. It writes into the folder until it has ended.
         pid = os.path.join(cls.folder.name, "state", "redis", "redis.pid")
         subprocess.run(["pkill", "-F", pid], check=False)
+        until(lambda: not os.path.exists(pid), "Redis ends")
 
     @classmethod
     def said_address(cls):
