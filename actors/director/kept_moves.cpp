@@ -87,8 +87,6 @@ void KeptMoves::follow_gone(const KeptMove& move) {
 void KeptMoves::follow(Kept& kept) {
   const KeptMove move = kept.move;
   if (!pool_.find(move.source) || !pool_.find(move.target)) return tell_not_named(kept);
-  if (move.stage == KeptStage::clearing) return sightings_.adopt(move, Found::clearing);
-  if (move.stage == KeptStage::starting) return sightings_.adopt(move, Found::starting);
   if (gone_from_target(move)) return follow_gone(move);
   sightings_.adopt(move, passes(pool_, move.vm) ? Found::under_way : Found::nowhere);
 }

@@ -4,8 +4,8 @@
 //
 // This controller reads them each time it begins to lead. Once a VM runs completely on one host,
 // its saved definition can go. Otherwise nemuri follows the migration, with the source and target
-// that were saved. A VM that is gone everywhere is started again only if the earlier controller was
-// already doing so, because somebody may have shut it down.
+// that were saved. A VM that is gone everywhere is not started again,
+// because somebody may have shut it down.
 #pragma once
 
 #include "actors/director/pool_guard.h"

@@ -120,7 +120,6 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
   tell(migration, Begin{});
 }
 
-// If the earlier controller was already restarting the lost VM, the VM is `stranded` at once.
 void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
   const auto& [source, target] = ends;
   const MigrationPlan plan{.id = next_id(),
@@ -136,9 +135,6 @@ void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
   const Load need = pool_.need_of(vm);
   vms_.tell(vm, FoundMoving{source, pool_.hosts.at(source).terms.stay, target, migration.reason()});
   vms_.tell_desk(target, FoundComing{vm, need});
-  if (is_clearing(found))
-    vms_.tell(vm, Broke{{.code = ReasonCode::lost_started_anew,
-                         .detail = "an earlier controller had begun to"}});
 }
 
 // Both hosts stay awake until the migration is over.
@@ -193,11 +189,8 @@ void Migrations::act(const MigrationPlan& plan, MigrationEffect effect) {
     case MigrationEffect::keep_definition:
       stage_.ask(effect::KeepDefinition{plan.id, kept_of(plan, KeptStage::moving)});
       return;
-    case MigrationEffect::mark_clearing:
-      stage_.ask(effect::MarkDefinition{plan.id, kept_of(plan, KeptStage::clearing)});
-      return;
-    case MigrationEffect::mark_starting:
-      stage_.ask(effect::MarkDefinition{plan.id, kept_of(plan, KeptStage::starting)});
+    case MigrationEffect::check_definition:
+      stage_.ask(effect::MarkDefinition{plan.id, kept_of(plan, KeptStage::moving)});
       return;
     case MigrationEffect::call: stage_.ask(effect::Migrate{plan.id, call_of(plan)}); return;
     case MigrationEffect::look_at_source: stage_.ask(effect::LookAt{plan.source, plan.vm}); return;

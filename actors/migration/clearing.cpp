@@ -7,15 +7,15 @@
 namespace actors {
 
 using ports::DomainState;
+using reactor::Errc;
 
 std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState target) {
   using enum ClearingStep;
-  source_empty_ = source_empty_ || is_gone(source);
-  target_empty_ = target_empty_ || is_gone(target);
-  if (!is_marked()) {
-    asked_ = Mark::clearing;
-    return {mark};
-  }
+  if (is_gone(source)) source_.was_empty = true;
+  if (is_gone(target)) target_.was_empty = true;
+  if (has_switched(source)) source_.unheard = false;
+  if (runs_in_part(target)) target_.unheard = false;
+  if (!has_definition_) return {check_definition};
   if (++tries_ > kTries) return {give_up};
   counts_ = true;
   std::vector<ClearingStep> steps;
@@ -23,44 +23,33 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
   if (has_switched(source)) steps.push_back(destroy_at_source);
   if (is_part(target)) steps.push_back(destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
-  if (saved_ != Mark::starting) {
-    asked_ = Mark::starting;
-    return {mark_start};
-  }
   if (start_ == Start::refused) return {give_up};
   if (std::exchange(start_, Start::sent) == Start::sent) return {};
   return {start_at_source};
 }
 
-void Clearing::go_on(bool may_have_started) {
-  saved_ = Mark::clearing;
-  may_have_run_ = source_empty_ = target_empty_ = may_have_started;
+// If the owner destroys the VM while it starts, libvirt only reports that the start failed.
+void Clearing::failed(ports::DomainAct act, Errc why) {
+  if (why == Errc::busy && std::exchange(counts_, false)) --tries_;
+  if (act != ports::DomainAct::start || start_ != Start::sent) return;
+  start_ = why == Errc::refused ? Start::refused : Start::due;
+  if (why == Errc::outcome_unknown) unheard(End::source);
+}
+
+void Clearing::unheard(End end) {
+  if (end == End::target) {
+    target_.unheard = true;
+    return;
+  }
+  source_.unheard = true;
+  destroyed_ = false;
+  if (start_ == Start::sent) start_ = Start::due;
 }
 
 // Without a definition, a domain is also absent when nemuri has destroyed it.
-bool Clearing::may_be_meant(DomainState source, ports::Ending how) const {
-  if (destroyed_ || !is_gone(source)) return false;
-  return source == DomainState::absent || (may_have_run_ && how == ports::Ending::destroyed);
-}
-
-// Saving a mark is no attempt.
-void Clearing::marked(bool is_saved) {
-  if (is_saved) saved_ = asked_;
-  do_not_count();
-}
-
-// If the owner destroys the VM while it starts, libvirt only reports that the start failed.
-void Clearing::failed(ports::DomainAct act, reactor::Errc why) {
-  if (why == reactor::Errc::busy) do_not_count();
-  if (act != ports::DomainAct::start || start_ != Start::sent) return;
-  start_ = why == reactor::Errc::refused ? Start::refused : Start::due;
-  if (why != reactor::Errc::outcome_unknown) return;
-  may_have_run_ = true;
-  destroyed_ = false;
-}
-
-void Clearing::do_not_count() {
-  if (std::exchange(counts_, false)) --tries_;
+bool Clearing::may_be_meant(End end, DomainState state, ports::Ending how) const {
+  if (state == DomainState::absent) return end == End::source && !destroyed_;
+  return state == DomainState::shut_off && at(end).unheard && how == ports::Ending::destroyed;
 }
 
 }  // namespace actors

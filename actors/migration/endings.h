@@ -47,7 +47,7 @@ class Endings {
   /// Perhaps a person ended the VM, so it must not be started again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
   /// From the last look.
-  ports::Ending at_source() const { return source_; }
+  ports::Ending at(End end) const { return end == End::source ? source_ : target_; }
 
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {

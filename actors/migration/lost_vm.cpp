@@ -111,13 +111,14 @@ void Migration::end(const Endings::Meant& meant, Turn& turn) {
   end(meant.end == End::source ? plan_.source : plan_.target, meant.how, turn);
 }
 
-void Migration::mark(const DefinitionKept& event, Turn& turn) {
+void Migration::checked(const DefinitionKept& event, Turn& turn) {
   if (event.none) {
     ended_at_ = turn.now;
     return move_to(lost, {.code = Code::lost, .detail = *event.error}, turn);
   }
-  clearing_.marked(!event.error);
-  if (!event.error) doubt(turn.now);
+  if (event.error) return;  // the next look checks again
+  clearing_.found_definition();
+  doubt(turn.now);
 }
 
 // True if somebody migrates the VM, or another one with its UUID. Its parts look like remains.
@@ -136,16 +137,17 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   if (at_both(source, target) || migrates_anew(source, target))
     return taken(is_gone(target) ? plan_.source : plan_.target, turn);
   if (endings_.meant()) return end(*endings_.meant(), turn);
-  const Ending how = endings_.at_source();
+  const Ending how = endings_.at(End::source);
   const bool meant = how == Ending::saved || how == Ending::shut_down;
   if (is_gone(source) && meant) return end(plan_.source, how, turn);
   const bool undefined = resumed_at_ && target_run_ != 0 && target == DomainState::absent &&
                          source == DomainState::shut_off;
-  if (may_be_meant_ || undefined || clearing_.may_be_meant(source, how)) {
+  if (may_be_meant_ || undefined || clearing_.may_be_meant(End::source, source, how) ||
+      clearing_.may_be_meant(End::target, target, endings_.at(End::target))) {
     detail_ = kMayBeMeant;
     return lose(turn);
   }
-  if (is_gone(source) && is_gone(target) && clearing_.is_marked() && !searched(turn)) return;
+  if (is_gone(source) && is_gone(target) && clearing_.has_definition() && !searched(turn)) return;
   for (const ClearingStep step : clearing_.looked(source, target))
     take_step(step, turn);
   forget_looks();
@@ -154,8 +156,7 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
 void Migration::take_step(ClearingStep step, Turn& turn) {
   const auto ask = [&](MigrationEffect effect) { turn.out.effects.push_back(effect); };
   switch (step) {
-    case ClearingStep::mark: return ask(MigrationEffect::mark_clearing);
-    case ClearingStep::mark_start: return ask(MigrationEffect::mark_starting);
+    case ClearingStep::check_definition: return ask(MigrationEffect::check_definition);
     case ClearingStep::destroy_at_source: return ask(MigrationEffect::destroy_at_source);
     case ClearingStep::destroy_at_target:
       endings_.stands_still();  // nemuri ends it, not a person

@@ -38,12 +38,7 @@ constexpr std::optional<Ending> ending_of(News news) {
 
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
   Migration found{std::move(plan)};
-  found.phase_ = is_clearing(how) ? clearing : copying;
-  if (is_clearing(how)) {
-    found.clearing_.go_on(how == Found::starting);
-    found.endings_.runs_on(End::target);  // it may have run there, so a shutdown there counts
-    found.endings_.stands_still();        // but the earlier controller may have destroyed it
-  }
+  found.phase_ = copying;
   found.seen_ = how != Found::nowhere;
   found.adopted_ = true;
   found.plan_.mode = ports::MigrationMode::precopy;
@@ -76,7 +71,7 @@ void Migration::take(const Begin&, Turn& turn) {
 }
 
 void Migration::take(const DefinitionKept& event, Turn& turn) {
-  if (phase_ == clearing) return mark(event, turn);
+  if (phase_ == clearing) return checked(event, turn);
   if (phase_ != preparing) return;
   if (event.error) {
     detail_ = *event.error;
@@ -226,8 +221,7 @@ void Migration::take(const Counted& event, Turn& turn) {
 
 void Migration::take(const EndUnlinked& event, Turn& turn) {
   endings_.unheard(event.end);
-  if (event.end == End::source)
-    clearing_.failed(ports::DomainAct::start, reactor::Errc::outcome_unknown);
+  if (phase_ == clearing) clearing_.unheard(event.end);
   doubt(turn.now);
 }
 

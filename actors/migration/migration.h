@@ -47,8 +47,7 @@ enum class MigrationEffect {
   pause_source,
   end_incoming,  ///< the target's agent closes the connection
   resume,
-  mark_clearing,  ///< saves the mark before anything is destroyed
-  mark_starting,  ///< saves the mark before the VM is started
+  check_definition,  ///< asks whether Redis still has it
   destroy_at_source,
   destroy_at_target,
   start_at_source,
@@ -67,14 +66,8 @@ struct MigrationOutcome {
 enum class Found {
   under_way,  ///< a host showed a part of the VM
   nowhere,    ///< no host shows it: the VM is lost, or was shut down
-  ended,      ///< it had left its source, and is gone from its target: lost, or somebody ended it
-  clearing,   ///< an earlier controller was removing the remains, to start the lost VM again
-  starting    ///< as `clearing`, and that controller may have started the VM
+  ended       ///< it had left its source, and is gone from its target: lost, or somebody ended it
 };
-
-constexpr bool is_clearing(Found found) {
-  return found == Found::clearing || found == Found::starting;
-}
 
 class Migration {
  public:
@@ -82,8 +75,8 @@ class Migration {
   explicit Migration(MigrationPlan plan) : plan_(std::move(plan)) {}
   /// Follows a running migration that this controller did not start.
   /// Before its switch it may be a precopy or a postcopy. So it has the time limit of a precopy,
-  /// but with `mode: postcopy` nemuri tries to switch it. nemuri restarts a lost VM only if this or
-  /// an earlier controller saw an incomplete copy of it. `ended`: the VM had already stopped on the
+  /// but with `mode: postcopy` nemuri tries to switch it. nemuri restarts a lost VM only if this
+  /// controller saw an incomplete copy of it. `ended`: the VM had already stopped on the
   /// target.
   static Migration adopted(MigrationPlan plan, Found how, reactor::Instant now, bool ended = false);
 
@@ -189,7 +182,7 @@ class Migration {
   ports::DomainState state_at_target() const;
   bool is_whole_at_source() const;
   bool goes_on_copying() const;
-  void mark(const DefinitionKept& event, Turn& turn);
+  void checked(const DefinitionKept& event, Turn& turn);
   bool migrates_anew(ports::DomainState source, ports::DomainState target) const;
   void clear(ports::DomainState source, ports::DomainState target, Turn& turn);
   void look(Turn& turn);

@@ -32,17 +32,15 @@ struct StatsBatch {
 
 enum class KeptStage {
   moving,
-  clearing,  ///< the VM is lost; nemuri removes the remains and starts it again
-  starting,  ///< as clearing, but the start may have been ordered
-  lost,      ///< the VM is lost, and this was reported
-  vanished   ///< as lost, but its owner may have ended or paused the VM
+  lost,     ///< the VM is lost, and this was reported
+  vanished  ///< as lost, but its owner may have ended or paused the VM
 };
 constexpr auto names(KeptStage) {
-  return std::array{"moving"sv, "clearing"sv, "starting"sv, "lost"sv, "vanished"sv};
+  return std::array{"moving"sv, "lost"sv, "vanished"sv};
 }
 /// True if nemuri does nothing more about this VM.
 constexpr bool is_over(KeptStage stage) {
-  return stage == KeptStage::lost || stage == KeptStage::vanished;
+  return stage != KeptStage::moving;
 }
 
 /// A migration, as the next controller needs to know it if this one is killed.

@@ -11,9 +11,9 @@ using Steps = std::vector<ClearingStep>;
 
 namespace {
 
-Clearing marked_one() {
+Clearing ready_one() {
   Clearing clearing;
-  clearing.go_on(false);
+  clearing.found_definition();
   return clearing;
 }
 
@@ -23,39 +23,17 @@ constexpr auto kCame = DomainState::running_postcopy_failed;
 
 }  // namespace
 
-TEST_CASE("clearing: nothing is destroyed before it is marked, and that is asked for each time") {
-  Clearing clearing;
-  for (int look = 0; look < 20; ++look)
-    CHECK(clearing.looked(kLeft, kGone) == Steps{mark});
-  clearing.marked(false);
-  CHECK(clearing.looked(kLeft, kGone) == Steps{mark});
-  clearing.marked(true);
-  CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
-}
-
 TEST_CASE("clearing: what is left at either end goes, then it is started; what comes up is let") {
-  Clearing clearing = marked_one();
+  Clearing clearing = ready_one();
   CHECK(clearing.looked(kLeft, kCame) == Steps{destroy_at_source, destroy_at_target});
   CHECK(clearing.looked(kGone, kCame) == Steps{destroy_at_target});
-  CHECK(clearing.looked(kGone, kGone) == Steps{mark_start});
-  clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   CHECK(clearing.looked(DomainState::paused_migrating, kGone).empty());
 }
 
-TEST_CASE("clearing: nothing is started before that is marked, and a mark is no attempt") {
-  Clearing clearing = marked_one();
-  for (int look = 0; look < 20; ++look) {
-    CHECK(clearing.looked(kGone, kGone) == Steps{mark_start});
-    clearing.marked(false);
-  }
-}
-
 TEST_CASE("clearing: it is started a second time only if libvirt did not answer") {
-  Clearing clearing = marked_one();
+  Clearing clearing = ready_one();
   clearing.looked(kLeft, kGone);
-  clearing.looked(kGone, kGone);
-  clearing.marked(true);
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   clearing.failed(DomainAct::destroy, Errc::refused);  // a late answer to another call
   CHECK(clearing.looked(kGone, kGone).empty());
@@ -63,31 +41,21 @@ TEST_CASE("clearing: it is started a second time only if libvirt did not answer"
   refused.failed(DomainAct::start, Errc::refused);
   CHECK(refused.looked(kGone, kGone) == Steps{give_up});
   clearing.failed(DomainAct::start, Errc::unreachable);
-  CHECK(!clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
+  CHECK(!clearing.may_be_meant(End::source, DomainState::shut_off, ports::Ending::destroyed));
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   clearing.failed(DomainAct::start,
                   Errc::outcome_unknown);  // it may have run, and its owner may have ended it
-  CHECK(clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed));
-}
-
-TEST_CASE("clearing: an earlier controller may have started it: destroyed since means destroyed") {
-  for (const bool started : {false, true}) {
-    Clearing clearing;
-    clearing.go_on(started);
-    CHECK(clearing.may_be_meant(DomainState::shut_off, ports::Ending::destroyed) == started);
-    CHECK(!clearing.may_be_meant(DomainState::shut_off, ports::Ending::unknown));  // lost power
-    CHECK(!clearing.may_be_meant(DomainState::running, ports::Ending::destroyed));
-  }
+  CHECK(clearing.may_be_meant(End::source, DomainState::shut_off, ports::Ending::destroyed));
 }
 
 TEST_CASE("clearing: what runs whole is not destroyed") {
   for (const auto whole :
        {DomainState::running, DomainState::running_migrated, DomainState::paused})
-    CHECK(marked_one().looked(whole, kCame) == Steps{destroy_at_target});
+    CHECK(ready_one().looked(whole, kCame) == Steps{destroy_at_target});
 }
 
 TEST_CASE("clearing: given up after so many tries, of which one that was never ordered is none") {
-  Clearing clearing = marked_one();
+  Clearing clearing = ready_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
     clearing.failed(DomainAct::destroy, Errc::busy);

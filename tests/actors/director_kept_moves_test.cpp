@@ -74,47 +74,23 @@ TEST_CASE("director: killed, then its source died: half a guest at its target: l
   life.check_replays();
 }
 
-TEST_CASE("director: killed between destroy and start: started, in each order of arrival") {
-  for (const bool first : {true, false}) {
-    Life life;
-    life.there = {{kSource, shut_off}};
-    if (first) life.read(KeptStage::clearing);
-    life.meet(kSource);
-    life.meet(kTarget);
-    CHECK(life.record() == nullptr);  // it may be on the third host
-    life.meet(kOther);
-    if (!first) life.read(KeptStage::clearing);
-    REQUIRE(life.record() != nullptr);
-    CHECK(life.seen().vms.at(kVm).actor.state() == VmState::stranded);
-    CHECK(life.seen().vms.at(kVm).name == "a");
-    life.run(5s);
-    CHECK(life.starts == 1);
-    life.run(20s);
-    CHECK(life.record() == nullptr);
-    CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
-    CHECK(life.alerts == std::map<AlertKind, int>{{AlertKind::stranded, 1}});
-    CHECK(life.drops == 1);
-    life.check_replays();
-  }
-}
-
-TEST_CASE("director: killed as it started the VM, which somebody then destroyed: left alone") {
+TEST_CASE("director: killed during a restart, and somebody may have destroyed the VM: left alone") {
   Life life;
   life.there = {{kSource, shut_off}};
   life.endings[kSource] = ports::Ending::destroyed;
-  life.read(KeptStage::starting);
+  life.read(KeptStage::moving);
   life.meet_all();
   life.run(1min);
   CHECK(life.starts == 0);
-  CHECK(life.said(ReasonCode::lost) == 1);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
   CHECK(life.marks == std::vector{KeptStage::vanished});
   life.check_replays();
 }
 
-TEST_CASE("director: killed while it was cleared, a host does not speak: started once it does") {
+TEST_CASE("director: killed, then lost, and a host does not speak: started once it does") {
   Life life;
-  life.there = {{kSource, shut_off}};
-  life.read(KeptStage::clearing);
+  life.there = {{kSource, shut_off}, {kTarget, running_postcopy_failed}};
+  life.read(KeptStage::moving);
   life.meet(kSource);
   life.meet(kTarget);
   life.run(29s);
@@ -169,7 +145,7 @@ TEST_CASE("director: lost while that could not be kept: it is with the next leas
 
 TEST_CASE("director: the VM of a kept move is whole: its definition is dropped") {
   for (const HostId& host : {kSource, kTarget, kOther})
-    for (const KeptStage stage : {KeptStage::moving, KeptStage::clearing, KeptStage::lost}) {
+    for (const KeptStage stage : {KeptStage::moving, KeptStage::lost}) {
       Life life;
       life.there[host] = running;
       life.read(stage);
@@ -214,18 +190,16 @@ TEST_CASE(
 }
 
 TEST_CASE("director: dry run: kept moves are looked at, and nothing is done about them") {
-  for (const KeptStage stage : {KeptStage::moving, KeptStage::clearing}) {
-    Settings settings = pool();
-    settings.dry_run = true;
-    Life life{settings};
-    life.there = {{kSource, paused_postcopy_failed}};
-    life.read(stage);
-    life.meet_all();
-    life.run(2min);
-    CHECK(life.said(ReasonCode::lost) == 1);
-    CHECK(life.marks.empty());
-    CHECK(life.drops + life.destroyed + life.starts == 0);
-  }
+  Settings settings = pool();
+  settings.dry_run = true;
+  Life life{settings};
+  life.there = {{kSource, paused_postcopy_failed}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(2min);
+  CHECK(life.said(ReasonCode::lost) == 1);
+  CHECK(life.marks.empty());
+  CHECK(life.drops + life.destroyed + life.starts == 0);
 }
 
 TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the VM runs twice") {
@@ -276,15 +250,17 @@ TEST_CASE("director: an old definition on a third host does not hide that the VM
   CHECK(life.starts == 0);  // libvirt does not say when it was destroyed there
 }
 
-TEST_CASE("director: killed as it removed the remains, which then shut down: not started") {
+TEST_CASE("director: killed during a restart, and the VM ended on its target: not started") {
   for (const auto how : {ports::Ending::shut_down, ports::Ending::destroyed}) {
     Life life;
-    life.there = {{kSource, shut_off}, {kTarget, shut_off}};
+    life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
     life.endings[kTarget] = how;
-    life.read(KeptStage::clearing);
+    ports::KeptMove move = move_of(KeptStage::moving);
+    move.target_boot = "an earlier boot";
+    life.read(std::vector{move});
     life.meet_all();
     life.run(1min);
-    CHECK(life.starts == (how == ports::Ending::destroyed ? 1 : 0));
+    CHECK(life.starts == 0);
   }
 }
 
@@ -366,9 +342,9 @@ TEST_CASE("director: somebody ends and undefines the remains on the target: not 
   life.meet_all();
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_postcopy}}});
   life.there[kSource] = shut_off;  // it has crashed
-  for (int turn = 0; turn < 100 && life.marks.empty(); ++turn)
+  for (int turn = 0; turn < 100 && life.record()->phase() != Phase::clearing; ++turn)
     life.run(100ms);
-  REQUIRE(life.marks == std::vector{KeptStage::clearing});
+  REQUIRE(life.record()->phase() == Phase::clearing);
   life.there.erase(kTarget);
   life.run(2min);
   CHECK(life.starts == 0);

@@ -128,27 +128,9 @@ TEST_CASE("migration: resuming fails: stranded again, until the operator is aske
 
 namespace {
 
-/// Lost, and to be started anew: that is being kept.
-Life unmarked_one() {
-  Life life = resumed_one();
-  life.settings.on_lost = OnLost::restart;
-  life.on(CallEnded{kBroken});
-  for (int i = 0; i < 2; ++i) {
-    life.after(1s, Tick{});
-    life.on(Looked{kSource, DomainState::paused_postcopy_failed});
-    const auto out = life.on(Looked{kTarget, DomainState::absent});
-    if (i > 0)
-      CHECK(out.effects ==
-            std::vector{MigrationEffect::shun_target, MigrationEffect::mark_clearing});
-  }
-  REQUIRE(life.phase() == clearing);
-  return life;
-}
-
-/// And it is kept: what is left of it at its source is to be destroyed.
+/// A lost migration whose remains nemuri destroys just now.
 Life clearing_one() {
-  Life life = unmarked_one();
-  life.on(DefinitionKept{});
+  Life life = cleared_one();
   CHECK(life.on(Tick{}).effects == kLooks);
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
         std::vector{MigrationEffect::destroy_at_source});
@@ -160,7 +142,6 @@ Life clearing_one() {
 TEST_CASE("migration: lost, and to be started anew: what is left is destroyed, then it starts") {
   Life life = clearing_one();
   CHECK(life.after(10s, Tick{}).effects == kLooks);
-  life.marks_start(DomainState::absent);
   const auto out = life.look(DomainState::absent, DomainState::absent);
   CHECK(out.effects == std::vector{MigrationEffect::start_at_source});
   CHECK(life.after(10s, Tick{}).effects == kLooks);
@@ -169,19 +150,19 @@ TEST_CASE("migration: lost, and to be started anew: what is left is destroyed, t
   CHECK(life.migration.reason().code == ReasonCode::started_anew);
 }
 
-TEST_CASE("migration: lost, and that can't be kept: nothing is destroyed before it is") {
-  Life life = unmarked_one();
+TEST_CASE("migration: lost, and Redis does not answer: nothing is destroyed until it does") {
+  Life life = unchecked_one();
   for (int i = 0; i < 20; ++i) {
     life.on(DefinitionKept{"Redis does not answer"});
     CHECK(life.after(10s, Tick{}).effects == kLooks);
     CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
-          std::vector{MigrationEffect::mark_clearing});
+          std::vector{MigrationEffect::check_definition});
   }
   CHECK(life.phase() == clearing);
 }
 
 TEST_CASE("migration: lost, and no definition is kept: what can't be started is not destroyed") {
-  Life life = unmarked_one();
+  Life life = unchecked_one();
   CHECK(life.on(DefinitionKept{"no definition is kept", true}).effects.empty());
   CHECK(life.phase() == lost);
   CHECK(life.migration.reason().detail == "no definition is kept");
@@ -211,26 +192,8 @@ TEST_CASE("migration: only its kept definition tells of it, then a part shows: s
   CHECK(life.phase() == clearing);
 }
 
-TEST_CASE("migration: an earlier controller was starting it anew: gone on with") {
-  Life life;
-  life.migration = Migration::adopted(plan(), Found::clearing, life.now);
-  CHECK(life.after(1s, Tick{}).effects == kLooks);
-  SUBCASE("something is left") {
-    CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
-          std::vector{MigrationEffect::destroy_at_source});
-    life.after(10s, Tick{});
-  }
-  life.marks_start(DomainState::absent);
-  CHECK(life.look(DomainState::absent, DomainState::absent).effects ==
-        std::vector{MigrationEffect::start_at_source});
-  life.after(10s, Tick{});
-  life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
-}
-
 TEST_CASE("migration: to be started anew, but its owner saved it meanwhile: ended") {
-  Life life;
-  life.migration = Migration::adopted(plan(), Found::clearing, life.now);
+  Life life = clearing_one();
   life.after(1s, Tick{});
   life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::saved});
   life.on(Looked{kTarget, DomainState::absent});
@@ -238,10 +201,8 @@ TEST_CASE("migration: to be started anew, but its owner saved it meanwhile: ende
 }
 
 TEST_CASE("migration: started anew, and then its owner destroyed it: ended") {
-  Life life;
-  life.migration = Migration::adopted(plan(), Found::clearing, life.now);
+  Life life = clearing_one();
   life.after(1s, Tick{});
-  life.marks_start(DomainState::shut_off);
   life.look(DomainState::shut_off, DomainState::absent);
   life.on(Heard{kSource, News::started});
   life.on(Heard{kSource, News::destroyed});
@@ -261,7 +222,6 @@ TEST_CASE("migration: started anew before our call came back: it is left running
   REQUIRE(life.phase() == clearing);
   life.on(DefinitionKept{});
   life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
   life.look(DomainState::shut_off, DomainState::absent);
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::running, DomainState::absent).effects.empty());
@@ -301,6 +261,7 @@ TEST_CASE("migration: lost, and it can't be started: after some tries it is the 
   for (int i = 1; i < 5; ++i) {
     life.after(10s, Tick{});
     CHECK(life.look(DomainState::absent, DomainState::absent).effects.size() == 1);
+    life.on(NotCleared{ports::DomainAct::start, "no answer", reactor::Errc::unreachable});
   }
   life.after(10s, Tick{});
   life.look(DomainState::absent, DomainState::absent);

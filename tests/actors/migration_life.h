@@ -56,12 +56,6 @@ struct Life {
     on(Looked{kSource, source});
     return on(Looked{kTarget, target});
   }
-  /// Nothing is left of the lost VM: nemuri saves that it starts the VM, and looks again.
-  void marks_start(ports::DomainState source) {
-    CHECK(look(source, DomainState::absent).effects == std::vector{MigrationEffect::mark_starting});
-    on(DefinitionKept{});
-    CHECK(on(reactor::Tick{}).effects.size() == 2);
-  }
   Phase phase() const { return migration.phase(); }
 };
 
@@ -107,12 +101,18 @@ inline Life to_be_restarted(Life life) {
   return life;
 }
 
-/// A lost migration with remains on its source, which nemuri is about to destroy.
-inline Life cleared_one() {
+/// A lost migration with remains on its source. nemuri checks that it has the VM's definition.
+inline Life unchecked_one() {
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
   REQUIRE(life.phase() == clearing);
-  life.on(DefinitionKept{});  // it is kept that this one is being cleared
+  return life;
+}
+
+/// The same, and nemuri is about to destroy the remains.
+inline Life cleared_one() {
+  Life life = unchecked_one();
+  life.on(DefinitionKept{});
   return life;
 }

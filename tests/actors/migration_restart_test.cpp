@@ -21,7 +21,6 @@ TEST_CASE("migration: started anew, and then its guest shuts down: not started a
 TEST_CASE("migration: cleared away: what the controller could not order does not count") {
   Life life = cleared_one();
   life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
   for (int i = 0; i < 20; ++i) {
     for (int part = 0; part < 2; ++part)  // each part of it says so
       life.on(NotCleared{ports::DomainAct::start, "the journal can't be written now",
@@ -64,7 +63,6 @@ TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
 TEST_CASE("migration: started anew, and it takes its time to come up: not destroyed again") {
   Life life = cleared_one();
   life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
   life.look(DomainState::shut_off, DomainState::absent);
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
@@ -89,7 +87,6 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
   CHECK(lets_be(cleared_one(), shut_off, paused_migrating));  // the target had no remains
   Life started = cleared_one();
   started.after(10s, Tick{});
-  started.marks_start(shut_off);
   started.look(shut_off, absent);
   CHECK(lets_be(started, paused_postcopy, absent));
   CHECK(lets_be(started, shut_off, running_postcopy));
@@ -98,11 +95,24 @@ TEST_CASE("migration: started anew, and its owner already migrates it: nothing i
 TEST_CASE("migration: started anew, and its host crashes at once: started once more") {
   Life life = cleared_one();
   life.after(10s, Tick{});
-  life.marks_start(DomainState::shut_off);
   life.look(DomainState::shut_off, DomainState::absent);
   life.on(EndUnlinked{kSource});
   CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
         std::vector{MigrationEffect::start_at_source});
+}
+
+TEST_CASE("migration: cleared away, and destroyed while its host was not connected: not started") {
+  using ports::Ending;
+  for (const End end : {kSource, kTarget})
+    for (const bool unlinked : {false, true}) {
+      Life life = cleared_one();
+      life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+      if (unlinked) life.on(EndUnlinked{end});
+      life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
+      const auto out = life.on(Looked{kTarget, DomainState::shut_off, false, Ending::destroyed});
+      CHECK(out.effects.empty() == unlinked);
+      CHECK(life.phase() == (unlinked ? lost : clearing));
+    }
 }
 
 TEST_CASE("migration: cleared away, and its owner starts it on the target: the remains go") {

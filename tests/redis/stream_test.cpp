@@ -87,7 +87,7 @@ TEST_CASE("stream: moves: kept with their definitions, marked, read by the next 
   CHECK(read().value().empty());
   CHECK(bench.keep(move).ok());
   CHECK(read().value() == Moves{move});
-  move.stage = KeptStage::clearing;
+  move.stage = KeptStage::vanished;
   CHECK(mark(move).ok());
   REQUIRE(bench.ask({"HSET", kKeys.moves(), "x", "{}", "y", "no JSON"}).ok());
   CHECK(read().value() == Moves{move});

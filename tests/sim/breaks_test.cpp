@@ -235,18 +235,14 @@ std::size_t count(const std::string& text, const std::string& what) {
 
 // Lost at 20.2 s, once wh is back; what is left at srv is destroyed at the next tick, and it would
 // be started at the one after that.
-TEST_CASE("breaks: the controller is killed between destroy and start: the next one starts it") {
-  for (const char* killed : {"at: 20250ms, until: 23s", "at: 20350ms, until: 23s"}) {
-    const std::string tail = tail_of("postcopy, on_lost: restart",
-                                     "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
-                                     "  - {kind: controller_killed, " +
-                                         std::string{killed} + "}");
-    INFO(tail);
-    CHECK(tail.find("an earlier controller was migrating it from srv to wh") != std::string::npos);
-    CHECK(tail.find("started again on srv") != std::string::npos);
-    CHECK(tail.find("-> lost") == std::string::npos);
-    CHECK(tail.find("BROKEN") == std::string::npos);
-  }
+TEST_CASE("breaks: the controller is killed between destroy and start: the VM stays off") {
+  const std::string tail = tail_of("postcopy, on_lost: restart",
+                                   "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
+                                   "  - {kind: controller_killed, at: 20350ms, until: 23s}");
+  INFO(tail);
+  CHECK(tail.find("-> clearing") != std::string::npos);
+  CHECK(tail.find("nemuri does not start it again") != std::string::npos);
+  CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
 // If it is gone from its target, somebody may have ended it there.
