@@ -221,8 +221,8 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
         host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
     if (saved == SavedMemory::in_file)
       return fmt::format(
-          "somebody saved it to a file, which holds its memory; on {}, type `virsh restore FILE`, "
-          "or `virsh start {}` to boot it without the file",
+          "somebody saved its memory to a file, or removed its saved memory; on {}, type "
+          "`virsh restore FILE`, or `virsh start {}` to boot it without that memory",
           id.text, word);
     return fmt::format(
         "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
