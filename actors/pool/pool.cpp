@@ -204,9 +204,11 @@ std::optional<Mcores> Pool::average(const VmId& vm) const {
 std::string Pool::name_of_vm(const VmId& vm) const {
   const auto found = vms.find(vm);
   if (found != vms.end() && !found->second.name.empty()) return found->second.name;
+  const HostRecord* last = nullptr;  // other hosts may have the name from before a rename
   for (const auto& [id, host] : hosts)
-    if (host.record.is_shut_off(vm)) return host.record.shut_off().at(vm);
-  return vm.text();
+    if (host.record.is_shut_off(vm) && (!last || host.record.last_end(vm) > last->last_end(vm)))
+      last = &host.record;
+  return last ? last->shut_off().at(vm) : vm.text();
 }
 
 std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId& id) const {

@@ -169,6 +169,19 @@ TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is
   CHECK_FALSE(world.kept_record("s1").saved_memory(vm_id("a")));
 }
 
+TEST_CASE("hands: a VM that is shut off has the name from the host where it ran last") {
+  World world = quiet_world();  // on wh1
+  world.shut_off("a");
+  world.run(1s);
+  for (const auto& [host, name] : {std::pair{"s1", "old"}, {"wh1", "new"}}) {
+    const ports::DomainLook look{
+        .vm = vm_id("a"), .state = ports::DomainState::shut_off, .name = name};
+    world.give(input::LookDone{{host}, vm_id("a"), look});
+  }
+  world.run(100ms);
+  CHECK(world.pool().name_of_vm(vm_id("a")) == "new");
+}
+
 TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
   World world = with_active_vm();
   world.give(memory_on_s1(ports::Ending::migrated));
