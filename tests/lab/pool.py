@@ -4,6 +4,7 @@ PoolTest makes one lab a class (hosts, guests) and one controller a test; all th
 ended by its PID, and the end of the class asserts that nothing of the lab is left on the machine. Times are
 scaled down (window 4 s) and loads are low, so that a pool fits on two cores: overloaded is 50 %.
 """
+import atexit
 import functools
 import json
 import os
@@ -105,6 +106,7 @@ class PoolTest(unittest.TestCase):
         assert os.access(NEMURI, os.X_OK), f"there is no {NEMURI}: build it, or set NEMURI"
         cls.lab = Lab()
         cls.addClassCleanup(lambda: cls.lab.down())
+        atexit.register(cls.doClassCleanups)  # unittest does not clean up after Ctrl-C
         cls.lab.up(cls.hosts, cls.guests, cls.host_options, cls.guest_options)
 
     def run(self, result=None):
