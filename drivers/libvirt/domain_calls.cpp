@@ -47,6 +47,16 @@ struct TypedParams {
   int count = 0;
 };
 
+Job reported_job(virDomainPtr domain) {
+  int type = VIR_DOMAIN_JOB_NONE;
+  TypedParams stats;
+  if (virDomainGetJobStats(domain, &type, &stats.list, &stats.count, 0) == 0)
+    return type == VIR_DOMAIN_JOB_NONE ? Job::none : to_job(stats.list, stats.count);
+  // On the target of a migration, libvirt answers that only the source has migration statistics.
+  const bool incoming = last_fault().text.find("migration statistics") != std::string::npos;
+  return incoming ? Job::migration : Job::none;
+}
+
 // virDomainGetJobStats() waits while another command runs on the domain, for up to 30 s if the
 // monitor hangs. So this first asks for the control state, which never waits. JOB already means
 // that there is a job. Another state that lasts long means that the monitor may hang.
@@ -57,13 +67,7 @@ Job job_of(virDomainPtr domain) {
     if (control.state == VIR_DOMAIN_CONTROL_JOB) return Job::migration;
     if (control.state != VIR_DOMAIN_CONTROL_OK && control.stateTime > kLongMs) return Job::other;
   }
-  int type = VIR_DOMAIN_JOB_NONE;
-  TypedParams stats;
-  if (virDomainGetJobStats(domain, &type, &stats.list, &stats.count, 0) == 0)
-    return type == VIR_DOMAIN_JOB_NONE ? Job::none : to_job(stats.list, stats.count);
-  // On the target of a migration, libvirt answers that only the source has migration statistics.
-  const bool incoming = last_fault().text.find("migration statistics") != std::string::npos;
-  return incoming ? Job::migration : Job::none;
+  return reported_job(domain);
 }
 
 // The next start continues from a managedsave image. If somebody started the VM by `virsh create`,
@@ -216,9 +220,13 @@ int abort_job(const Conn& conn, virDomainPtr domain) {
   return code;
 }
 
-// Somebody may have started or migrated the VM since nemuri decided. Empty: the call may be made.
+// Somebody may have started, saved or migrated the VM since nemuri decided. Empty: the call may be
+// made.
 std::string why_not(virDomainPtr domain, DomainAct act) {
-  if (domain == nullptr || (act != DomainAct::destroy && !stops(act))) return {};
+  if (domain == nullptr) return {};
+  if (act == DomainAct::abort && reported_job(domain) == Job::other)
+    return "its job is no migration";  // libvirt would abort any job, for example a save
+  if (act != DomainAct::destroy && !stops(act)) return {};
   const auto seen = look(domain);
   if (!seen) return {};
   const bool whole = !is_part(seen->state) || is_restored(*seen);

@@ -314,6 +314,20 @@ class AtWork(ByHand):
         self.lab.load("vm0", IDLE)
         self.stays("vm0", {"h1": "running"})
 
+    # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.
+    def test_saved_while_a_precopy_fails(self):
+        self.run_pool({"migration": {"mode": "precopy"}})
+        self.settled()
+        self.slow_link("h1", 20)
+        self.lab.load("vm0", BUSY, 0)
+        until(lambda: "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False), 60, "it is copied")
+        saves = self.types("h1", "managedsave", "vm0")
+        time.sleep(1)  # libvirt does not show that a command waits
+        target = next(host for host, state in self.states("vm0").items() if state == "paused")
+        self.virsh(target, "destroy", "vm0")
+        self.assertEqual(saves.wait(60), 0)
+        self.virsh("h1", "start", "vm0")
+
     def test_paused_while_no_controller_is_there(self):
         self.run_pool()
         self.settled()
