@@ -187,8 +187,9 @@ constexpr auto kRows = std::to_array<Row>({
     {stopped, {"stopped", "stopped on {about}: {detail}"}},
     {broken_in_postcopy,
      {"broken_in_postcopy",
-      "the postcopy migration from {about} broke; the memory of the VM is on two hosts, so do not "
-      "touch it on either host; nemuri repairs it, which can take some minutes; {detail}"}},
+      "the migration from {about} broke during or after its switch; both hosts may have memory of "
+      "the VM, so do not touch it on either host; nemuri repairs it, which can take some minutes; "
+      "{detail}"}},
     {lost, {"lost", "no host has a complete copy of it; {detail}"}},
     {may_run_elsewhere,
      {"may_run_elsewhere",
