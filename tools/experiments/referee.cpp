@@ -61,8 +61,9 @@ void Referee::happened(std::size_t host, std::size_t vm, News news) {
 
 void Referee::note_stop(std::size_t host, std::size_t vm) {
   stopped_[vm] = loop_.now();
-  const bool ended_here = models_.world().vms()[vm].left.host == host;
-  if (ended_here && models_.migrator().migrating(vm) && !models_.hypervisor().is_heard(host))
+  const Vm& known = models_.world().vms()[vm];
+  const bool in_migration = models_.migrator().migrating(vm) || known.lost;  // or in a broken one
+  if (known.left.host == host && in_migration && !models_.hypervisor().is_heard(host))
     unheard_.insert(vm);
 }
 
