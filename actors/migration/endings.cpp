@@ -21,6 +21,7 @@ bool is_by_people(Ending how) {
 }  // namespace
 
 void Endings::heard(End end, Ending how, bool whole) {
+  if (end == End::target && how == Ending::destroyed) target_ = how;  // a look may show no reason
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }
@@ -31,14 +32,16 @@ void Endings::heard(End end, Ending how, bool whole) {
 // not connected, or ended its remains on the source. (3) A person moved it from the target to a
 // third host and ended it there. (4) A person moved it from the source to a third host that does
 // not answer yet, so it never reached the target. (5) A person ended it on the target, and only the
-// source's libvirt noticed.
+// source's libvirt noticed. (6) It was destroyed on the target after it had run there, which
+// libvirt never does.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||
       (source == DomainState::shut_off && ran_at_target_ && target == DomainState::absent);
   const bool elsewhere = source_ == Ending::migrated && target == DomainState::absent;
-  return undefined || elsewhere || target_answered_ || source_ == Ending::destroyed ||
-         target_ == Ending::migrated ||
+  const bool destroyed =
+      source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
+  return undefined || elsewhere || target_answered_ || destroyed || target_ == Ending::migrated ||
          (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
 }
 

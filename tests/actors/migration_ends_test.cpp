@@ -157,6 +157,14 @@ TEST_CASE("migration: destroyed after its switch: started anew, unless it ran at
   }
 }
 
+TEST_CASE("migration: broken, then destroyed on its target: not started anew") {
+  Life life = to_be_restarted(resumed_one());
+  life.on(Heard{kTarget, News::postcopy_failed_target});
+  life.on(Heard{kTarget, News::destroyed});
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  CHECK(life.phase() == lost);
+}
+
 TEST_CASE("migration: on neither end, and somebody ended it on another host: not started anew") {
   Life life = to_be_restarted(copying_one());
   life.elsewhere.ended_on = HostId{"h9"};
