@@ -37,6 +37,12 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
+/// Somebody ended the VM on one of the hosts, and nobody knows when.
+bool ended_unseen(const Pool& pool, const VmId& vm) {
+  return std::ranges::any_of(
+      pool.in_order(), [&](const Host* host) { return host->record.last_end(vm) == kEndedUnseen; });
+}
+
 bool leaves(const Part& part) {
   return !part.left_over && (has_switched(part.state) || (runs_here(part.state) && part.migrates));
 }
@@ -215,7 +221,9 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
 // memory of it, and only a person decides that saved memory is old.
 std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts) {
-    const auto saved = host.record.saved_memory(vm);
+    auto saved = host.record.saved_memory(vm);
+    if (&host == &starts && saved == SavedMemory::fresh && ended_unseen(pool, vm))
+      saved = SavedMemory::outdated;
     if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
     const std::string word =
         host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
