@@ -26,6 +26,7 @@ BACK = {"rename": "virsh domuuid $0 || virsh domrename other $0",
         "undefine": "[ ! -e /run/kept ] || { virsh define /run/kept && rm /run/kept; }"}
 # An answer of libvirt, a look of nemuri, and what it then does about it.
 GRACE_S = 15
+STANDS_S = 600  # longer than all attempts to repair a migration
 
 
 class Hands:
@@ -37,6 +38,8 @@ class Hands:
         self.wrong = []
         self.typed_on = {}  # guest: the host on which somebody typed last
         self.ended_at = {}  # guest: when somebody ended it last; infinite: he is doing it
+        self.tried_at = {}  # guest: when a command to end it failed last; it may have worked anyway
+        self.ran_at = dict.fromkeys(pool.guests, time.monotonic())  # or was meant not to run
         self.against = {}  # guest: since when it is not as its owner wants it
         self.over = threading.Event()
         self.thread = threading.Thread(target=self.work)
@@ -69,6 +72,8 @@ class Hands:
     def act(self):
         vm = self.random.choice(self.pool.guests)
         state = self.wanted[vm]
+        if state is None:  # its host may sleep
+            self.wake(self.random.choice(self.pool.lab.names))
         host = self.typed_on.get(vm) if state == OFF else next(
             (host for host, seen in self.pool.states()[vm].items() if seen == state), None)
         if host:
@@ -79,11 +84,13 @@ class Hands:
         before, self.wanted[vm] = self.wanted[vm], to
         self.against.pop(vm, None)
         self.typed_on[vm] = host
+        ended_at = self.ended_at.get(vm, 0)
         if to == OFF:
             self.ended_at[vm] = float("inf")
         failed = self.tried(self.do, vm, host, what)
         if to == OFF:
-            self.ended_at[vm] = time.monotonic()
+            self.ended_at[vm] = ended_at
+            (self.tried_at if failed else self.ended_at)[vm] = time.monotonic()
         say(f"  by hand: {what} {vm} on {host}{f': {failed}' if failed else ''}")
         if failed:
             self.wanted[vm] = None if before != to else to
@@ -135,6 +142,11 @@ class Hands:
             runs_on = [host for host, state in where.items() if state == RUNS]
             if self.wanted[vm] is None and where:
                 self.wanted[vm] = RUNS if runs_on else min(where.values())
+            if runs_on or self.wanted[vm] in (PAUSED, OFF):
+                self.ran_at[vm] = time.monotonic()
+            elif time.monotonic() - self.ran_at[vm] > STANDS_S:
+                self.ran_at[vm] = time.monotonic()
+                self.accuse(vm, f"{vm} has not run for {STANDS_S} s, and its owner has not stopped it")
             if len(runs_on) < 2 and (self.wanted[vm] == RUNS or not runs_on):
                 self.against.pop(vm, None)
             elif time.monotonic() - self.against.setdefault(vm, time.monotonic()) > GRACE_S:
@@ -144,11 +156,11 @@ class Hands:
         say(f"  WRONG {what}")
         self.wrong.append(what)
         self.wanted[vm] = RUNS
-        self.against.pop(vm)
+        self.against.pop(vm, None)
 
-    def ended(self, vm, since):
+    def ended(self, vm, since, surely):
         """Whether somebody has ended the guest since then. The tail may tell of it much later."""
-        return self.ended_at.get(vm, 0) > since - NOTICED_S
+        return max(self.ended_at.get(vm, 0), 0 if surely else self.tried_at.get(vm, 0)) > since - NOTICED_S
 
     def started_anew(self, vm):
         self.wanted[vm], self.ended_at[vm] = RUNS, time.monotonic()

@@ -20,7 +20,6 @@ class Operator:
         self.asked_for = collections.Counter()
         self.lost = []      # (line, the fault that explains it or None)
         self.crashed = {}   # guest: what its kernel said
-        self.hung = {}      # guest: the host on which its emulator hung
         self.targets = {}   # guest: of its last migration
         self.ran_at = {}    # guest: when the tail last told that it runs
         self.to_start = []
@@ -42,7 +41,8 @@ class Operator:
     def heed_vm(self, line):
         vm = line["name"]
         moved = "migrated by you or another program" in line["text"]
-        if line["to"] == "gone" and not moved and not self.hands.ended(vm, self.ran_at.get(vm, 0)):
+        by_hand = self.hands.ended(vm, self.ran_at.get(vm, 0), surely=line["reason"]["code"] == "lost")
+        if line["to"] == "gone" and not moved and not by_hand and vm not in self.to_start:
             self.lose(line)
         if line["to"] == "resting":  # "moving" may only mean that a new controller found its remains
             self.ran_at[vm] = seconds(line)
@@ -59,8 +59,8 @@ class Operator:
         self.type_all(first, line)
         hangs = else_lost and self.pool.hangs(line["name"])
         if hangs:
-            self.hung[line["name"]] = hangs
             self.type_all(else_lost, line)
+            self.lose(line, hangs)
 
     def type_all(self, commands, line):
         for command in commands.split("; "):
@@ -88,8 +88,8 @@ class Operator:
                     self.crashed[vm] = text
                     say(f"  CRASHED {path}:\n{text}")
 
-    def lose(self, line):
-        why = explanation(line, self.pool.lines, self.faults, self.hung.pop(line["name"], None))
+    def lose(self, line, hung_on=None):
+        why = explanation(line, self.pool.lines, self.faults, hung_on)
         self.lost.append((line, why))
         self.to_start.append(line["name"])
         say(f"  LOST ({why}) {line}")

@@ -38,6 +38,7 @@ class SoakedPool:
 
     def start_anew(self, vm):
         """On h1, and nothing of it is left elsewhere. Whether it could be done."""
+        self.lab_does("wake", "h1")
         for host in self.lab.names:
             self.lab_does("in", host, "virsh", "-q", "destroy", vm)
             self.lab_does("in", host, "virsh", "-q", "undefine", "--managed-save", vm)
