@@ -37,10 +37,11 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
-/// Somebody ended the VM on one of the hosts, and nobody knows when.
-bool ended_unseen(const Pool& pool, const VmId& vm) {
-  return std::ranges::any_of(
-      pool.in_order(), [&](const Host* host) { return host->record.last_end(vm) == kEndedUnseen; });
+// libvirt does not say when a VM ran last. So it may have run on such a host after a save.
+bool is_defined_elsewhere(const Pool& pool, const Host& here, const VmId& vm) {
+  return std::ranges::any_of(pool.in_order(), [&](const Host* host) {
+    return host != &here && host->record.is_shut_off(vm);
+  });
 }
 
 bool leaves(const Part& part) {
@@ -222,7 +223,7 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
 std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts) {
     auto saved = host.record.saved_memory(vm);
-    if (&host == &starts && saved == SavedMemory::fresh && ended_unseen(pool, vm))
+    if (&host == &starts && saved == SavedMemory::fresh && is_defined_elsewhere(pool, host, vm))
       saved = SavedMemory::outdated;
     if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
     const std::string word =

@@ -152,14 +152,14 @@ TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
   CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
 }
 
-TEST_CASE("hands: saved, and ended on another host at an unknown time: its owner decides") {
+TEST_CASE("hands: saved, and another host defines the VM, too: its owner decides") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
   world.give(memory_on_s1(ports::Ending::saved));
   world.run(100ms);
   CHECK(status(world)["shut_off"][0].contains("start"));
-  input::LookDone elsewhere = memory_on_s1(ports::Ending::destroyed);
+  input::LookDone elsewhere = memory_on_s1(ports::Ending::unknown);
   elsewhere.host = {"wh1"};
   elsewhere.look->has_memory = false;
   world.give(elsewhere);
