@@ -88,23 +88,21 @@ std::optional<std::string> Migration::why_not_again() const {
   return std::nullopt;
 }
 
-/// Somebody ended the VM, so it must not be started again.
+// Somebody ended the VM, so it must not be started again. Its part on the other host can never run
+// again, but would block a start. nemuri waits until libvirt reports that this part has failed. A
+// part that still works may belong to another migration: the host that reported the end may lie.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
-  remove_rest(turn);
+  const bool looked = source_ && target_;
+  const bool at_source = looked && has_switched(*source_) && is_gone(*target_);
+  const bool at_target = looked && is_gone(*source_) && runs_in_part(*target_);
+  if (at_source && source_ != DomainState::paused_postcopy_failed) return;
+  if (at_target && target_ != DomainState::running_postcopy_failed) return;
+  if (at_source) turn.out.effects.push_back(MigrationEffect::destroy_at_source);
+  if (at_target) turn.out.effects.push_back(MigrationEffect::destroy_at_target);
   ended_at_ = turn.now;
   move_to(ended,
           {.code = Code::ended_moving, .about = host.text, .detail = std::string{words_of(how)}},
           turn);
-}
-
-/// One part of the VM is gone. The other part can never run again, but would keep the VM from being
-/// started.
-void Migration::remove_rest(Turn& turn) {
-  if (!source_ || !target_) return;
-  if (has_switched(*source_) && is_gone(*target_))
-    turn.out.effects.push_back(MigrationEffect::destroy_at_source);
-  if (is_gone(*source_) && runs_in_part(*target_))
-    turn.out.effects.push_back(MigrationEffect::destroy_at_target);
 }
 
 void Migration::end(const Endings::Meant& meant, Turn& turn) {

@@ -176,7 +176,6 @@ class Migration {
   void lose(Turn& turn);
   std::optional<std::string> why_not_again() const;
   bool searched(Turn& turn);
-  void remove_rest(Turn& turn);
   void end(const HostId& host, ports::Ending how, Turn& turn);
   void end(const Endings::Meant& meant, Turn& turn);
   ports::DomainState state_at_target() const;

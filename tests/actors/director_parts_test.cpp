@@ -209,6 +209,8 @@ TEST_CASE(
     life.meet_all();
     life.run(1s);
     REQUIRE(life.record() != nullptr);
+    life.there[kSource] = paused_postcopy_failed;
+    life.there[kTarget] = running_postcopy_failed;
     life.there[end] = shut_off;
     life.turn({});  // the answers that still show this end's part
     life.turn({input::News{{end, kVm, news}}});

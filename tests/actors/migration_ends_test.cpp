@@ -37,6 +37,19 @@ TEST_CASE(
   CHECK(effects == std::vector{MigrationEffect::destroy_at_target});
 }
 
+// The owner may migrate the real VM between the honest host and one that nemuri cannot see.
+TEST_CASE("migration: one host reports an end, but the part on the other host works: it stays") {
+  using enum DomainState;
+  for (const auto& [liar, source, target] : {std::tuple{kSource, absent, running_postcopy},
+                                             std::tuple{kTarget, paused_postcopy, absent}}) {
+    Life life = to_be_restarted(resumed_one());
+    life.on(Heard{liar, News::shut_down});
+    for (int look = 0; look < 3; ++look)
+      CHECK(life.look(source, target).effects.empty());
+    CHECK_FALSE(life.migration.over());
+  }
+}
+
 TEST_CASE("migration: destroyed by hand while all of it was at its source: ended") {
   Life life = to_be_restarted(copying_one());
   life.on(Heard{kSource, News::destroyed});
