@@ -242,7 +242,7 @@ constexpr auto names(Ending) {
                     "crashed"sv, "saved"sv,     "migrated"sv};
 }
 
-/// Somebody or the guest ended the domain, not a migration.
+/// True if the domain was shut down, destroyed or saved, or if it crashed.
 constexpr bool is_meant(Ending how) {
   return how != Ending::unknown && how != Ending::migrated;
 }

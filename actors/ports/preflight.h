@@ -24,7 +24,7 @@ enum class TieKind {
   shared_memory,       ///< ivshmem, NVDIMM and other memory devices
   file_memory,         ///< memory backed by a file: no postcopy
   gigantic_pages,      ///< huge pages of 1 GiB or more: no postcopy
-  encrypted_memory,    ///< SEV, TDX
+  encrypted_memory,    ///< AMD SEV or Intel TDX
   cpu_not_migratable,  ///< <cpu migratable='off'>
   other_manager,       ///< software that would start the VM again at its old place
 };

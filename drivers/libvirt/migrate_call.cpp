@@ -70,7 +70,8 @@ bool stays_at_source(const Conn& conn, const actors::VmId& vm) {
   return look.ok() && runs_here(look.value().state) && look.value().job == Job::none;
 }
 
-// Checked right before the migration, because libvirt would make a paused VM run on its target.
+// Says why the VM must not migrate now: it is paused or has a job. We check this right before the
+// migration, because libvirt would resume a paused VM on the target.
 std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors::VmId& vm) {
   const auto look = look_up(conn, vm);
   if (!look.ok()) return std::nullopt;

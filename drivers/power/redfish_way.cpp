@@ -60,8 +60,8 @@ Error fault_of_a_look(Error error) {
   return error;
 }
 
-/// One conversation with a BMC. A BMC allows few sessions, so each conversation ends its own. If
-/// the BMC has no free session, Basic authentication is used.
+/// One conversation with a BMC. It logs out at its end, because a BMC allows only a few sessions.
+/// If the BMC has no free session, we use Basic authentication.
 class Talk {
  public:
   Talk(const RedfishSettings& settings, HttpClient& http, const Stop& stop)

@@ -24,7 +24,9 @@ using reactor::Result;
 
 // Takes or renews the lease. Returns {1, epoch}, or {0, holder} if another controller has it.
 // KEYS: lease, epoch, hashes of hosts. ARGV: "NAME PID", "NAME ", lifetime in ms, our epoch or 0.
-// The epoch rises, unless the lease and the epoch are still ours. Numbers are doubles in Lua, so
+// NAME identifies the controller, so a restarted controller can take over its own lease.
+// The epoch numbers the holders of the lease. It stays the same if we only renew the lease.
+// Otherwise it becomes the highest known epoch plus 1. Numbers are doubles in Lua, so
 // epochs above 10^14 are ignored. For an epoch in a host's hash the limit is 10^13, so that the
 // epoch can still rise after a host has written a false one.
 // `allow-oom`: this also works when hosts have filled Redis.

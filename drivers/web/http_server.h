@@ -38,7 +38,7 @@ struct Page {
 
 class HttpServer {
  public:
-  /// The page at a path; none: there is no such page. Runs on the loop.
+  /// Returns the page at `path`, or nullopt if there is none. Runs on the event loop.
   using Answer = std::function<std::optional<Page>(const std::string& path)>;
 
   /// `listen`: HOST:PORT. Events are at `events_path`.
