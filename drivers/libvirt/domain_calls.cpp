@@ -122,22 +122,27 @@ std::string on(std::string_view what, const VmId& vm) {
 }  // namespace
 
 Domain::Domain(const Conn& conn, const VmId& vm)
-    : domain_(virDomainLookupByUUIDString(conn.get(), vm.text().c_str())) {}
+    : Domain(virDomainLookupByUUIDString(conn.get(), vm.text().c_str())) {}
 
-Domain::~Domain() {
-  if (domain_ != nullptr) virDomainFree(domain_);
+// libvirt returns the count that the host claims, even if the array is shorter. So only the null at
+// the end of the array counts.
+std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags) {
+  virDomainPtr* array = nullptr;
+  const bool listed = virConnectListAllDomains(conn.get(), &array, flags) >= 0;
+  std::vector<Domain> out;
+  for (virDomainPtr* one = array; one != nullptr && *one != nullptr; ++one)
+    out.emplace_back(*one);
+  std::free(array);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
+  if (!listed) return std::nullopt;
+  return out;
 }
 
 Result<HostLook> list(const Conn& conn) {
-  virDomainPtr* domains = nullptr;
-  const int count = virConnectListAllDomains(conn.get(), &domains, 0);
-  if (count < 0) return unreachable("listing domains");
+  const auto domains = all_domains(conn, 0);
+  if (!domains) return unreachable("listing domains");
   HostLook out{machine_of(conn), {}};
-  for (int i = 0; i < count; ++i) {
-    if (auto one = look(domains[i])) out.domains.push_back(std::move(*one));
-    virDomainFree(domains[i]);
-  }
-  std::free(domains);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
+  for (const Domain& domain : *domains)
+    if (auto one = look(domain.get())) out.domains.push_back(std::move(*one));
   if (!alive(conn)) return unreachable("looking at all domains");
   std::ranges::sort(out.domains, {}, &DomainLook::vm);
   return out;
@@ -278,14 +283,11 @@ Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act) {
 }
 
 Result<Unit> start(const Conn& conn, const std::string& xml) {
-  const virDomainPtr domain = virDomainCreateXML(conn.get(), xml.c_str(), 0);
-  if (domain == nullptr) {
-    const Fault fault = last_fault();
-    return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown,
-                  "starting a VM from its kept definition", fault, "look whether it is there");
-  }
-  virDomainFree(domain);
-  return Unit{};
+  const Domain domain{virDomainCreateXML(conn.get(), xml.c_str(), 0)};
+  if (domain.get() != nullptr) return Unit{};
+  const Fault fault = last_fault();
+  return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown,
+                "starting a VM from its kept definition", fault, "look whether it is there");
 }
 
 // libvirt would replace a definition with the same name and UUID without a word.
@@ -293,13 +295,10 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
   const auto facts = xml::read_domain(xml);
   if (!facts || Domain{conn, facts->needs.vm}.get() != nullptr)
     return Error{Errc::refused, "the host has a VM with this UUID already"};
-  const virDomainPtr domain =
-      virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE);
-  const bool runs = domain != nullptr && virDomainCreate(domain) == 0;
+  const Domain domain{virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE)};
+  if (domain.get() != nullptr && virDomainCreate(domain.get()) == 0) return Unit{};
   const Fault fault = last_fault();
-  if (domain != nullptr && !runs) undefine(domain);
-  if (domain != nullptr) virDomainFree(domain);
-  if (runs) return Unit{};
+  if (domain.get() != nullptr) undefine(domain.get());
   return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "creating the VM", fault,
                 "check its definition and its disks");
 }

@@ -14,14 +14,16 @@ namespace drivers::libvirt {
 class Domain {
  public:
   Domain(const Conn& conn, const actors::VmId& vm);
-  ~Domain();
-  Domain(const Domain&) = delete;
-  Domain& operator=(const Domain&) = delete;
-  virDomainPtr get() const { return domain_; }  ///< null: see last_fault()
+  /// Takes over a reference from libvirt.
+  explicit Domain(virDomainPtr taken) : domain_(taken, virDomainFree) {}
+  virDomainPtr get() const { return domain_.get(); }  ///< null: see last_fault()
 
  private:
-  virDomainPtr domain_;
+  std::unique_ptr<virDomain, int (*)(virDomainPtr)> domain_;
 };
+
+/// The domains that match the flags of virConnectListAllDomains(). None: see last_fault().
+std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags);
 
 /// All domains, running or not, in the order of their ids. Errors: unreachable.
 reactor::Result<actors::ports::HostLook> list(const Conn& conn);

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
 #include <optional>
 
 #include "drivers/libvirt/domain_calls.h"
@@ -52,16 +51,12 @@ void read_memory(const Conn& conn, HostOffers& into) {
 }
 
 void read_defined(const Conn& conn, HostOffers& into) {
-  virDomainPtr* domains = nullptr;
-  const int count =
-      virConnectListAllDomains(conn.get(), &domains, VIR_CONNECT_LIST_DOMAINS_INACTIVE);
-  for (int i = 0; i < count; ++i) {
-    into.defined.push_back({id_of(domains[i]), virDomainGetName(domains[i]),
-                            virDomainIsPersistent(domains[i]) != 0,
-                            virDomainHasManagedSaveImage(domains[i], 0) == 1});
-    virDomainFree(domains[i]);
-  }
-  std::free(domains);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
+  const auto domains = all_domains(conn, VIR_CONNECT_LIST_DOMAINS_INACTIVE);
+  if (!domains) return;
+  for (const Domain& domain : *domains)
+    into.defined.push_back({id_of(domain.get()), virDomainGetName(domain.get()),
+                            virDomainIsPersistent(domain.get()) != 0,
+                            virDomainHasManagedSaveImage(domain.get(), 0) == 1});
 }
 
 HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) {

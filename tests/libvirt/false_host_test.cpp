@@ -5,6 +5,7 @@
 #include <netdb.h>
 
 #include <atomic>
+#include <thread>
 
 #include "drivers/libvirt/hypervisor.h"
 #include "tests/libvirt/world.h"
@@ -26,6 +27,75 @@ struct SlowLookups {
     lookups_hang = false;
     lookups_hang.notify_all();
   }
+};
+
+/// A libvirtd that lies to its first client. It speaks just enough of libvirt's protocol for a
+/// link.
+class FalseDaemon {
+ public:
+  using Words = std::vector<std::uint32_t>;
+  /// The calls, by their numbers in the protocol.
+  enum Call : std::uint32_t {
+    kOpen = 1,
+    kClose = 2,
+    kHasFeature = 60,
+    kAuthList = 66,
+    kListDomains = 273,
+    kListen = 316,
+    kHearClose = 360,
+    kStopHearingClose = 361,
+    kClosedEvent = 362
+  };
+
+  /// It refuses all calls that a link does not need, unless `answers` has them.
+  explicit FalseDaemon(std::map<Call, Words> answers) : answers_(std::move(answers)) {
+    answers_.insert({{kOpen, {}},
+                     {kClose, {}},
+                     {kHasFeature, {1}},
+                     {kAuthList, {0}},
+                     {kListen, {1}},
+                     {kHearClose, {}}});
+    thread_ = std::jthread{[this] { serve(accept(port_.fd(), nullptr, nullptr)); }};
+  }
+  ~FalseDaemon() { shutdown(port_.fd(), SHUT_RDWR); }
+  std::string uri() const { return port_.uri(); }
+  bool client_left() const { return client_left_; }
+
+ private:
+  static constexpr std::uint32_t kProgram = 0x20008086, kReply = 1, kEvent = 2;
+
+  void serve(int fd) {
+    std::array<std::uint32_t, 7> head{};  // length, program, version, call, type, serial, status
+    while (recv(fd, head.data(), sizeof head, MSG_WAITALL) == sizeof head) {
+      std::string body(ntohl(head[0]) - sizeof head, 0);
+      if (!body.empty()) recv(fd, body.data(), body.size(), MSG_WAITALL);
+      if (ntohl(head[1]) == kProgram) answer(fd, Call{ntohl(head[3])}, ntohl(head[5]));
+    }
+    close(fd);
+    client_left_ = true;
+  }
+
+  void answer(int fd, Call call, std::uint32_t serial) const {
+    const Words error{1, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0};
+    const bool known = answers_.contains(call);
+    say(fd, {call, kReply, serial, known ? 0U : 1U}, known ? answers_.at(call) : error);
+    if (call != kStopHearingClose || known) return;
+    std::this_thread::sleep_for(100ms);  // the client believes by now that it has stopped listening
+    say(fd, {kClosedEvent, kEvent, 0, 0}, {1});
+  }
+
+  static void say(int fd, const Words& head, const Words& body) {
+    Words all{static_cast<std::uint32_t>(4 * (3 + head.size() + body.size())), kProgram, 1};
+    all.insert(all.end(), head.begin(), head.end());
+    all.insert(all.end(), body.begin(), body.end());
+    std::ranges::transform(all, all.begin(), htonl);
+    send(fd, all.data(), 4 * all.size(), MSG_NOSIGNAL);
+  }
+
+  std::map<Call, Words> answers_;
+  tests::Mute port_;
+  std::atomic<bool> client_left_ = false;
+  std::jthread thread_;
 };
 
 }  // namespace
@@ -83,4 +153,15 @@ TEST_CASE("false host: it sends more counts of free pages than were asked for: n
   REQUIRE(answer->ok());
   REQUIRE_FALSE(answer->value().offers.huge_pages.empty());
   CHECK(answer->value().offers.huge_pages.front().free == 7);
+}
+
+TEST_CASE("false host: it counts more domains than it lists: only the list is read") {
+  tests::World world;
+  tests::Heard heard;
+  const FalseDaemon daemon{
+      {{FalseDaemon::kListDomains, {0, 100'000}}, {FalseDaemon::kStopHearingClose, {}}}};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+  hypervisor.open({"false"}, daemon.uri());
+  REQUIRE(world.until([&] { return heard.links == 1; }));
+  CHECK(heard.up.at({"false"}).empty());
 }

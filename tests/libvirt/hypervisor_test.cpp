@@ -2,10 +2,7 @@
 // sockets to real daemons, which tests/lab has.
 #include "drivers/libvirt/hypervisor.h"
 
-#include <arpa/inet.h>
 #include <doctest/doctest.h>
-#include <netinet/in.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cstdlib>
@@ -27,6 +24,7 @@ using reactor::Errc;
 using reactor::Result;
 using reactor::Unit;
 using tests::Heard;
+using tests::Mute;
 using tests::World;
 using namespace std::chrono_literals;
 
@@ -70,32 +68,6 @@ class Operator {
 
  private:
   virConnectPtr conn_;
-};
-
-/// Takes connections and never says a word, as a libvirtd that hangs.
-class Mute {
- public:
-  Mute() : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
-    sockaddr_in address{};
-    address.sin_family = AF_INET;
-    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    socklen_t size = sizeof address;
-    auto* raw = reinterpret_cast<sockaddr*>(&address);
-    REQUIRE(bind(fd_, raw, size) == 0);
-    REQUIRE(listen(fd_, 100) == 0);
-    REQUIRE(getsockname(fd_, raw, &size) == 0);
-    port_ = ntohs(address.sin_port);
-  }
-  ~Mute() { close(fd_); }
-  Mute(const Mute&) = delete;
-  Mute& operator=(const Mute&) = delete;
-  std::string uri(const std::string& transport = "tcp") const {
-    return "qemu+" + transport + "://127.0.0.1:" + std::to_string(port_) + "/system";
-  }
-
- private:
-  int fd_;
-  int port_ = 0;
 };
 
 Result<DomainLook> look_up(World& world, Hypervisor& hypervisor, const HostId& at, const VmId& vm) {

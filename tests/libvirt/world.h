@@ -1,6 +1,11 @@
 // What the tests of this driver share: a loop that runs until something is so, a listener that
-// keeps what it is told.
+// keeps what it is told, and a port that never answers.
 #pragma once
+
+#include <arpa/inet.h>
+#include <doctest/doctest.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <chrono>
@@ -55,6 +60,33 @@ class World {
  private:
   std::chrono::steady_clock::time_point last_tick_;
   bool until_ran_ = false;
+};
+
+/// Takes connections and never says a word, as a libvirtd that hangs.
+class Mute {
+ public:
+  Mute() : fd_(socket(AF_INET, SOCK_STREAM, 0)) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    auto* raw = reinterpret_cast<sockaddr*>(&address);
+    REQUIRE(bind(fd_, raw, size) == 0);
+    REQUIRE(listen(fd_, 100) == 0);
+    REQUIRE(getsockname(fd_, raw, &size) == 0);
+    port_ = ntohs(address.sin_port);
+  }
+  ~Mute() { close(fd_); }
+  Mute(const Mute&) = delete;
+  Mute& operator=(const Mute&) = delete;
+  std::string uri(const std::string& transport = "tcp") const {
+    return "qemu+" + transport + "://127.0.0.1:" + std::to_string(port_) + "/system";
+  }
+  int fd() const { return fd_; }
+
+ private:
+  int fd_;
+  int port_ = 0;
 };
 
 struct Heard final : actors::ports::HypervisorListener {
