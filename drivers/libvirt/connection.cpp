@@ -150,10 +150,11 @@ bool LinkConnection::listen_to(int event_id, virConnectDomainEventGenericCallbac
   return true;
 }
 
-LinkConnection::LinkConnection(Conn conn) : conn_(std::move(conn)) {}
+LinkConnection::LinkConnection(Conn conn, std::function<void()> cut)
+    : conn_(std::move(conn)), cut_(std::move(cut)) {}
 
 Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
-  close_ear_ = std::make_unique<Ear>(Ear{scope, hear});
+  close_ear_ = std::make_shared<Ear>(Ear{scope, hear});
   const bool hears_close =
       virConnectRegisterCloseCallback(conn_.get(), on_close, close_ear_.get(), nullptr) == 0;
   if (hears_close && listen_to(VIR_DOMAIN_EVENT_ID_LIFECYCLE, generic(on_lifecycle), scope, hear) &&
@@ -168,10 +169,17 @@ Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
 }
 
 // Each registration holds a reference to the connection. Without this, it would never close.
+// libvirt keeps the close callback if the host refuses to remove it. Then we cut the socket and
+// call again, so that libvirt notices the cut and runs the callback for the last time. The loop may
+// be running this callback just now, so the loop frees its data.
 LinkConnection::~LinkConnection() {
   for (const int id : callbacks_)
     virConnectDomainEventDeregisterAny(conn_.get(), id);
+  if (!close_ear_ || virConnectUnregisterCloseCallback(conn_.get(), on_close) == 0) return;
+  cut_();
   virConnectUnregisterCloseCallback(conn_.get(), on_close);
+  Scope& scope = close_ear_->scope;
+  scope.post([ear = std::move(close_ear_)] {});
 }
 
 }  // namespace drivers::libvirt

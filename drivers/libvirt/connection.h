@@ -83,7 +83,8 @@ struct Ear;
 /// A connection that reports events. The destructor blocks, because it must call libvirtd.
 class LinkConnection {
  public:
-  explicit LinkConnection(Conn conn);
+  /// `cut` shuts down the socket of the connection.
+  LinkConnection(Conn conn, std::function<void()> cut);
   ~LinkConnection();
   LinkConnection(const LinkConnection&) = delete;
   LinkConnection& operator=(const LinkConnection&) = delete;
@@ -97,8 +98,9 @@ class LinkConnection {
                  const Hear& hear);
 
   Conn conn_;
+  std::function<void()> cut_;
   std::vector<int> callbacks_;
-  std::unique_ptr<Ear> close_ear_;  ///< we free it, because drivers without a daemon never do
+  std::shared_ptr<Ear> close_ear_;  ///< we free it, because drivers without a daemon never do
 };
 
 }  // namespace drivers::libvirt

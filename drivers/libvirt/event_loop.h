@@ -53,7 +53,7 @@ class EventLoop {
   void catch_up();
 
   /// Shuts down the sockets of `owner`. Every call that waits for one of them then ends with an
-  /// error at once, in any thread.
+  /// error at once. Any thread may call this.
   void cut(Owner owner);
   /// Does the same, but only while `owner` is still connecting.
   void cut_if_connecting(Owner owner);

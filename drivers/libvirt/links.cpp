@@ -130,7 +130,8 @@ Links::Looks Links::connect_and_look(const std::string& uri, Owner attempt, cons
   if (known) return list(known->conn());
   auto opened = libvirt::connect(uri, attempt);
   if (!opened.ok()) return opened.error();
-  const auto connection = std::make_shared<LinkConnection>(opened.value());
+  const auto connection = std::make_shared<LinkConnection>(
+      opened.value(), [&events = events_, attempt] { events.cut(attempt); });
   const auto listening = connection->listen(scope_, hear);
   if (!listening.ok()) return listening.error();
   {

@@ -165,3 +165,14 @@ TEST_CASE("false host: it counts more domains than it lists: only the list is re
   REQUIRE(world.until([&] { return heard.links == 1; }));
   CHECK(heard.up.at({"false"}).empty());
 }
+
+TEST_CASE("false host: it refuses to remove the close callback, then triggers it: it is cut off") {
+  tests::World world;
+  tests::Heard heard;
+  const FalseDaemon daemon{{}};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+  hypervisor.open({"false"}, daemon.uri());
+  REQUIRE(world.until([&] { return daemon.client_left(); }));
+  hypervisor.open({"honest"}, "test:///default");
+  CHECK(world.until([&] { return heard.up.contains({"honest"}); }));
+}
