@@ -211,7 +211,16 @@ void Migration::take(const Looked& event, Turn& turn) {
   endings_.looked(event, was_complete(event.end));
   const bool rests = event.end == End::source && !event.job && phase_ != clearing;
   if (rests && event.state == DomainState::paused) owner_paused_ = true;  // the event was missed
+  if (event.end == End::source && leaves_anew(event)) return taken(plan_.source, turn);
   if (source_ && target_) judge(turn);
+}
+
+// Our migration has ended if the complete VM rests on its source. A later migration from there is
+// somebody else's, even if our target has not answered since, or lies.
+bool Migration::leaves_anew(const Looked& source) {
+  if (!source.state) return false;
+  rested_ = rested_ || (call_ended_ && runs_here(*source.state) && !source.job);
+  return rested_ && (has_switched(*source.state) || (runs_here(*source.state) && source.job));
 }
 
 void Migration::take(const Counted& event, Turn& turn) {

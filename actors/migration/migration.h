@@ -121,7 +121,7 @@ class Migration {
                                                                           self.there_once_);
     archive("target_job", self.target_job_);
     archive("has_all", self.has_all_)("source_gone", self.source_gone_);
-    archive("left", self.left_);
+    archive("left", self.left_)("rested", self.rested_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
     archive("aborted", self.aborted_)("endings", self.endings_);
     archive("taken_to", self.taken_to_)("nowhere_else", self.nowhere_else_);
@@ -165,6 +165,7 @@ class Migration {
   void resume(Turn& turn);
   void look_anew(reactor::Instant now);
   void note_start(End end);
+  bool leaves_anew(const Looked& source);
   void note_run(const Looked& event);
   void taken(const HostId& host, Turn& turn);
   void part(ports::DomainState target, Turn& turn);
@@ -219,6 +220,7 @@ class Migration {
   bool source_gone_ = false;                  ///< the source has removed its copy
   bool left_ = false;                         ///< the VM has switched, as far as we know
   bool call_ended_ = false;                   ///< also true if we made no call
+  bool rested_ = false;                       ///< the VM rested on its source after the call
   bool aborted_ = false;                      ///< we stopped it
   std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again
   Endings endings_;

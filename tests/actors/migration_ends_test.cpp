@@ -50,6 +50,19 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
   }
 }
 
+TEST_CASE("migration: the VM rests on its source, then its owner migrates it: nemuri lets go") {
+  using enum DomainState;
+  for (const DomainState leaving : {running, paused_postcopy}) {
+    Life life = copying_one();
+    life.on(CallEnded{kBroken});
+    life.on(Looked{kSource, running_canceled});
+    life.on(Looked{kTarget, std::nullopt});
+    life.on(Looked{kTarget, running_postcopy_failed});
+    CHECK(life.on(Looked{kSource, leaving, true}).effects.empty());
+    CHECK(life.migration.taken_to() == plan().source);
+  }
+}
+
 TEST_CASE("migration: destroyed by hand while all of it was at its source: ended") {
   Life life = to_be_restarted(copying_one());
   life.on(Heard{kSource, News::destroyed});
