@@ -29,7 +29,7 @@ struct SlowLookups {
   }
 };
 
-/// A libvirtd that lies to its first client. It speaks just enough of libvirt's protocol for a
+/// A libvirtd that lies to one client at a time. It speaks just enough of libvirt's protocol for a
 /// link.
 class FalseDaemon {
  public:
@@ -55,10 +55,14 @@ class FalseDaemon {
                      {kAuthList, {0}},
                      {kListen, {1}},
                      {kHearClose, {}}});
-    thread_ = std::jthread{[this] { serve(accept(port_.fd(), nullptr, nullptr)); }};
+    thread_ = std::jthread{[this] {
+      for (int fd = -1; (fd = accept(port_.fd(), nullptr, nullptr)) >= 0;)
+        serve(fd);
+    }};
   }
   ~FalseDaemon() { shutdown(port_.fd(), SHUT_RDWR); }
   std::string uri() const { return port_.uri(); }
+  /// A client has left after the false event.
   bool client_left() const { return client_left_; }
 
  private:
@@ -72,16 +76,17 @@ class FalseDaemon {
       if (ntohl(head[1]) == kProgram) answer(fd, Call{ntohl(head[3])}, ntohl(head[5]));
     }
     close(fd);
-    client_left_ = true;
+    client_left_ = sent_event_;
   }
 
-  void answer(int fd, Call call, std::uint32_t serial) const {
+  void answer(int fd, Call call, std::uint32_t serial) {
     const Words error{1, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0};
     const bool known = answers_.contains(call);
     say(fd, {call, kReply, serial, known ? 0U : 1U}, known ? answers_.at(call) : error);
     if (call != kStopHearingClose || known) return;
     std::this_thread::sleep_for(100ms);  // the client believes by now that it has stopped listening
     say(fd, {kClosedEvent, kEvent, 0, 0}, {1});
+    sent_event_ = true;
   }
 
   static void say(int fd, const Words& head, const Words& body) {
@@ -94,6 +99,7 @@ class FalseDaemon {
 
   std::map<Call, Words> answers_;
   tests::Mute port_;
+  bool sent_event_ = false;
   std::atomic<bool> client_left_ = false;
   std::jthread thread_;
 };
