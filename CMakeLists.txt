@@ -58,9 +58,10 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(OPENIPMI REQUIRED IMPORTED_TARGET OpenIPMI)
 
 # Files of a library are compiled together, eight at a time: this halves the build time. These files
-# are compiled alone, because their names clash with others, or because two libraries contain them.
+# are compiled alone, because their names clash with others, because two libraries contain them, or
+# because they take long.
 set_source_files_properties(
-  drivers/agent/power_keeper.cpp
+  drivers/agent/power_keeper.cpp actors/controller/journal.cpp actors/director/state.cpp
   actors/host/admission_desk.cpp actors/host/host_actor.cpp actors/migration/lost_vm.cpp
   actors/migration/migration.cpp actors/migration/phase.cpp actors/vm/vm_actor.cpp drivers/agent/incoming.cpp
   drivers/redis/connection.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -86,7 +87,8 @@ function(compile_quickly target)
   if(target IN_LIST HOT AND NOT SANITIZE)
     set(level O2)
   endif()
-  target_compile_options(${target} PRIVATE -${level} -fpch-preprocess)
+  # g++ collects its garbage only after 1 GB. This saves a tenth of its time.
+  target_compile_options(${target} PRIVATE -${level} -fpch-preprocess --param=ggc-min-heapsize=1000000)
   target_precompile_headers(${target} REUSE_FROM headers_${level})
 endfunction()
 
