@@ -379,12 +379,13 @@ void Migrations::take(const input::Searched& event) {
     if (answer.look && host && is_left_over(*host, *answer.look)) continue;
     if (answer.look && !is_gone(answer.look->state) && !found.found_on)
       found.found_on = answer.host;
-    if (!answer.look || !is_meant(answer.look->ending)) continue;
+    const auto ending = answer.look ? likely_ending(*answer.look) : ports::Ending::unknown;
+    if (!is_meant(ending)) continue;
     if (host && host->record.last_end(answer.look->vm) == kOldDefinition) {
-      found.old_end = found.old_end || answer.look->ending != ports::Ending::crashed;
+      found.old_end = found.old_end || ending != ports::Ending::crashed;
     } else {
       found.ended_on = answer.host;
-      found.ending = answer.look->ending;
+      found.ending = ending;
     }
   }
   tell(event.migration, found);

@@ -18,13 +18,13 @@ constexpr std::int64_t kReliablePct = 90;
 constexpr std::array kSteps{Duration{15'000}, Duration{30'000}, Duration{60'000},
                             Duration{120'000}};
 
-// A restart of libvirtd loses how a VM ended, but not its managedsave image. If an image exists and
-// the VM did not end by a save, somebody ran the VM without the image. So the image is outdated.
+// A managedsave image is fresh only while libvirt says that the VM ended by a save. Otherwise
+// somebody may have run the VM without the image, even if libvirtd has only forgotten the reason.
 std::optional<SavedMemory> mark_after(std::optional<SavedMemory> known, Ending ending,
                                       std::optional<bool> has_memory) {
   using enum SavedMemory;
-  if (ending != Ending::saved && ending != Ending::unknown)
-    return has_memory == true ? std::optional{outdated} : std::nullopt;
+  if (ending != Ending::saved && has_memory == true) return outdated;
+  if (ending != Ending::saved && ending != Ending::unknown) return std::nullopt;
   if (known == outdated || known == old_file)
     return has_memory ? std::optional{*has_memory ? outdated : old_file} : known;
   if (ending == Ending::saved) return has_memory == false ? in_file : fresh;
@@ -66,10 +66,10 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   if (domain.state != ports::DomainState::shut_off) return forget(domain.vm);
   if (!shut_off_) shut_off_.emplace();
   (*shut_off_)[domain.vm] = domain.name;
-  const bool saved = domain.ending == Ending::saved;
+  const Ending ending = likely_ending(domain);
   const std::int64_t last = last_end(domain.vm);
-  if (is_meant(domain.ending) && last < kSavedUnseen && last != kOldDefinition)
-    ended(domain.vm, saved ? kSavedUnseen : kEndedUnseen);
+  if (is_meant(ending) && last < kSavedUnseen && last != kOldDefinition)
+    ended(domain.vm, ending == Ending::saved ? kSavedUnseen : kEndedUnseen);
   note_memory(domain.vm, domain.ending, domain.has_memory);
 }
 

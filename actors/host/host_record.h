@@ -24,7 +24,7 @@ constexpr std::int64_t kOldDefinition = -2;
 enum class SavedMemory {
   fresh,     ///< libvirt keeps it, and the next start continues from it
   in_file,   ///< somebody saved the VM to a file, so a start would lose this memory
-  outdated,  ///< libvirt keeps it and would load it, but the VM ran again since then
+  outdated,  ///< libvirt keeps it and would load it, but the VM may have run since then
   old_file,  ///< as in_file, but the VM ran again since then: a start loses nothing
 };
 constexpr auto names(SavedMemory) {

@@ -291,6 +291,12 @@ struct DomainLook {
   }
 };
 
+/// libvirtd forgets how a VM ended when it restarts. If it has saved memory of the VM, somebody may
+/// have saved it. This is no proof that the memory is fresh.
+inline Ending likely_ending(const DomainLook& look) {
+  return look.ending == Ending::unknown && look.has_memory == true ? Ending::saved : look.ending;
+}
+
 /// If a paused VM is saved and then restored, libvirt reports it as migrating. This detects that
 /// case.
 constexpr bool is_restored(const DomainLook& look) {

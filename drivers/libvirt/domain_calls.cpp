@@ -20,7 +20,6 @@ using actors::VmId;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::DomainState;
-using actors::ports::Ending;
 using actors::ports::HostLook;
 using actors::ports::Job;
 using reactor::Errc;
@@ -70,16 +69,6 @@ Job job_of(virDomainPtr domain) {
   return reported_job(domain);
 }
 
-// The next start continues from a managedsave image. If somebody started the VM by `virsh create`,
-// the image stayed, and is now old. libvirtd forgets the reason when it restarts, and keeps the
-// image if a start fails.
-void add_ending(virDomainPtr domain, int reason, DomainLook& out) {
-  out.has_memory = virDomainHasManagedSaveImage(domain, 0) == 1;
-  const bool forgotten =
-      reason == VIR_DOMAIN_SHUTOFF_UNKNOWN || reason == VIR_DOMAIN_SHUTOFF_FAILED;
-  out.ending = *out.has_memory && forgotten ? Ending::saved : to_ending(reason);
-}
-
 // None: the domain or the connection is gone.
 std::optional<DomainLook> look(virDomainPtr domain) {
   int state = 0;
@@ -94,7 +83,8 @@ std::optional<DomainLook> look(virDomainPtr domain) {
   out.vcpus = info.nrVirtCpu;
   out.max_memory = {to_figure(info.maxMem)};
   if (out.state == DomainState::shut_off) {
-    add_ending(domain, reason, out);
+    out.ending = to_ending(reason);
+    out.has_memory = virDomainHasManagedSaveImage(domain, 0) == 1;
   } else {
     const unsigned id = virDomainGetID(domain);
     out.run = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // it has just ended

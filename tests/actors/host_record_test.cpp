@@ -95,9 +95,15 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
   record.listed({off(Ending::saved)});
   CHECK(record.saved_memory(vm) == SavedMemory::fresh);
 
-  SUBCASE("libvirtd restarts, and keeps the memory itself") {
-    record.listed({off(Ending::saved)});
-    CHECK(record.saved_memory(vm) == SavedMemory::fresh);
+  SUBCASE("libvirtd restarts, and no longer knows whether the VM ran after the save") {
+    auto forgotten = off(Ending::unknown);
+    forgotten.has_memory = true;
+    HostRecord first;
+    for (HostRecord* each : {&record, &first}) {
+      each->listed({forgotten});
+      CHECK(each->saved_memory(vm) == SavedMemory::outdated);
+      CHECK(each->last_end(vm) == kSavedUnseen);
+    }
   }
   SUBCASE("libvirtd restarts, and has forgotten that somebody saved it to a file") {
     record.listed({off(Ending::unknown)});
@@ -123,7 +129,7 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     record.looked(again);
     for (const HostRecord& each : {record, seen})
       CHECK(each.saved_memory(vm) == SavedMemory::outdated);
-    record.listed({off(Ending::saved)});  // libvirtd has restarted
+    record.listed({off(Ending::unknown)});  // libvirtd has restarted
     CHECK(record.saved_memory(vm) == SavedMemory::outdated);
   }
   SUBCASE("it was saved to a file, which is too old once it ran elsewhere") {

@@ -236,14 +236,22 @@ class Ends(ByHand):
     def test_saved_then_started_without_its_memory(self):
         self.is_started_without_its_memory("h1")
 
-    def is_started_without_its_memory(self, host):
+    def test_saved_then_started_without_its_memory_and_libvirtd_forgets_it(self):
+        self.is_started_without_its_memory("h1", unseen=True)
+
+    def is_started_without_its_memory(self, host, unseen=False):
         self.run_pool({"power": {"never_sleep": ["h2"]}})
         until(lambda: (self.seen() or {}).get("state") == "resting", 60, "vm0 rests")
         self.virsh("h1", "managedsave", "vm0")
         self.virsh(host, "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "resting"), 30, f"status shows it on {host}")
+        if unseen:
+            self.controller.send(signal.SIGSTOP)
         self.virsh(host, "destroy", "vm0")
-        until(lambda: self.seen()["state"] == "shut_off", 30, "status shows that it is off")
+        if unseen:
+            self.lab("restart-libvirtd", host)
+            self.controller.send(signal.SIGCONT)
+        until(lambda: "may be old" in (self.seen() or {}).get("why_not", ""), 60, "status warns of the saved memory")
         self.refuses("saved memory of it that may be old", "start", "vm0")
 
     # libvirt restores it paused, as if it was in a migration.
