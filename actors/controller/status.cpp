@@ -181,7 +181,7 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
     out["why_not"] = "its host is in maintenance; `nemuri maintenance --end " +
                      host.plan.name.text + "` ends that";
   else if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
-    out["why_not"] = "libvirt still starts it";
+    out["why_not"] = "libvirt has not answered the order to start it, and may still start it";
   else if (host.refused)
     out["why_not"] = "the name of its host leads to the wrong machine; see nemuri tail";
   else if (!host.linked && host.actor.state() == HostState::silent)

@@ -97,7 +97,7 @@ class Operator(PoolTest):
         self.lab("wake", "h2")
         self.virsh("h2", "define", file)  # another VM with the same name, and perhaps the same disks
         until(lambda: self.controller.status()["shut_off"], 10, "nemuri sees it")
-        self.assertIn("a VM 'vm0' is on h1 already", self.nemuri("start", "vm0", code=1))
+        self.assertIn("a VM 'vm0' runs or migrates on h1", self.nemuri("start", "vm0", code=1))
         self.virsh("h2", "undefine", "vm0")
         self.replay()
 

@@ -204,8 +204,9 @@ Requests::Answer Requests::start(const Request& request) {
   const auto vm = std::ranges::find_if(status["shut_off"], is_named);
   if (const auto other = std::ranges::find_if(status["vms"], is_named);
       other != status["vms"].end())
-    return Error{Errc::refused, "a VM '" + name + "' is on " + other->value("host", "") +
-                                    " already; see nemuri explain " + actors::shell_word(name)};
+    return Error{Errc::refused, "a VM '" + name + "' runs or migrates on " +
+                                    other->value("host", "") + "; see nemuri explain " +
+                                    actors::shell_word(name)};
   if (vm == status["shut_off"].end())
     return Error{Errc::refused, "no VM '" + name + "' is shut off; see nemuri status"};
   if (std::ranges::count_if(status["shut_off"], is_named) > 1)
