@@ -30,8 +30,8 @@ bool Migration::searched(Turn& turn) {
 }
 
 void Migration::take(const Searched& event, Turn& turn) {
-  nowhere_else_ = !event.found_on && !event.silent;
-  may_be_meant_ = may_be_meant_ || event.old_end;
+  nowhere_else_ = !event.found_on && !event.ended_on && !event.silent;
+  may_be_meant_ = may_be_meant_ || event.old_end || event.ended_on;
   if (event.found_on) return taken(*event.found_on, turn);
   if (event.ended_on) return end(*event.ended_on, event.ending, turn);
   if (!event.silent) return source_ && target_ ? judge(turn) : doubt(turn.now);

@@ -201,6 +201,19 @@ TEST_CASE("migration: on neither end, and somebody ended it on another host: not
   CHECK(life.migration.reason().about == "h9");
 }
 
+TEST_CASE(
+    "migration: ended on another host, and the part on the source has not failed yet: waits") {
+  Life life = to_be_restarted(switched_one());
+  life.elsewhere.ended_on = HostId{"h9"};
+  life.elsewhere.ending = ports::Ending::shut_down;
+  life.on(CallEnded{kBroken});
+  for (int i = 0; i < 2; ++i)
+    look_twice(life, DomainState::paused_postcopy, DomainState::absent);
+  CHECK(life.phase() == switched);
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  CHECK(life.phase() == ended);
+}
+
 // Looks are all that is known of what happened while nobody listened.
 TEST_CASE("migration: ended at its target, and no news of it was heard: not started anew") {
   using ports::Ending;
