@@ -215,12 +215,13 @@ void Migration::take(const Looked& event, Turn& turn) {
   if (source_ && target_) judge(turn);
 }
 
-// Our migration has ended if the complete VM rests on its source. A later migration from there is
-// somebody else's, even if our target has not answered since, or lies.
+// Our migration has ended if the complete VM rests on its source. A later postcopy from there is
+// somebody else's, even if our target has not answered since, or lies. One look may miss the job,
+// so two in a row must show the rest.
 bool Migration::leaves_anew(const Looked& source) {
   if (!source.state) return false;
-  rested_ = rested_ || (call_ended_ && runs_here(*source.state) && !source.job);
-  return rested_ && (has_switched(*source.state) || (runs_here(*source.state) && source.job));
+  if (rests_ < 2) rests_ = call_ended_ && runs_here(*source.state) && !source.job ? rests_ + 1 : 0;
+  return rests_ == 2 && has_switched(*source.state);
 }
 
 void Migration::take(const Counted& event, Turn& turn) {

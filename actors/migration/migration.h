@@ -121,7 +121,7 @@ class Migration {
                                                                           self.there_once_);
     archive("target_job", self.target_job_);
     archive("has_all", self.has_all_)("source_gone", self.source_gone_);
-    archive("left", self.left_)("rested", self.rested_);
+    archive("left", self.left_)("rests", self.rests_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
     archive("aborted", self.aborted_)("endings", self.endings_);
     archive("taken_to", self.taken_to_)("nowhere_else", self.nowhere_else_);
@@ -220,9 +220,9 @@ class Migration {
   bool source_gone_ = false;                  ///< the source has removed its copy
   bool left_ = false;                         ///< the VM has switched, as far as we know
   bool call_ended_ = false;                   ///< also true if we made no call
-  bool rested_ = false;                       ///< the VM rested on its source after the call
   bool aborted_ = false;                      ///< we stopped it
   std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again
+  std::int64_t rests_ = 0;  ///< looks in a row at which the VM rested on its source, up to two
   Endings endings_;
   std::optional<HostId> taken_to_;
   bool nowhere_else_ = false;  ///< no other host had the VM at the last search

@@ -52,14 +52,17 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
 
 TEST_CASE("migration: the VM rests on its source, then its owner migrates it: nemuri lets go") {
   using enum DomainState;
-  for (const DomainState leaving : {running, paused_postcopy}) {
+  for (const int rests : {1, 2}) {
     Life life = copying_one();
     life.on(CallEnded{kBroken});
-    life.on(Looked{kSource, running_canceled});
-    life.on(Looked{kTarget, std::nullopt});
-    life.on(Looked{kTarget, running_postcopy_failed});
-    CHECK(life.on(Looked{kSource, leaving, true}).effects.empty());
-    CHECK(life.migration.taken_to() == plan().source);
+    for (int i = 0; i < rests; ++i) {
+      life.on(Looked{kSource, running_canceled});
+      life.on(Looked{kTarget, std::nullopt});
+    }
+    life.on(Looked{kSource, running_canceled, true});
+    life.on(Looked{kSource, paused_postcopy, true});
+    CHECK(life.migration.over() == (rests == 2));
+    CHECK(life.migration.taken_to().has_value() == (rests == 2));
   }
 }
 
