@@ -33,15 +33,8 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
 // nobody can remove it from a host that is broken.
 bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there) {
   using enum SavedMemory;
-  if (starts_there) return saved == outdated || saved == in_file;
+  if (starts_there) return saved != old_file;
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
-}
-
-// libvirt does not say when a VM ran last. So it may have run on such a host after a save.
-bool is_defined_elsewhere(const Pool& pool, const Host& here, const VmId& vm) {
-  return std::ranges::any_of(pool.in_order(), [&](const Host* host) {
-    return host != &here && host->record.is_shut_off(vm);
-  });
 }
 
 bool leaves(const Part& part) {
@@ -218,13 +211,11 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
          (comes || host.linked);
 }
 
-// nemuri may have missed a run or a save. So it never boots a VM while another host has saved
-// memory of it, and only a person decides that saved memory is old.
+// nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
+// while a host has saved memory of it. Only a person can know whether that memory is old.
 std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
   for (const auto& [id, host] : pool.hosts) {
-    auto saved = host.record.saved_memory(vm);
-    if (&host == &starts && saved == SavedMemory::fresh && is_defined_elsewhere(pool, host, vm))
-      saved = SavedMemory::outdated;
+    const auto saved = host.record.saved_memory(vm);
     if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
     const std::string word =
         host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();

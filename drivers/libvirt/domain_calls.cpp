@@ -186,6 +186,12 @@ int undefine(virDomainPtr domain) {
   return before_8_9 ? virDomainUndefineFlags(domain, kNvram) : -1;
 }
 
+// A VM that migrates away leaves its managedsave image behind. If it comes back, libvirt does not
+// report this old image, but a normal start would load it. This start deletes it.
+int boot(virDomainPtr domain) {
+  return virDomainCreateWithFlags(domain, VIR_DOMAIN_START_FORCE_BOOT);
+}
+
 bool is_paused(virDomainPtr domain, int* reason) {
   int state = 0;
   return virDomainGetState(domain, &state, reason, 0) == 0 && state == VIR_DOMAIN_PAUSED;
@@ -221,6 +227,8 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   if (domain == nullptr) return {};
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
+  if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
+    return "libvirt may have saved memory of the VM";
   if (act != DomainAct::destroy && !stops(act)) return {};
   const auto seen = look(domain);
   if (!seen) return {};
@@ -237,7 +245,7 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
 int call(const Conn& conn, virDomainPtr domain, DomainAct act) {
   switch (act) {
     case DomainAct::suspend: return virDomainSuspend(domain);
-    case DomainAct::start: return virDomainCreate(domain);
+    case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:
     case DomainAct::destroy: return virDomainDestroy(domain);
@@ -286,7 +294,7 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
   if (!facts || Domain{conn, facts->needs.vm}.get() != nullptr)
     return Error{Errc::refused, "the host has a VM with this UUID already"};
   const Domain domain{virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE)};
-  if (domain.get() != nullptr && virDomainCreate(domain.get()) == 0) return Unit{};
+  if (domain.get() != nullptr && boot(domain.get()) == 0) return Unit{};
   const Fault fault = last_fault();
   if (domain.get() != nullptr) undefine(domain.get());
   return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "creating the VM", fault,

@@ -70,14 +70,16 @@ bool stays_at_source(const Conn& conn, const actors::VmId& vm) {
   return look.ok() && runs_here(look.value().state) && look.value().job == Job::none;
 }
 
-// Says why the VM must not migrate now: it is paused or has a job. We check this right before the
-// migration, because libvirt would resume a paused VM on the target.
+// Says why the VM must not migrate now, for example that it is paused. We check this right before
+// the migration, because libvirt would resume a paused VM on the target.
 std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors::VmId& vm) {
   const auto look = look_up(conn, vm);
   if (!look.ok()) return std::nullopt;
   if (look.value().state == DomainState::paused) return "it is paused";
   if (look.value().job == Job::migration) return "you or another program migrates it";
   if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
+  if (virDomainHasManagedSaveImage(Domain{conn, vm}.get(), 0) == 1)
+    return "it has old saved memory, which would stay behind; type `virsh managedsave-remove`";
   return std::nullopt;
 }
 

@@ -152,17 +152,11 @@ TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
   CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
 }
 
-TEST_CASE("hands: saved, and another host defines the VM, too: its owner decides") {
+TEST_CASE("hands: a VM has saved memory: only its owner knows whether it is old") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
   world.give(memory_on_s1(ports::Ending::saved));
-  world.run(100ms);
-  CHECK(status(world)["shut_off"][0].contains("start"));
-  input::LookDone elsewhere = memory_on_s1(ports::Ending::unknown);
-  elsewhere.host = {"wh1"};
-  elsewhere.look->has_memory = false;
-  world.give(elsewhere);
   world.run(100ms);
   CHECK_FALSE(status(world)["shut_off"][0].contains("start"));
 }

@@ -215,7 +215,8 @@ class Ends(ByHand):
         finally:
             self.lab("start-libvirtd", "h1")
         until(lambda: self.states("vm0").get("h1", "shut off") == "shut off", 90, "the source has no part of it")
-        until(lambda: self.seen().get("start"), 60, "status says how to start it")
+        until(lambda: self.seen().get("start") or "virsh start" in self.seen().get("why_not", ""), 60,
+              "status says how to start it")
         return target
 
     def test_halted_by_a_snapshot_on_its_target(self):
@@ -227,8 +228,8 @@ class Ends(ByHand):
     def test_saved_on_its_target(self):
         target = self.ends_on_its_target("managedsave", "vm0")
         self.assertEqual(self.seen()["host"], target)
-        run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
-        self.assertIn("no", self.virsh(target, "dominfo", "vm0").split("Managed save:")[1].split()[0])
+        self.refuses(f"type `virsh start vm0` on {target}", "start", "vm0")
+        self.virsh(target, "start", "vm0")
 
     def test_saved_then_started_elsewhere(self):
         self.is_started_without_its_memory("h2")
@@ -236,21 +237,27 @@ class Ends(ByHand):
     def test_saved_then_started_without_its_memory(self):
         self.is_started_without_its_memory("h1")
 
-    def test_saved_then_started_without_its_memory_and_libvirtd_forgets_it(self):
-        self.is_started_without_its_memory("h1", unseen=True)
+    # libvirt forgets the image when the VM leaves, but would load it if the VM came back.
+    def test_runs_beside_old_saved_memory(self):
+        self.run_pool({"power": {"never_sleep": ["h2"]}})
+        self.virsh("h1", "managedsave", "vm0")
+        self.virsh("h1", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        until(lambda: (self.seen() or {}).get("state") == "resting", 60, "vm0 rests")
+        self.refuses("old saved memory", "migrate", "vm0", "h2")
+        self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
+        self.virsh("h2", "destroy", "vm0")
+        self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        until(lambda: (self.seen() or {}).get("start"), 60, "status says how to start it")
+        run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
+        self.assertIn("booted", self.virsh("h1", "domstate", "--reason", "vm0"))
 
-    def is_started_without_its_memory(self, host, unseen=False):
+    def is_started_without_its_memory(self, host):
         self.run_pool({"power": {"never_sleep": ["h2"]}})
         until(lambda: (self.seen() or {}).get("state") == "resting", 60, "vm0 rests")
         self.virsh("h1", "managedsave", "vm0")
         self.virsh(host, "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "resting"), 30, f"status shows it on {host}")
-        if unseen:
-            self.controller.send(signal.SIGSTOP)
         self.virsh(host, "destroy", "vm0")
-        if unseen:
-            self.lab("restart-libvirtd", host)
-            self.controller.send(signal.SIGCONT)
         until(lambda: "may be old" in (self.seen() or {}).get("why_not", ""), 60, "status warns of the saved memory")
         self.refuses("saved memory of it that may be old", "start", "vm0")
 
@@ -261,7 +268,7 @@ class Ends(ByHand):
         self.virsh("h1", "suspend", "vm0")
         self.virsh("h1", "managedsave", "vm0")
         until(lambda: self.seen()["state"] == "shut_off", 30, "status shows that it is saved")
-        run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
+        self.virsh("h1", "start", "vm0")
         self.stays("vm0", {"h1": "paused"})
         self.no_harm_is_said()
         self.assertEqual(self.seen()["state"], "unmanaged")
