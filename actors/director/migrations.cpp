@@ -94,11 +94,23 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
+/// True if a third host receives the VM by a postcopy that works. The source may be sending to that
+/// host, and our target may lie.
+bool goes_elsewhere(const Pool& pool, const MigrationPlan& plan) {
+  const auto works = [](ports::DomainState state) {
+    return state == ports::DomainState::running_postcopy;
+  };
+  return std::ranges::any_of(hosts_where(pool, plan.vm, +works), [&](const HostId& host) {
+    return host != plan.source && host != plan.target;
+  });
+}
+
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
   using enum MigrationEffect;
   if (pool.settings.dry_run) return only_looks(effect);
   if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
   if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
+  if (effect == pause_source && goes_elsewhere(pool, plan)) return false;
   return plan.ours || heals(effect);
 }
 

@@ -220,6 +220,17 @@ TEST_CASE(
   }
 }
 
+TEST_CASE("director: our target reports a break, but a third host receives the VM: not stopped") {
+  for (const DomainState third : {absent, running_postcopy}) {
+    Life life;
+    life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy_failed}, {kOther, third}};
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(pool().migration.doubt_limit + 30s);
+    CHECK((life.paused > 0) == (third == absent));
+  }
+}
+
 TEST_CASE("director: our source lies that it has all of the VM, and ends: nothing is destroyed") {
   Life life;
   life.there = {

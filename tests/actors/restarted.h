@@ -109,7 +109,7 @@ class Life {
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::map<AlertKind, int> alerts;
-  int reads = 0, drops = 0, destroyed = 0, starts = 0;
+  int reads = 0, drops = 0, destroyed = 0, paused = 0, starts = 0;
 
  private:
   template <class T>
@@ -121,6 +121,7 @@ class Life {
     answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
   }
   void carry(const effect::Act& effect) {
+    if (effect.act == ports::DomainAct::pause_postcopy) ++paused;
     if (effect.act != ports::DomainAct::destroy) return;
     ++destroyed;
     there.erase(effect.host);
