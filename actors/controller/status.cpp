@@ -186,14 +186,14 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
     out["why_not"] = "the name of its host leads to the wrong machine; see nemuri tail";
   else if (!host.linked && host.actor.state() == HostState::silent)
     out["why_not"] = "its host does not answer";
-  else if (defined.perhaps)
-    out["why_not"] = "it is also defined on " + defined.perhaps->plan.name.text +
-                     ", and nemuri does not know where it ran last; on the right host, type " +
-                     "`virsh start " + vm_word(name, vm) + "`";
   else if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
     out["why_not"] = why_not_start(pool, vm, *other);
   else if (const std::string memory = why_not_without_memory(pool, host, vm); !memory.empty())
     out["why_not"] = memory;
+  else if (defined.perhaps)
+    out["why_not"] = "it is also defined on " + defined.perhaps->plan.name.text +
+                     ", and nemuri does not know where it ran last; on the right host, type " +
+                     "`virsh start " + vm_word(name, vm) + "`";
   else
     out["start"] = "nemuri start " + (defined.named ? vm_word(name, vm) : vm.text());
   return out;
