@@ -206,8 +206,9 @@ class Ends(ByHand):
         """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
         self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"}})
         self.settled()
+        mark = self.tail.mark()  # a guest that has just booted may have migrated already
         self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="resumed")
+        self.wait(actor="migration", name="vm0", to="resumed", after=mark)
         target = next(host for host in self.states("vm0") if host != "h1")
         self.lab("kill-libvirtd", "h1")
         try:
@@ -239,11 +240,13 @@ class Ends(ByHand):
 
     # libvirt forgets the image when the VM leaves, but would load it if the VM came back.
     def test_runs_beside_old_saved_memory(self):
-        self.run_pool({"power": {"never_sleep": ["h2"]}})
+        self.addCleanup(self.virsh, "h1", "managedsave-remove", "vm0", check=False)
         self.virsh("h1", "managedsave", "vm0")
         self.virsh("h1", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        until(lambda: (self.seen() or {}).get("state") == "resting", 60, "vm0 rests")
-        self.refuses("old saved memory", "migrate", "vm0", "h2")
+        until(lambda: self.answers("vm0"), 120, "vm0 has booted")
+        self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
+        self.lab.load("vm0", BUSY)
+        self.wait(actor="migration", name="vm0", to="stayed", text="old saved memory")
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
         self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
