@@ -181,7 +181,9 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
     out["why_not"] = "its host is in maintenance; `nemuri maintenance --end " +
                      host.plan.name.text + "` ends that";
   else if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
-    out["why_not"] = "libvirt has not answered the order to start it, and may still start it";
+    out["why_not"] =
+        "libvirt has not answered the order to start it, and may still start it; nemuri waits two "
+        "minutes; if libvirtd hangs there, restart it";
   else if (host.refused)
     out["why_not"] = "the name of its host leads to the wrong machine; see nemuri tail";
   else if (!host.linked && host.actor.state() == HostState::silent)
@@ -190,6 +192,10 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
     out["why_not"] = why_not_start(pool, vm, *other);
   else if (const std::string memory = why_not_without_memory(pool, host, vm); !memory.empty())
     out["why_not"] = memory;
+  else if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
+    out["why_not"] =
+        "it has run elsewhere since, so this definition may name old disks; Redis has the newest "
+        "one, see \"A VM is lost\" in docs/failures.md";
   else if (defined.perhaps)
     out["why_not"] = "it is also defined on " + defined.perhaps->plan.name.text +
                      ", and nemuri does not know where it ran last; on the right host, type " +

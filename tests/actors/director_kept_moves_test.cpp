@@ -264,6 +264,19 @@ TEST_CASE("director: killed during a restart, and the VM ended on its target: no
   }
 }
 
+TEST_CASE("director: a transient VM is lost, and a third host has an old definition: not offered") {
+  for (const bool lost : {true, false}) {
+    Life life;
+    life.recall_old_definition();
+    life.meet_all();
+    life.read(lost ? std::vector{move_of(KeptStage::lost)} : std::vector<ports::KeptMove>{});
+    life.run(1s);
+    const Json off = life.status()["shut_off"][0];
+    CHECK(off.contains("start") == !lost);
+    CHECK((off.value("why_not", "").find("old disks") != std::string::npos) == lost);
+  }
+}
+
 TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
   Life life;
   life.recall_old_definition();

@@ -1,9 +1,11 @@
 // A controller that starts and finds one VM, or parts of it, on three hosts.
 #pragma once
 
+#include "actors/controller/status.h"
 #include "actors/director/director.h"
 #include "actors/policy/places.h"
 #include "actors/pool/passing.h"
+#include "actors/ports/json.h"
 #include "tests/actors/witness.h"
 #include "tests/vm_id.h"
 
@@ -99,6 +101,7 @@ class Life {
     return out;
   }
   const Pool& seen() const { return witness_.pool(); }
+  Json status() const { return status_of(now_, witness_.director()); }
   const Migration* record() const { return seen().migration_of(kVm); }
   void check_replays() { witness_.check_replays(); }
 

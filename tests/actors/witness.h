@@ -131,6 +131,7 @@ class Witness {
     return out;
   }
 
+  const actors::Director& director() const { return *director_; }
   const actors::Pool& pool() const { return director_->pool(); }
   const std::vector<actors::Change>& changes() const { return changes_; }
 
