@@ -138,9 +138,10 @@ class NobodyCanSave(PoolTest):
         return int(found.group(1)) if found else None
 
     def processes_of(self, vm):
-        """QEMUs that run it, on whatever host."""
-        return [path for path in glob.glob("/proc/[0-9]*/cmdline")
-                if mentions(path, f"guest={vm},".encode())]
+        """QEMUs that run it, on any host of this lab. Another lab may have a guest with this name."""
+        return [path for path in glob.glob("/proc/[0-9]*")
+                if mentions(f"{path}/cmdline", f"guest={vm},".encode())
+                and mentions(f"{path}/mountinfo", self.lab.scratch.encode())]
 
 
 if __name__ == "__main__":
