@@ -89,14 +89,20 @@ std::optional<std::string> Migration::why_not_again() const {
 }
 
 // Somebody ended the VM, so it must not be started again. Its part on the other host can never run
-// again, but would block a start. nemuri waits until libvirt reports that this part has failed. A
-// part that still works may belong to another migration: the host that reported the end may lie.
+// again, but would block a start. nemuri destroys this part when libvirt reports that it has
+// failed. A part that still works may belong to another migration: the host that reported the end
+// may lie. So if the part never fails, the operator decides.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
   const bool looked = source_ && target_;
   const bool at_source = looked && has_switched(*source_) && is_gone(*target_);
   const bool at_target = looked && is_gone(*source_) && runs_in_part(*target_);
-  if (at_source && source_ != DomainState::paused_postcopy_failed) return;
-  if (at_target && target_ != DomainState::running_postcopy_failed) return;
+  if ((at_source && source_ == DomainState::paused_postcopy) ||
+      (at_target && target_ == DomainState::running_postcopy)) {
+    if (turn.now - doubt_since_.value_or(turn.now) < turn.settings.resume_limit) return;
+    may_be_meant_ = true;
+    ended_at_ = turn.now;
+    return move_to(lost, {.code = Code::lost, .detail = kMayBeMeant}, turn);
+  }
   if (at_source) turn.out.effects.push_back(MigrationEffect::destroy_at_source);
   if (at_target) turn.out.effects.push_back(MigrationEffect::destroy_at_target);
   ended_at_ = turn.now;

@@ -47,6 +47,9 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
     for (int look = 0; look < 3; ++look)
       CHECK(life.look(source, target).effects.empty());
     CHECK_FALSE(life.migration.over());
+    life.now += life.settings.resume_limit;
+    CHECK(life.look(source, target).effects.empty());
+    CHECK(life.phase() == lost);
   }
 }
 
