@@ -12,7 +12,7 @@ using ports::DomainAct;
 
 namespace {
 
-constexpr Duration kStartTakes{120'000};  // libvirt may have to load much saved memory
+constexpr Duration kStartTakes{120'000};  // a busy host may need long for a large VM
 // After its hold, a VM that fits on another host begins to leave within this time.
 constexpr Duration kLeavesWithin{15'000};
 
