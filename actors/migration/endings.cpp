@@ -26,22 +26,22 @@ void Endings::heard(End end, Ending how, bool whole) {
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }
 
-// True in these cases. (1) A definition is missing. A person must have removed it: libvirt removes
-// it from the source only when the target has everything, and a VM that ran on the target is
-// defined there. (2) A person ended the VM on the target, where it may have run while nemuri was
-// not connected, or ended its remains on the source. (3) A person moved it from the target to a
-// third host and ended it there. (4) A person moved it from the source to a third host that does
-// not answer yet, so it never reached the target. (5) A person ended it on the target, and only the
-// source's libvirt noticed. (6) It was destroyed on the target after it had run there, which
-// libvirt never does.
+// True in these cases:
+// - A definition is missing. libvirt removes it from the source only when the target has
+// everything, and a VM that ran on the target is defined there.
+// - A host reports a complete migration. So the VM ended later, perhaps on a third host.
+// - A person ended it on the target, and only the source's libvirt noticed.
+// - A person destroyed its remains on the source. Or it was destroyed on the target after it had
+// run there, which libvirt never does.
+// - A person ended it on the target, where it may have run while nemuri was not connected.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||
       (source == DomainState::shut_off && ran_at_target_ && target == DomainState::absent);
-  const bool elsewhere = source_ == Ending::migrated && target == DomainState::absent;
+  const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
-  return undefined || elsewhere || target_answered_ || destroyed || target_ == Ending::migrated ||
+  return undefined || migrated || target_answered_ || destroyed ||
          (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
 }
 

@@ -70,12 +70,20 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
-// libvirt moves the definition, and saves a VM, only when the target has all of it.
+// libvirt reports "migrated", moves the definition, and saves a VM, only when the target has all of
+// it.
 bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
   const bool saved = meant && meant->end == End::target && meant->how == Ending::saved;
-  return (source_ == DomainState::absent || saved) && target_ == DomainState::shut_off &&
+  const bool left = source_ == DomainState::absent || endings_.at(End::source) == Ending::migrated;
+  return (left || saved) && target_ == DomainState::shut_off &&
          (phase_ != ended || reason_.about == plan_.target.text);
+}
+
+// If a libvirtd dies during the migration, the source may keep its definition although the VM
+// arrives.
+bool Migration::ended_on_either() const {
+  return source_ == DomainState::shut_off && target_ == DomainState::shut_off;
 }
 
 std::optional<std::string> Migration::why_not_again() const {

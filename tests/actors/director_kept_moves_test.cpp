@@ -308,6 +308,28 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   life.check_replays();
 }
 
+// Its owner may have changed its disks on the target before it ended.
+TEST_CASE("director: killed, then it ended, and both hosts define it: the source is never chosen") {
+  using enum ports::Ending;
+  for (const ports::Ending on_source : {migrated, crashed, unknown})
+    for (const ports::Ending on_target : {destroyed, crashed, unknown}) {
+      CAPTURE(name_of(on_source));
+      CAPTURE(name_of(on_target));
+      Life life;
+      life.there = {{kSource, shut_off}, {kTarget, shut_off}};
+      life.endings = {{kSource, on_source}, {kTarget, on_target}};
+      life.meet_all();
+      life.read(KeptStage::moving);
+      life.run(80s);
+      CHECK(life.starts == 0);
+      const auto end = [&](const HostId& host) {
+        return life.seen().hosts.at(host).record.last_end(kVm);
+      };
+      CHECK(end(kTarget) >= end(kSource));  // if they are equal, the operator decides
+      CHECK((end(kTarget) > end(kSource)) == (on_source == migrated));
+    }
+}
+
 TEST_CASE(
     "director: an earlier controller reported a loss, and the remains are still there: told") {
   Life life;
