@@ -38,7 +38,7 @@ class FieldReader {
   void json(std::string_view name, T& value) {
     const std::string* text = find(name);
     if (!text) return;
-    const Json in = Json::parse(*text, nullptr, false);
+    const Json in = parse_json(*text);
     if (in.is_discarded() || !from_json(in, value)) fail(name);
   }
 
@@ -124,7 +124,7 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   in.json("effects", entry.effects);
   if (const std::string* state = in.find("state")) {
     entry.state = *state;
-    if (!Json::accept(*state)) in.fail("state");
+    if (parse_json(*state).is_discarded()) in.fail("state");
   }
   if (in.wrong().empty()) return entry;
   return Error{Errc::malformed, "journal entry: field '" + in.wrong() + "' does not parse"};

@@ -23,7 +23,7 @@ std::string Director::snapshot() const {
 }
 
 reactor::Result<std::unique_ptr<Director>> Director::restore(std::string_view snapshot) {
-  const Json tree = Json::parse(snapshot, nullptr, false);
+  const Json tree = parse_json(snapshot);
   std::unique_ptr<Director> director{new Director};
   Reader in{tree};
   fields(in, *director);

@@ -13,10 +13,14 @@
 
 namespace actors {
 
+/// For text that is no JSON, the result `is_discarded()`. Use this instead of Json::parse(), which
+/// takes seconds to compile in each file.
+Json parse_json(std::string_view text);
+
 /// Returns the value as a JSON tree, for callers that read or change it.
 template <class T>
 Json to_json(const T& value) {
-  return Json::parse(json_text(value));
+  return parse_json(json_text(value));
 }
 
 class Reader {
@@ -187,7 +191,7 @@ Reader& Reader::operator()(const char* key, T& value) {
 /// Parses the output of json_text(). Errors: malformed, naming `what`.
 template <class T>
 reactor::Result<T> parse(std::string_view text, std::string_view what) {
-  const Json in = Json::parse(text, nullptr, false);
+  const Json in = parse_json(text);
   T value{};
   if (!in.is_discarded() && from_json(in, value)) return value;
   return reactor::Error{reactor::Errc::malformed,

@@ -1,7 +1,8 @@
 #include "actors/ports/json_text.h"
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
+
+#include "actors/ports/json.h"
 
 namespace actors {
 
@@ -12,6 +13,10 @@ bool plain(char c) {
 }
 
 }  // namespace
+
+Json parse_json(std::string_view text) {
+  return Json::parse(text, nullptr, false);
+}
 
 // Nearly all text needs no escapes. The JSON library escapes the rest.
 void append_quoted(std::string& out, std::string_view text) {

@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <utility>
 
+#include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
 namespace drivers::local {
@@ -115,7 +115,7 @@ void LineClient::serve(const std::string& line) {
   if (line.find_first_not_of(" \t\r") == line.npos) return;
   requested_ = true;
   if (!actors::is_small_json(line)) return say_error("the request has too many keys or levels");
-  const json request = json::parse(line, nullptr, false);
+  const json request = actors::parse_json(line);
   if (!request.is_object() || !request.contains("op") || !request["op"].is_string())
     return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");
   asked_ = true;

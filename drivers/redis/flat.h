@@ -137,7 +137,7 @@ class FlatReader {
   template <class T>
   static bool read_json(const std::string& text, T& value) {
     if (!actors::is_small_json(text)) return false;
-    const auto json = actors::Json::parse(text, nullptr, false);
+    const auto json = actors::parse_json(text);
     return !json.is_discarded() && actors::from_json(json, value);
   }
 

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "actors/ports/json.h"
 #include "drivers/redis/flat.h"
 #include "drivers/redis/text.h"
 
@@ -121,7 +122,7 @@ Result<HostHello> decode_hello(const Value& fields) {
 std::vector<KeptMove> decode_moves(const Value& texts) {
   std::vector<KeptMove> out;
   for (const Value& text : texts.items) {
-    const auto tree = actors::Json::parse(text.text, nullptr, false);
+    const auto tree = actors::parse_json(text.text);
     KeptMove move;
     if (!tree.is_discarded() && actors::from_json(tree, move)) out.push_back(std::move(move));
   }

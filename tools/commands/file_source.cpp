@@ -85,7 +85,7 @@ Result<std::unique_ptr<JournalSource>> open_file(const std::string& path) {
   auto source = std::make_unique<FileSource>();
   std::string text;
   for (int line = 1; std::getline(in, text); ++line) {
-    const Json parsed = Json::parse(text, nullptr, false);
+    const Json parsed = actors::parse_json(text);
     if (parsed.is_discarded() || !source->take(parsed))
       return Error{Errc::malformed,
                    path + ":" + std::to_string(line) + ": this line is not from --save"};

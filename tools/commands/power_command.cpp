@@ -45,7 +45,7 @@ bool follow(SocketClient& tail, std::set<std::string> waiting) {
   while (!waiting.empty()) {
     const auto text = tail.read_line();
     if (!text.ok() || !text.value()) return false;
-    const Json line = Json::parse(*text.value(), nullptr, false);
+    const Json line = actors::parse_json(*text.value());
     const bool about_one = line.is_object() && line.value("actor", "") == "host" &&
                            waiting.contains(line.value("name", ""));
     if (!about_one) continue;

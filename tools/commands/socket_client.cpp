@@ -80,7 +80,7 @@ Result<actors::Json> SocketClient::ask(const actors::Json& question) {
   while (true) {
     const auto line = read_line();
     if (!line.ok()) return line.error();
-    actors::Json answer = actors::Json::parse(line.value().value_or(""), nullptr, false);
+    actors::Json answer = actors::parse_json(line.value().value_or(""));
     if (!answer.is_object()) return Error{Errc::unreachable, "the controller gave no answer"};
     const std::string type = answer.value("type", "");
     if (type == "error") return Error{Errc::refused, answer.value("error", "")};

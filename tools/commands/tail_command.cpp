@@ -22,7 +22,7 @@ struct TailOptions {
 };
 
 void print(const TailOptions& options, const std::string& text, bool colour) {
-  const Json line = Json::parse(text, nullptr, false);
+  const Json line = actors::parse_json(text);
   if (line.is_discarded()) return;
   if (line.value("type", "") == "change" && !is_about(line, options.vm, options.host)) return;
   std::puts(options.json ? text.c_str() : to_terminal(line, colour).c_str());

@@ -41,7 +41,7 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
     const auto text = socket.read_line();
     if (!text.ok() || !text.value())
       return fail(command, "the controller has ended; see nemuri status when it runs again");
-    const Json line = Json::parse(*text.value(), nullptr, false);
+    const Json line = actors::parse_json(*text.value());
     if (line.is_discarded() || line.value("type", "") != "change" || !is_about(line, id, ""))
       continue;
     std::puts(to_terminal(line, false).c_str());
