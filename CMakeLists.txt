@@ -106,18 +106,18 @@ nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
 set(ROOMS ports vm host migration pool energy policy director controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
+nemuri_library(drivers_log drivers actors spdlog::spdlog)
 nemuri_library(drivers_config drivers/config actors yaml-cpp)
-nemuri_library(drivers_redis drivers/redis actors drivers_process PkgConfig::HIREDIS OpenSSL::SSL
-  spdlog::spdlog)
+nemuri_library(drivers_redis drivers/redis actors drivers_process PkgConfig::HIREDIS OpenSSL::SSL drivers_log)
 nemuri_library(drivers_xml drivers/xml actors PkgConfig::PUGIXML)
-nemuri_library(drivers_libvirt drivers/libvirt drivers_xml PkgConfig::LIBVIRT spdlog::spdlog)
+nemuri_library(drivers_libvirt drivers/libvirt drivers_xml PkgConfig::LIBVIRT drivers_log)
 nemuri_library(drivers_process drivers/process reactor PkgConfig::SYSTEMD)
-nemuri_library(drivers_local drivers/local actors drivers_process spdlog::spdlog)
+nemuri_library(drivers_local drivers/local actors drivers_process)
 nemuri_library(drivers_energy drivers/energy actors)
 nemuri_library(drivers_web drivers/web actors PkgConfig::MICROHTTPD)
 include(drivers/web/embed_page.cmake)
 embed_page(drivers_web drivers::web ${CMAKE_SOURCE_DIR}/drivers/web/page/page.html page.js)
-nemuri_library(drivers_power drivers/power actors drivers_process spdlog::spdlog PkgConfig::CURL PkgConfig::PUGIXML
+nemuri_library(drivers_power drivers/power actors drivers_process PkgConfig::CURL PkgConfig::PUGIXML
                PkgConfig::OPENIPMI)
 nemuri_library(drivers_agent drivers/agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)

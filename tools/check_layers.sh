@@ -47,11 +47,11 @@ forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
 forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
   '"(drivers/sim|tools/experiments)/'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(agent|redis|xml|process)/'
+  '"drivers/(agent/|redis/|xml/|process/|log\.h)'
 for driver in redis libvirt local power energy web process config xml; do
   forbid drivers/$driver '#include "drivers/' \
     'drivers do not know one another (xml is pure, process runs commands)' \
-    "\"drivers/($driver/|settings\.h|xml/|process/)"
+    "\"drivers/($driver/|settings\.h|log\.h|xml/|process/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)

@@ -1,13 +1,12 @@
 #include "drivers/agent/agent.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "actors/ports/text.h"
 #include "drivers/agent/host_facts.h"
 #include "drivers/agent/incoming.h"
+#include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {
@@ -87,7 +86,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool first = !watch_.known();
   if (!inventory.ok()) {
     if (!first) return;  // have_domains() asks again in a second
-    spdlog::warn("no hello yet: {}", inventory.error().detail);
+    log::warn("no hello yet: {}", inventory.error().detail);
     return loop_.after(kInventoryAgain, [this] { look_at_inventory(); });
   }
   auto vms = inventory.value().vms;
@@ -140,7 +139,7 @@ void Agent::put_hello() {
 void Agent::heard(const HeardOrder& heard) {
   const auto epoch = gate_.epoch();
   const auto why_not = gate_.check(heard.order, heard.age);
-  spdlog::info("order {}: {}", heard.id.text, actors::name_of(heard.order.kind));
+  log::info("order {}: {}", heard.id.text, actors::name_of(heard.order.kind));
   if (gate_.epoch() != epoch && watch_.known()) put_hello();
   if (why_not)
     refuse(heard, RefusalKind::stale_order, *why_not);
@@ -184,7 +183,7 @@ void Agent::accept(const HeardOrder& heard) {
 }
 
 void Agent::refuse(const HeardOrder& heard, RefusalKind refusal, std::string detail) {
-  spdlog::info("order {}: refused: {}", heard.id.text, detail);
+  log::info("order {}: refused: {}", heard.id.text, detail);
   reply({{}, heard.id, ReplyKind::refused, refusal, std::move(detail), {}, heard.order.vm});
 }
 
@@ -224,8 +223,8 @@ void Agent::look_for_residents(int look) {
 }
 
 void Agent::act(const Say& action) {
-  spdlog::info("order {}: {} {}", action.reply.order.text, actors::name_of(action.reply.kind),
-               action.reply.detail);
+  log::info("order {}: {} {}", action.reply.order.text, actors::name_of(action.reply.kind),
+            action.reply.detail);
   reply(action.reply);
 }
 
@@ -276,7 +275,7 @@ void Agent::begin_after_sleep() {
 void Agent::notice_foreign_sleep() {
   const Duration slept = boottime() - steady_time() - slept_so_far_;
   if (slept < kForeignSleep) return;
-  spdlog::warn("this host slept for {} ms without an order", slept.count());
+  log::warn("this host slept for {} ms without an order", slept.count());
   sampling_.stop();
   act(ComeUp{true});
   reply({{}, {}, ReplyKind::resumed, {}, {}, slept});

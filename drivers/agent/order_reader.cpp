@@ -1,11 +1,10 @@
 #include "drivers/agent/order_reader.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "drivers/agent/files.h"
+#include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {
@@ -62,7 +61,7 @@ void OrderReader::command(const redis::Words& words, void (OrderReader::*then)(c
 void OrderReader::failed(const reactor::Error& error) {
   if (error.code != reactor::Errc::refused) return;
   if (std::exchange(said_, error.detail) != error.detail)
-    spdlog::error("orders are not heard: Redis refuses to read {}: {}", stream_, error.detail);
+    log::error("orders are not heard: Redis refuses to read {}: {}", stream_, error.detail);
   loop_.after(kPauseAfterRefusal, [this, run = run_] {
     if (run == run_ && connection_.up()) find_end();
   });
@@ -116,7 +115,7 @@ void OrderReader::deliver(const Value& entries, std::int64_t now_ms) {
     from_ = {entry.items[0].text};
     const auto order = redis::decode_order(entry.items[1]);
     if (!order.ok()) {
-      spdlog::warn("order {} in {} is left out: {}", from_->text, stream_, order.error().detail);
+      log::warn("order {} in {} is left out: {}", from_->text, stream_, order.error().detail);
       continue;
     }
     const auto age = static_cast<std::uint64_t>(now_ms) - redis::as_numbers(*from_).first;

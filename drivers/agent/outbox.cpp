@@ -1,9 +1,8 @@
 #include "drivers/agent/outbox.h"
 
-#include <spdlog/spdlog.h>
-
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {
@@ -40,7 +39,7 @@ void Outbox::put_sample(Words sample) {
 void Outbox::up() {
   up_ = true;
   if (const auto news = lost_ - std::exchange(told_, lost_); news > 0)
-    spdlog::warn("Redis was gone for too long: {} samples are lost", news);
+    log::warn("Redis was gone for too long: {} samples are lost", news);
   send_next();
 }
 
@@ -77,7 +76,7 @@ void Outbox::answered(const reactor::Result<redis::Value>& result) {
   }
   const bool refused = result.error().code == reactor::Errc::refused;
   if (!std::exchange(refused_, refused) && refused)
-    spdlog::error("Redis refuses {}: {}", sent.words.front(), result.error().detail);
+    log::error("Redis refuses {}: {}", sent.words.front(), result.error().detail);
   put_back(std::move(sent));
 }
 

@@ -1,11 +1,11 @@
 #include <malloc.h>
-#include <spdlog/spdlog.h>
 
 #include <csignal>
 #include <cstdlib>
 
 #include "drivers/agent/agent.h"
 #include "drivers/agent/files.h"
+#include "drivers/log.h"
 #include "drivers/process/service.h"
 
 namespace drivers::agent {
@@ -28,21 +28,19 @@ int run_agent(const AgentSettings& settings) {
       redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
   const actors::BootId boot{first_word(settings.boot_id_file)};
   if (!endpoint.ok() || boot.text.empty()) {
-    spdlog::error("{}", endpoint.ok() ? "reading " + settings.boot_id_file + ": not there, or empty"
-                                      : endpoint.error().detail);
+    log::error("{}", endpoint.ok() ? "reading " + settings.boot_id_file + ": not there, or empty"
+                                   : endpoint.error().detail);
     return 1;
   }
   reactor::Loop loop;
   Agent agent{loop, settings, endpoint.value(), boot};
   for (const int signum : {SIGTERM, SIGINT})
     loop.on_signal(signum, [&] { agent.end([&] { loop.stop(); }); });
-  spdlog::info("agent of host {} in pool {}, boot {}", settings.host.text, settings.pool,
-               boot.text);
+  log::info("agent of host {} in pool {}, boot {}", settings.host.text, settings.pool, boot.text);
   process::report_ready(loop);
   loop.run();
   // A thread that waits for libvirt or for the host to sleep cannot be stopped, and the destructors
   // would wait for it. All data is already written, so just exit.
-  spdlog::shutdown();
   std::_Exit(0);
 }
 

@@ -1,12 +1,11 @@
 #include "drivers/agent/sampler.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "drivers/agent/files.h"
+#include "drivers/log.h"
 #include "reactor/invariant.h"
 
 namespace drivers::agent {
@@ -174,7 +173,7 @@ void Sampling::schedule(reactor::Instant deadline) {
 void Sampling::read() {
   const auto host = read_host(settings_);
   if (!std::exchange(host_unreadable_, !host.ok()) && !host.ok())
-    spdlog::error("no samples: {}", host.error().detail);
+    log::error("no samples: {}", host.error().detail);
   if (!host.ok()) return;
   const auto reading = std::make_shared<std::optional<Reading>>(
       Reading{boottime(), wall_time(), host.value(), {}, processes_.read(domains_)});
@@ -208,9 +207,9 @@ void Sampling::finish(Reading reading, const reactor::Result<DomainList>& domain
   }
   if (std::exchange(libvirt_late_, !domains.ok()) == domains.ok()) {
     if (domains.ok())
-      spdlog::info("libvirt answers again");
+      log::info("libvirt answers again");
     else
-      spdlog::warn("VMs' CPU is read from /proc meanwhile: {}", domains.error().detail);
+      log::warn("VMs' CPU is read from /proc meanwhile: {}", domains.error().detail);
   }
   if (auto sample = sampler_.take(reading)) events_.sample(std::move(*sample));
 }

@@ -1,9 +1,10 @@
 #include "drivers/libvirt/control_lane.h"
 
 #include <fmt/format.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
+
+#include "drivers/log.h"
 
 namespace drivers::libvirt {
 
@@ -40,7 +41,7 @@ bool ControlLane::end(std::uint64_t id) {
   std::set<Owner>& busy = busy_[call.line.host];
   busy.erase(call.line.owner);
   if (busy.empty()) busy_.erase(call.line.host);
-  if (call.answered) spdlog::warn("libvirt: {} has come back late", call.what);
+  if (call.answered) log::warn("libvirt: {} has come back late", call.what);
   start_waiting();
   return !call.answered;
 }
@@ -100,13 +101,13 @@ void ControlLane::let_go(std::function<bool()> start) {
         return reactor::Unit{};
       },
       [](reactor::Unit) {});
-  if (!taken) spdlog::warn("libvirt: too many calls wait: one is dropped on the loop");
+  if (!taken) log::warn("libvirt: too many calls wait: one is dropped on the loop");
 }
 
 void ControlLane::still_hung(std::uint64_t id) {
   const auto found = calls_.find(id);
   if (found == calls_.end()) return;
-  spdlog::error("libvirt: {} hangs: its connection is cut", found->second.what);
+  log::error("libvirt: {} hangs: its connection is cut", found->second.what);
   on_hung_(found->second.line.owner);
 }
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <netdb.h>
-#include <spdlog/spdlog.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,6 +15,7 @@
 
 #include "drivers/libvirt/poll_events.h"
 #include "drivers/libvirt/reach.h"
+#include "drivers/log.h"
 #include "reactor/invariant.h"
 
 namespace drivers::libvirt {
@@ -243,7 +243,7 @@ EventLoop::Poll* EventLoop::new_poll(int id, int own) {
   auto poll = std::make_unique<Poll>();
   const int status = uv_poll_init(uv_, &poll->handle, own);
   if (status != 0) {
-    spdlog::error("libvirt: cannot watch a descriptor: {}", uv_strerror(status));
+    log::error("libvirt: cannot watch a descriptor: {}", uv_strerror(status));
     return nullptr;
   }
   poll->owner = this;

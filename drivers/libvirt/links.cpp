@@ -1,11 +1,10 @@
 #include "drivers/libvirt/links.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "drivers/libvirt/domain_calls.h"
+#include "drivers/log.h"
 
 namespace drivers::libvirt {
 
@@ -190,7 +189,7 @@ bool Links::floods(Link& link) const {
 }
 
 void Links::cut_off(const HostId& host, Link& link, const std::string& why) {
-  spdlog::warn("libvirt: {}: {}; connected again in a minute", host.text, why);
+  log::warn("libvirt: {}: {}; connected again in a minute", host.text, why);
   cut_off_until_[host] = scope_.now() + kCutOffFor;
   lose(host, link, link.uri + ": " + why);
 }
@@ -202,9 +201,8 @@ void Links::lose(const HostId& host, Link& link, const std::string& why) {
 }
 
 void Links::retry(const HostId& host, Link& link, const std::string& why) {
-  const bool first = link.pause == kReconnectFirst;  // only the first failure is a warning
-  spdlog::log(first ? spdlog::level::warn : spdlog::level::debug,
-              "libvirt: no link to {}: {}; tried again until it is closed", host.text, why);
+  if (link.pause == kReconnectFirst)  // only the first failure is logged
+    log::warn("libvirt: no link to {}: {}; tried again until it is closed", host.text, why);
   retire(link.attempt);
   link.why_down = why;
   link.named.clear();

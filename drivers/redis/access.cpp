@@ -1,13 +1,12 @@
 #include "drivers/redis/access.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <map>
 #include <set>
 #include <sstream>
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/private_files.h"
@@ -91,7 +90,7 @@ Result<std::string> secret_of(const ServerSettings& settings, const std::string&
   const bool missing = !kept.ok() && kept.error().code == Errc::unreachable;
   if (!missing && (!kept.ok() || kept.value().ends_with(certificate))) return kept;
   if (!missing)
-    spdlog::warn(
+    log::warn(
         "new password for {}, as Redis has another certificate: join this host again "
         "(nemuri join)",
         name);
@@ -165,7 +164,7 @@ void close_many(Connection& connection, const std::string& clients, const std::s
     if (word.starts_with("user=")) ++counts[word.substr(5)];
   for (const auto& [user, count] : counts) {
     if (count <= kClientsOfOne || user == own) continue;
-    spdlog::warn("own redis-server: closing all {} connections of user {}", count, user);
+    log::warn("own redis-server: closing all {} connections of user {}", count, user);
     connection.command({"CLIENT", "KILL", "USER", user});
   }
 }

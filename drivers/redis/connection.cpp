@@ -2,13 +2,13 @@
 
 #include <hiredis/hiredis.h>
 #include <hiredis/read.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <csignal>
 #include <optional>
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/private_files.h"
 
@@ -128,8 +128,8 @@ void Connection::welcomed() {
   state_ = State::up;
   backoff_.reset();
   if ((outage_said_ || refusal_said_) && voice_ == Voice::speaks)
-    spdlog::info("Redis {}: connected again after {} ms", to_string(endpoint_),
-                 (loop_.now() - down_since_).count());
+    log::info("Redis {}: connected again after {} ms", to_string(endpoint_),
+              (loop_.now() - down_since_).count());
   outage_said_ = refusal_said_ = false;
   why_.clear();
   failures_ = 0;
@@ -215,7 +215,7 @@ void Connection::fail_all() {
 
 void Connection::say(const std::string& why, bool& said) {
   if (std::exchange(said, true) || voice_ == Voice::silent) return;
-  spdlog::warn("Redis {}: {}; trying again until it answers", to_string(endpoint_), why);
+  log::warn("Redis {}: {}; trying again until it answers", to_string(endpoint_), why);
 }
 
 void Connection::settle() {

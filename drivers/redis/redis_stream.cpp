@@ -1,11 +1,10 @@
 #include "drivers/redis/redis_stream.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "actors/ports/json.h"
+#include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::redis {
@@ -123,7 +122,7 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
   const bool ours = settings_.redis.url.empty();
   if (ours) shut_out(host);
   const std::string said = why + (ours ? "; it may not connect for a minute" : "");
-  spdlog::warn("deleted what host {} had written: {}", host.text, said);
+  log::warn("deleted what host {} had written: {}", host.text, said);
   untold_[host] = said;
   tell_deleted();
 }
@@ -137,7 +136,7 @@ void RedisStream::look_for_slow_hosts() {
       if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
     const auto unknown = slow_hosts_.unknown();
     if (unknown.empty()) return;
-    spdlog::warn("own redis-server: slow commands come from {}", *unknown.begin());
+    log::warn("own redis-server: slow commands come from {}", *unknown.begin());
     commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
       if (clients.ok()) slow_hosts_.locate(clients.value().text);
     });
@@ -309,19 +308,19 @@ void RedisStream::read_record(const HostId& host, Done<std::string> done) {
 
 void RedisStream::read_hello(const HostId& host, Done<HostHello> done) {
   const std::string key = settings_.keys.host(host);
-  commands_.command(ask_for_hello(key), [this, key, host,
-                                         done = std::move(done)](const Result<Value>& reply) {
-    if (!reply.ok()) return done(reply.error());
-    auto hello = decode_hello(reply.value());
-    if (hello.ok() && hello.value().host != host)
-      hello = Error{Errc::malformed, "says it is " + hello.value().host.text};
-    if (hello.ok()) return done(std::move(hello));
-    const Error error{hello.error().code, key + ": " + hello.error().detail};
-    if (error.code == Errc::malformed &&
-        std::exchange(said_of_[host], error.detail) != error.detail)
-      spdlog::warn("{}; the host counts as silent until its agent writes it anew", error.detail);
-    done(error);
-  });
+  commands_.command(
+      ask_for_hello(key), [this, key, host, done = std::move(done)](const Result<Value>& reply) {
+        if (!reply.ok()) return done(reply.error());
+        auto hello = decode_hello(reply.value());
+        if (hello.ok() && hello.value().host != host)
+          hello = Error{Errc::malformed, "says it is " + hello.value().host.text};
+        if (hello.ok()) return done(std::move(hello));
+        const Error error{hello.error().code, key + ": " + hello.error().detail};
+        if (error.code == Errc::malformed &&
+            std::exchange(said_of_[host], error.detail) != error.detail)
+          log::warn("{}; the host counts as silent until its agent writes it anew", error.detail);
+        done(error);
+      });
 }
 
 void RedisStream::stop(std::function<void()> done) {

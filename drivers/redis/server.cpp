@@ -1,7 +1,6 @@
 #include "drivers/redis/server.h"
 
 #include <fcntl.h>
-#include <spdlog/spdlog.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -13,6 +12,7 @@
 #include <optional>
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/redis/text.h"
 
@@ -189,7 +189,7 @@ void Server::adopt() {
   if (!process_.adopt(static_cast<pid_t>(*pid), is_it).ok()) return;
   adopted_ = true;
   began_ = loop_.now();
-  spdlog::info("redis-server of an earlier run found: pid {}", process_.pid());
+  log::info("redis-server of an earlier run found: pid {}", process_.pid());
 }
 
 void Server::step() {
@@ -212,8 +212,7 @@ void Server::watch_start() {
   // its data, it gets more time.
   const bool loading = why.find("LOADING") != std::string::npos;
   if (!process_.running() || !adopted_ || loading || waited < kAdoptLimit) return;
-  if (terminate())
-    spdlog::warn("redis-server of an earlier run ended, as it gave no answer: {}", why);
+  if (terminate()) log::warn("redis-server of an earlier run ended, as it gave no answer: {}", why);
 }
 
 // The first call sends SIGTERM and returns true. Later calls send SIGKILL after kTermLimit.
@@ -263,8 +262,8 @@ void Server::set_up() {
 void Server::ready() {
   ready_ = loop_.now();
   set_up_pid_ = process_.pid();
-  spdlog::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
-               settings_.listen.empty() ? "" : " and ", settings_.listen);
+  log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
+            settings_.listen.empty() ? "" : " and ", settings_.listen);
   if (phase_ != Phase::starting) return;
   phase_ = Phase::running;
   std::exchange(started_, {})(endpoint_);
@@ -272,7 +271,7 @@ void Server::ready() {
 
 // An error during the start ends the start. Later errors are only logged.
 void Server::fault(const Error& error) {
-  if (phase_ == Phase::running) spdlog::error("own redis-server: {}", error.detail);
+  if (phase_ == Phase::running) log::error("own redis-server: {}", error.detail);
   if (phase_ != Phase::starting) return;
   phase_ = Phase::failing;
   why_ = error.detail;
@@ -286,7 +285,7 @@ void Server::ended(const std::string& how) {
   next_try_ = loop_.now() + backoff_.pause();
   if (phase_ == Phase::starting && !adopted_)
     return fault({Errc::refused, "it ended " + how + "; its log: " + last_log_line()});
-  if (!wanted) spdlog::error("own redis-server ended {}; starting it again", how);
+  if (!wanted) log::error("own redis-server ended {}; starting it again", how);
 }
 
 std::string Server::last_log_line() const {

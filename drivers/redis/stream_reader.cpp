@@ -1,12 +1,12 @@
 #include "drivers/redis/stream_reader.h"
 
 #include <hiredis/hiredis.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::redis {
@@ -226,8 +226,8 @@ void StreamReader::malformed(const Source& source, const std::string& what, std:
   malformed_ += count;
   if (complained_ && loop_.now() - *complained_ < kComplainEvery) return;
   complained_ = loop_.now();
-  spdlog::warn("{} entries from hosts not understood so far, the last in {}: {}", malformed_,
-               source.key, what);
+  log::warn("{} entries from hosts not understood so far, the last in {}: {}", malformed_,
+            source.key, what);
 }
 
 }  // namespace drivers::redis

@@ -1,10 +1,10 @@
 #include "drivers/redis/trimmer.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
+
+#include "drivers/log.h"
 
 namespace drivers::redis {
 
@@ -91,7 +91,7 @@ void Trimmer::trim_journal() {
       {"EVAL", kTrimJournal, "1", keys_.journal(), std::to_string(settings_.journal_bytes)},
       [](const Result<Value>& reply) {
         if (!reply.ok() && reply.error().code == reactor::Errc::refused)
-          spdlog::warn("the journal is not trimmed: {}", reply.error().detail);
+          log::warn("the journal is not trimmed: {}", reply.error().detail);
       });
 }
 
@@ -119,7 +119,7 @@ void Trimmer::trim(std::vector<HostId> hosts) {
   connection_.command(words, [this, hosts = std::move(hosts)](const Result<Value>& reply) {
     if (reply.ok()) return trimmed(hosts, reply.value().items);
     if (reply.error().code == reactor::Errc::refused)
-      spdlog::warn("old statistics are not removed: {}", reply.error().detail);
+      log::warn("old statistics are not removed: {}", reply.error().detail);
   });
 }
 

@@ -7,7 +7,6 @@
 int main(int argc, char** argv) try {
   CLI::App app;
   int exit_code = 0;
-  commands::log_clean_texts();
   commands::add_agent(app, exit_code);
   CLI::App& agent = *app.get_subcommand("agent")->name("nemuri-agent");
   try {

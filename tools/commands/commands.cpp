@@ -32,7 +32,6 @@ std::vector<std::string> without_noun(std::vector<std::string> words) {
 }
 
 void add_all(CLI::App& app, int& exit_code) {
-  log_clean_texts();
   add_run(app, exit_code);
   add_agent(app, exit_code);
   add_tail(app, exit_code);

@@ -1,11 +1,10 @@
 // nemuri doctor: can every VM of the pool move to every host, and if not, why and what helps?
-#include <spdlog/sinks/stdout_color_sinks.h>
-#include <spdlog/spdlog.h>
 
 #include <algorithm>
 #include <map>
 #include <memory>
 
+#include "drivers/log.h"
 #include "drivers/redis/server.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
@@ -56,8 +55,7 @@ bool cannot_move(const Row& row) {
 }
 
 int examine(const DoctorOptions& options) {
-  spdlog::set_default_logger(spdlog::stderr_color_mt("doctor"));
-  spdlog::set_level(spdlog::level::off);  // what they would say stands in the report
+  drivers::log::silence();  // the report has the errors of the drivers
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const PoolSeen pool = look(*config, reactor::Duration{options.limit_ms});

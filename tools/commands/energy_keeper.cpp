@@ -1,10 +1,9 @@
 #include "tools/commands/energy_keeper.h"
 
-#include <spdlog/spdlog.h>
-
 #include <ctime>
 #include <utility>
 
+#include "drivers/log.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -110,7 +109,7 @@ void EnergyKeeper::close_hour() {
 void EnergyKeeper::say_if_new(const reactor::Result<reactor::Unit>& written) {
   const std::string fault = written.ok() ? "" : written.error().detail;
   if (std::exchange(said_, fault) != fault && !fault.empty())
-    spdlog::error("the energy of the last minutes cannot be kept: {}", fault);
+    drivers::log::error("the energy of the last minutes cannot be kept: {}", fault);
 }
 
 }  // namespace commands

@@ -1,10 +1,9 @@
 #include "tools/commands/live_page.h"
 
-#include <spdlog/spdlog.h>
-
 #include "actors/controller/explanation.h"
 #include "actors/controller/live_view.h"
 #include "actors/ports/json.h"
+#include "drivers/log.h"
 #include "drivers/web/embedded.h"
 #include "tools/commands/line_text.h"
 
@@ -34,9 +33,10 @@ LivePage::LivePage(reactor::Loop& loop, const std::string& listen,
 void LivePage::open() {
   if (listen_.empty()) return;
   const auto opened = server_.open();
-  if (!opened.ok()) return spdlog::error("cannot open the live page: {}", opened.error().detail);
+  if (!opened.ok())
+    return drivers::log::error("cannot open the live page: {}", opened.error().detail);
   timer_.start(kBetweenViews, kBetweenViews);
-  spdlog::info("the live page is at http://{}/", opened.value());
+  drivers::log::info("the live page is at http://{}/", opened.value());
 }
 
 void LivePage::publish(const std::string& line) {

@@ -14,9 +14,6 @@ inline constexpr const char* kConfigFile = "/etc/nemuri/conf.yaml";
 /// Prints on stderr why `nemuri COMMAND` failed, and returns the exit code.
 int fail(const char* command, const std::string& why, int code = kFailed);
 
-/// Makes the log escape control characters, which texts from other machines may contain.
-void log_clean_texts();
-
 /// What is wrong with the address of a host; empty: nothing.
 std::string no_address(const std::string& text);
 

@@ -1,7 +1,5 @@
 #include "tools/commands/requests.h"
 
-#include <spdlog/spdlog.h>
-
 #include <algorithm>
 #include <set>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/commands/line_text.h"
@@ -241,7 +240,7 @@ Requests::Answer Requests::pause(const Request& request) {
 // The last controller may have been paused.
 void Requests::continue_pause() {
   const auto kept = drivers::redis::read_small_file(pause_file_);
-  if (!kept.ok()) return spdlog::error("{}", kept.error().detail);
+  if (!kept.ok()) return drivers::log::error("{}", kept.error().detail);
   if (kept.value() == kUntilResumed)
     return controller_.command(input::PauseAsked{true, std::nullopt});
   const Duration left = Duration{std::atoll(kept.value().c_str())} - wall_clock();

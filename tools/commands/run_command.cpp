@@ -1,6 +1,4 @@
 // nemuri run: the controller of one pool, until it is told to end.
-#include <spdlog/sinks/stdout_color_sinks.h>
-#include <spdlog/spdlog.h>
 #include <unistd.h>
 
 #include <functional>
@@ -8,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "drivers/log.h"
 #include "drivers/process/service.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/options.h"
@@ -111,7 +110,7 @@ int run_real(const RunOptions& options) {
   if (options.dry_run) config->settings.dry_run = true;
   if (options.check) return check(options.config, *config);
   for (const std::string& fault : keep_unwakeable_awake(*config))
-    spdlog::warn("{}", fault);
+    drivers::log::warn("{}", fault);
   return run({.options = options,
               .config = *std::move(config),
               .make_hosts = [](auto& loop, const auto& with, const auto& /*redis*/,
@@ -164,7 +163,7 @@ void add_run(CLI::App& app, int& exit_code) {
                    "Folder for the Redis and the socket of a simulation; default: a temporary one")
       ->needs(simulate);
   command->callback([options, &exit_code] {
-    spdlog::set_default_logger(spdlog::stderr_color_mt("nemuri"));
+    drivers::log::to_stderr("nemuri");
     exit_code = options->simulate.empty() ? run_real(*options) : run_simulated(*options);
   });
 }

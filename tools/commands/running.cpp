@@ -1,6 +1,5 @@
 #include "tools/commands/running.h"
 
-#include <spdlog/spdlog.h>
 #include <sys/stat.h>
 
 #include <algorithm>
@@ -8,6 +7,7 @@
 #include <utility>
 
 #include "actors/ports/text.h"
+#include "drivers/log.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/wall_clock.h"
 
@@ -126,7 +126,7 @@ void Running::read_config_again() {
 
 void Running::keep_settings(const std::string& why) {
   const std::string said = options_.config + why;
-  spdlog::error("{}", said);
+  drivers::log::error("{}", said);
   controller_.settings_changed(config_.settings, said);
 }
 
@@ -151,9 +151,9 @@ void Running::take(Loaded config) {
   if (own_redis_)
     own_redis_->set_hosts(host_names(config_), [](const auto& result) {
       if (!result.ok())
-        spdlog::error("cannot update the users of our Redis: {}", result.error().detail);
+        drivers::log::error("cannot update the users of our Redis: {}", result.error().detail);
     });
-  spdlog::info("{} read again: {}", options_.config, said.empty() ? "nothing changed" : said);
+  drivers::log::info("{} read again: {}", options_.config, said.empty() ? "nothing changed" : said);
   controller_.settings_changed(config_.settings, said.empty() ? "nothing changed" : said);
 }
 
@@ -162,7 +162,7 @@ void Running::wind_down() {
   leaving_at_ = loop_.now() + kLongestFarewell;
   controller_.wind_down();
   if (controller_.migrations() > 0)
-    spdlog::info(
+    drivers::log::info(
         "nemuri ends when the running migrations are over ({} left); a second signal ends it at "
         "once",
         controller_.migrations());
