@@ -131,16 +131,18 @@ nemuri_library(experiments tools/experiments drivers_sim)
 nemuri_library(sim_tool tools/sim experiments journal report Threads::Threads)
 nemuri_library(doctor tools/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
 nemuri_library(commands tools/commands doctor drivers_config drivers_redis drivers_libvirt drivers_local
-               drivers_power drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool CLI11::CLI11)
+               drivers_power drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
+nemuri_library(command_line tools/command_line commands CLI11::CLI11)
 
 add_executable(nemuri main.cpp)
-target_link_libraries(nemuri PRIVATE commands)
+target_link_libraries(nemuri PRIVATE command_line)
 # The linker takes the first copy of each inline function. So the objects with -O2 come first.
 target_sources(nemuri PRIVATE $<TARGET_OBJECTS:actors> $<TARGET_OBJECTS:drivers_sim>)
 compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
-add_executable(nemuri-agent tools/agent/main.cpp tools/commands/agent_command.cpp tools/commands/options.cpp)
+add_executable(nemuri-agent tools/agent/main.cpp tools/command_line/agent_command.cpp
+               tools/command_line/options.cpp)
 target_link_libraries(nemuri-agent PRIVATE drivers_agent CLI11::CLI11)
 compile_quickly(nemuri-agent)
 target_compile_definitions(nemuri-agent PRIVATE NEMURI_VERSION="${PROJECT_VERSION}")

@@ -2,12 +2,12 @@
 #include <cstdio>
 #include <exception>
 
-#include "tools/commands/options.h"
+#include "tools/command_line/options.h"
 
 int main(int argc, char** argv) try {
   CLI::App app;
   int exit_code = 0;
-  commands::add_agent(app, exit_code);
+  command_line::add_agent(app, exit_code);
   CLI::App& agent = *app.get_subcommand("agent")->name("nemuri-agent");
   try {
     agent.parse(argc, argv);

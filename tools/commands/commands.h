@@ -1,47 +1,123 @@
-// The subcommands of nemuri. Each add_X() declares one, with its options, help and example. Its
-// callback runs it and sets the exit code: 0 ok, 1 failed, 2 bad usage or configuration.
+// The commands of nemuri. Each takes its options and returns the exit code: 0, kFailed or
+// kBadUsage. The help texts in tools/command_line/ explain them.
 #pragma once
 
-#include <CLI/CLI.hpp>
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include "actors/ports/text.h"
 
 namespace commands {
 
 inline constexpr int kFailed = 1;
-inline constexpr int kBadUsage = 2;
+inline constexpr int kBadUsage = 2;  ///< wrong options or wrong settings
 
-/// Prints what `nemuri doctor` finds, and returns its exit code.
-int run_doctor(const std::string& config_file);
+/// The default path of the pool's settings.
+inline constexpr const char* kConfigFile = "/etc/nemuri/conf.yaml";
 
-void add_all(CLI::App& app, int& exit_code);
-/// Turns `vm start web1` into `start web1`, `host ready h1` into `maintenance --end h1`, and so on.
-std::vector<std::string> without_noun(std::vector<std::string> words);
+/// Prints on stderr why `nemuri COMMAND` failed, and returns the exit code.
+inline int fail(const char* command, const std::string& why, int code = kFailed) {
+  constexpr std::size_t kLongestLine = 4'000;
+  std::fprintf(stderr, "nemuri %s: %s\n", command, actors::clean(why, kLongestLine).c_str());
+  return code;
+}
 
-void add_run(CLI::App& app, int& exit_code);
-/// The agent also reads options from a file, so wrong options are a CLI::ParseError.
-void add_agent(CLI::App& app, int& exit_code);
-void add_tail(CLI::App& app, int& exit_code);
-void add_status(CLI::App& app, int& exit_code);
-void add_explain(CLI::App& app, int& exit_code);
-void add_energy(CLI::App& app, int& exit_code);
-void add_report(CLI::App& app, int& exit_code);
-void add_calibrate(CLI::App& app, int& exit_code);
-void add_power(CLI::App& app, int& exit_code);
-void add_maintenance(CLI::App& app, int& exit_code);
-void add_sleep(CLI::App& app, int& exit_code);
-void add_migrate(CLI::App& app, int& exit_code);
-void add_start(CLI::App& app, int& exit_code);
-void add_stop(CLI::App& app, int& exit_code);
-/// Also adds `place`.
-void add_create(CLI::App& app, int& exit_code);
-/// Also adds `resume`.
-void add_pause(CLI::App& app, int& exit_code);
-void add_join(CLI::App& app, int& exit_code);
-void add_doctor(CLI::App& app, int& exit_code);
-void add_wake(CLI::App& app, int& exit_code);
-void add_replay(CLI::App& app, int& exit_code);
-void add_sim(CLI::App& app, int& exit_code);
-void add_version(CLI::App& app, int& exit_code);
+struct RunOptions {
+  std::string config = kConfigFile;
+  bool dry_run = false;
+  bool check = false;
+  std::string simulate;   ///< a scenario that replaces the real hosts; empty: real hosts
+  std::string state_dir;  ///< for a simulation; empty: a temporary folder
+};
+int run_controller(const RunOptions& options);
+
+struct TailOptions {
+  std::string socket, vm, host;
+  bool json = false;
+  std::int64_t since_ms = 0;
+};
+int tail(const TailOptions& options);
+
+struct StatusOptions {
+  std::string socket, name;
+  bool json = false, power = false, meters = false;
+};
+int status(const StatusOptions& options);
+int explain(const StatusOptions& options);
+
+struct EnergyOptions {
+  std::string config = kConfigFile;
+  std::string state_dir;  ///< empty: that of `config`
+  std::int64_t since_ms = 24LL * 3'600'000;
+  std::string by = "pool";
+  bool json = false, csv = false;
+  std::string out = "report.html";
+  std::string host;
+};
+int print_energy(const EnergyOptions& options);
+int write_report(const EnergyOptions& options);
+int calibrate(const EnergyOptions& options);
+
+struct TestOptions {
+  std::string socket;
+  std::vector<std::string> hosts;
+  bool all_empty = false;
+};
+int test_power(const TestOptions& options);
+
+/// How long until clocks show this time, such as 18:00. None: it is no such time.
+std::optional<std::chrono::seconds> time_until(const std::string& clock);
+
+struct HostOptions {
+  std::string socket, until;
+  std::vector<std::string> hosts;
+  bool end = false, no_wait = false;
+};
+int maintain(const HostOptions& options);
+int let_sleep(const HostOptions& options);
+int pause(const std::string& socket, bool on, std::int64_t ms);
+
+struct VmOptions {
+  std::string socket{}, vm{}, host{}, file{};
+  bool now = false, no_wait = false;
+};
+int create(const char* command, const VmOptions& options);
+int migrate(const VmOptions& options);
+int start(const VmOptions& options);
+int stop(const VmOptions& options);
+
+struct JoinOptions {
+  std::string config = kConfigFile, host, address;
+};
+int join(const JoinOptions& options);
+
+struct DoctorOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> vms{};
+  bool json = false;
+  std::int64_t limit_ms = 5'000;
+};
+int run_doctor(const DoctorOptions& options);
+
+struct WakeOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> hosts;
+  bool all = false;
+  std::int64_t watch_ms = 10'000;
+};
+int wake_them(const WakeOptions& options);
+
+struct ReplayOptions {
+  std::string config = kConfigFile, state_dir, file, save, scenario, policy;
+  std::vector<std::string> set;
+  bool what_if = false;
+  bool from_snapshot = false;
+  bool all_runs = false;
+};
+int replay(const ReplayOptions& options);
 
 }  // namespace commands

@@ -6,8 +6,8 @@
 
 #include "drivers/log.h"
 #include "drivers/redis/server.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 #include "tools/doctor/examination.h"
 #include "tools/doctor/text.h"
 
@@ -19,13 +19,6 @@ using doctor::Row;
 using drivers::config::Loaded;
 
 namespace {
-
-struct DoctorOptions {
-  std::string config = kConfigFile;
-  std::vector<std::string> vms;
-  bool json = false;
-  std::int64_t limit_ms = 5'000;
-};
 
 PoolSeen look(const Loaded& config, reactor::Duration limit) {
   reactor::Loop loop;
@@ -54,7 +47,9 @@ bool cannot_move(const Row& row) {
   return std::ranges::count(row.cells, Answer::no, &doctor::Cell::answer) > 0;
 }
 
-int examine(const DoctorOptions& options) {
+}  // namespace
+
+int run_doctor(const DoctorOptions& options) {
   drivers::log::silence();  // the report has the errors of the drivers
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
@@ -70,35 +65,6 @@ int examine(const DoctorOptions& options) {
   std::fputs(said.c_str(), stdout);
   const bool any = std::ranges::any_of(pool.hosts, &doctor::HostSeen::seen);
   return any && std::ranges::none_of(rows, cannot_move) ? 0 : kFailed;
-}
-
-}  // namespace
-
-int run_doctor(const std::string& config_file) {
-  DoctorOptions options;
-  options.config = config_file;
-  return examine(options);
-}
-
-void add_doctor(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<DoctorOptions>();
-  CLI::App* command = app.add_subcommand(
-      "doctor", "Checks which VM can migrate to which host, and says what to do if it cannot");
-  command->footer(
-      "Example: nemuri doctor --config /etc/nemuri/conf.yaml web1\n"
-      "Works without the controller and changes nothing.\n"
-      "Exit codes: 0 every VM can migrate to every host that answered, 1 a VM cannot, or no host\n"
-      "answered, 2 wrong usage or configuration.");
-  command->add_option("VM", options->vms, "Names or UUIDs of VMs; default: all");
-  command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
-  command->add_flag("--json", options->json, "Print one line of JSON");
-  command
-      ->add_option("--limit", options->limit_ms,
-                   "How long to wait for Redis and for each libvirt, 1s to 60s; default: 5s")
-      ->option_text("TIME")
-      ->transform(time_with_unit())
-      ->check(CLI::Range(1'000, 60'000));
-  command->callback([options, &exit_code] { exit_code = examine(*options); });
 }
 
 }  // namespace commands

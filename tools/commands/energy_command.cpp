@@ -12,9 +12,9 @@
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "drivers/energy/minute_files.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 #include "tools/commands/pool_report.h"
 #include "tools/commands/power_fit.h"
 #include "tools/commands/wall_clock.h"
@@ -30,16 +30,6 @@ namespace {
 
 constexpr double kJoulesPerKwh = 3.6e6;
 constexpr std::int64_t kPercent = 100;
-
-struct EnergyOptions {
-  std::string config = kConfigFile;
-  std::string state_dir;  ///< empty: that of `config`
-  std::int64_t since_ms = 24LL * 3'600'000;
-  std::string by = "pool";
-  bool json = false, csv = false;
-  std::string out = "report.html";
-  std::string host;
-};
 
 struct Use {
   Joules pool;
@@ -170,7 +160,9 @@ int no_figures(const char* command, const std::string& folder) {
                            ". Check that `nemuri run` runs, and that you may read this folder");
 }
 
-int run(const EnergyOptions& options) {
+}  // namespace
+
+int print_energy(const EnergyOptions& options) {
   const auto config = load_config(options.config, options.state_dir);
   if (!config) return kBadUsage;
   const std::string folder = config->drivers.state_dir + "/energy";
@@ -233,55 +225,6 @@ int calibrate(const EnergyOptions& options) {
   fmt::print("  idle: {:.0f}W\n  full: {:.0f}W\n", line->idle, line->full);
   if (line->asleep) fmt::print("  asleep: {:.0f}W\n", *line->asleep);
   return 0;
-}
-
-CLI::App* add(CLI::App& app, const char* name, const char* what, const char* footer,
-              EnergyOptions& options) {
-  CLI::App* command = app.add_subcommand(name, what);
-  command->footer(footer);
-  command->add_option("--config", options.config, "Settings of the pool")->capture_default_str();
-  command->add_option("--state-dir", options.state_dir,
-                      "Folder with the energy files, if there is no conf.yaml");
-  command->add_option("--since", options.since_ms, "How far back, such as 24h; default: 24h")
-      ->option_text("TIME")
-      ->transform(time_with_unit());
-  return command;
-}
-
-}  // namespace
-
-void add_report(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<EnergyOptions>();
-  CLI::App* command = add(app, "report", "Writes a web page with charts of the pool's energy",
-                          "Example: nemuri report --since 720h --out /tmp/month.html", *options);
-  command->add_option("--out", options->out, "The page")->capture_default_str();
-  command->callback([options, &exit_code] { exit_code = write_report(*options); });
-}
-
-void add_calibrate(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<EnergyOptions>();
-  CLI::App* command = add(app, "calibrate", "Prints the power of a host that has a watt meter",
-                          "Example: nemuri calibrate srv1", *options);
-  command->add_option("host", options->host, "Name of the host")->required();
-  command->callback([options, &exit_code] { exit_code = calibrate(*options); });
-}
-
-void add_energy(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<EnergyOptions>();
-  CLI::App* command = add(app, "energy", "Prints how much energy the pool used and saved",
-                          "Examples: nemuri energy --by host\n"
-                          "          nemuri energy --since 720h --csv > energy.csv",
-                          *options);
-  command->add_option("--by", options->by, "pool, host, vm or cause")
-      ->check(CLI::IsMember({"pool", "host", "vm", "cause"}))
-      ->capture_default_str();
-  CLI::Option* json =
-      command->add_flag("--json", options->json, "Print everything as JSON, in joules");
-  command
-      ->add_flag("--csv", options->csv,
-                 "Print a row for each host or VM, in joules, for a spreadsheet")
-      ->excludes(json);
-  command->callback([options, &exit_code] { exit_code = run(*options); });
 }
 
 }  // namespace commands

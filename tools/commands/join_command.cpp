@@ -14,16 +14,12 @@
 #include "drivers/redis/keys.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/redis/server.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 
 namespace commands {
 
 namespace {
-
-struct JoinOptions {
-  std::string config = kConfigFile, host, address;
-};
 
 constexpr const char* kSeconds = "3600";  ///< for which the command works
 
@@ -78,8 +74,10 @@ int follow(const JoinOptions& options, const drivers::redis::Endpoint& redis,
     std::this_thread::sleep_for(kOften);
   }
   std::this_thread::sleep_for(kReportsWithin);
-  return run_doctor(options.config);
+  return run_doctor({.config = options.config});
 }
+
+}  // namespace
 
 int join(const JoinOptions& options) {
   const auto config = load_config_as_service(options.config);
@@ -122,28 +120,6 @@ int join(const JoinOptions& options) {
   fmt::print("echo {}/{}/{} | nemuri-agent --join\n", listen, pool, token);
   std::fflush(stdout);
   return isatty(STDOUT_FILENO) == 1 ? follow(options, redis.value(), key) : 0;
-}
-
-}  // namespace
-
-void add_join(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<JoinOptions>();
-  CLI::App* command =
-      app.add_subcommand("join", "Prints a command that sets up the agent of a host");
-  command->footer(
-      "Examples: nemuri join srv2 10.0.0.2\n"
-      "          nemuri join srv2 10.0.0.2 | ssh 10.0.0.2 sh\n"
-      "The printed command works once, and for an hour. The package nemuri-agent must be\n"
-      "installed on the host. If you type `nemuri join` in a terminal, it waits until the host\n"
-      "has joined, and then prints what `nemuri doctor` finds.");
-  command->add_option("host", options->host, "Name of the host in conf.yaml")->required();
-  command
-      ->add_option("address", options->address,
-                   "Address at which the controller and other hosts reach it")
-      ->required()
-      ->check(CLI::Validator{no_address, ""});
-  command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
-  command->callback([options, &exit_code] { exit_code = join(*options); });
 }
 
 }  // namespace commands

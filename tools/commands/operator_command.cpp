@@ -11,7 +11,7 @@
 
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
-#include "tools/commands/options.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -23,30 +23,10 @@ using reactor::Error;
 namespace {
 
 constexpr std::chrono::seconds kBetweenLooks{1};
-constexpr std::int64_t kLongestPause = 366LL * 24 * 3'600'000;  // ms
-
-struct HostOptions {
-  std::string socket, until;
-  std::vector<std::string> hosts;
-  bool end = false, no_wait = false;
-};
 
 /// What a command still waits for.
 using Left = reactor::Result<std::vector<std::string>>;
 using LeftIn = std::function<Left(const Json& status, const std::vector<std::string>& hosts)>;
-
-/// How long until clocks show this time, such as 18:00. None: it is no such time.
-std::optional<std::chrono::seconds> time_until(const std::string& clock) {
-  const std::time_t now = std::time(nullptr);
-  std::tm then{};
-  localtime_r(&now, &then);
-  then.tm_sec = 0;
-  const char* end = strptime(clock.c_str(), "%H:%M", &then);
-  if (end == nullptr || *end != '\0') return std::nullopt;
-  then.tm_isdst = -1;  // the clocks may change until then
-  if (std::tm today = then; std::mktime(&today) <= now) ++then.tm_mday;
-  return std::chrono::seconds{std::mktime(&then) - now};
-}
 
 /// The VMs that are still on these hosts, each with what it waits for, and hosts that cannot say.
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
@@ -101,6 +81,20 @@ int wait_until_done(const char* command, const HostOptions& options, const LeftI
   }
 }
 
+}  // namespace
+
+std::optional<std::chrono::seconds> time_until(const std::string& clock) {
+  const std::time_t now = std::time(nullptr);
+  std::tm then{};
+  localtime_r(&now, &then);
+  then.tm_sec = 0;
+  const char* end = strptime(clock.c_str(), "%H:%M", &then);
+  if (end == nullptr || *end != '\0') return std::nullopt;
+  then.tm_isdst = -1;  // the clocks may change until then
+  if (std::tm today = then; std::mktime(&today) <= now) ++then.tm_mday;
+  return std::chrono::seconds{std::mktime(&then) - now};
+}
+
 int maintain(const HostOptions& options) {
   Json request{{"op", "maintenance"}, {"hosts", options.hosts}, {"on", !options.end}};
   if (!options.until.empty())
@@ -130,65 +124,6 @@ int pause(const std::string& socket, bool on, std::int64_t ms) {
   if (ms > 0) request["time_ms"] = ms;
   const auto answer = ask(command_socket(socket), request);
   return answer.ok() ? 0 : fail(on ? "pause" : "resume", answer.error().detail);
-}
-
-}  // namespace
-
-void add_pause(CLI::App& app, int& exit_code) {
-  auto socket = std::make_shared<std::string>();
-  auto ms = std::make_shared<std::int64_t>(0);
-  CLI::App* begin = app.add_subcommand("pause", "nemuri moves no VM and puts no host to sleep");
-  begin->footer("Example: nemuri pause --for 2h");
-  begin
-      ->add_option(
-          "--for", *ms,
-          "End the pause after this time, such as 30m or 2h; default: until `nemuri resume`")
-      ->option_text("TIME")
-      ->transform(time_with_unit())
-      ->check(CLI::Range(std::int64_t{1}, kLongestPause));
-  CLI::App* end = app.add_subcommand("resume", "Ends a pause");
-  end->footer("Example: nemuri resume");
-  for (CLI::App* command : {begin, end}) {
-    command->add_option("--socket", *socket, "Socket of `nemuri run`");
-    command->callback([=, &exit_code] { exit_code = pause(*socket, command == begin, *ms); });
-  }
-}
-
-void add_sleep(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<HostOptions>();
-  CLI::App* command =
-      app.add_subcommand("sleep", "Puts an empty host to sleep now, even if you have just used it");
-  command->footer(
-      "Example: nemuri sleep srv2\n"
-      "Without this command, the host stays awake for power.after_hand after you used it.");
-  command->add_option("host", options->hosts, "Names of hosts")->required();
-  command->add_flag("--no-wait", options->no_wait, "Do not wait until the hosts sleep");
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->callback([options, &exit_code] { exit_code = let_sleep(*options); });
-}
-
-void add_maintenance(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<HostOptions>();
-  CLI::App* command = app.add_subcommand(
-      "maintenance", "Moves all VMs away from a host, so that you can work on it");
-  command->footer(
-      "Examples: nemuri maintenance srv2 --until 18:00\n"
-      "          nemuri maintenance --end srv2\n"
-      "The command waits until the host is empty. Ctrl-C ends only the waiting.");
-  command->add_option("host", options->hosts, "Names of hosts")->required();
-  CLI::Option* end = command->add_flag(
-      "--end", options->end, "End the maintenance: the host takes VMs again, and may sleep");
-  command
-      ->add_option("--until", options->until,
-                   "End the maintenance at this time, such as 18:00; default: with --end")
-      ->option_text("TIME")
-      ->excludes(end)
-      ->check([](const std::string& text) {
-        return time_until(text) ? std::string{} : text + " is no time; write it like 18:00";
-      });
-  command->add_flag("--no-wait", options->no_wait, "Do not wait until the hosts are empty");
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->callback([options, &exit_code] { exit_code = maintain(*options); });
 }
 
 }  // namespace commands

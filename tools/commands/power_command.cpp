@@ -4,8 +4,8 @@
 #include <set>
 
 #include "actors/ports/json.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
-#include "tools/commands/options.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -13,12 +13,6 @@ namespace commands {
 using actors::Json;
 
 namespace {
-
-struct TestOptions {
-  std::string socket;
-  std::vector<std::string> hosts;
-  bool all_empty = false;
-};
 
 /// The hosts whose drills were asked for. Errors: unreachable, refused.
 reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options) {
@@ -59,8 +53,10 @@ bool follow(SocketClient& tail, std::set<std::string> waiting) {
   return all_woke;
 }
 
+}  // namespace
+
 // The tail first, so that no line is missed.
-int test(const TestOptions& options) {
+int test_power(const TestOptions& options) {
   if (options.hosts.empty() == !options.all_empty) {
     fail("power test", "give either the names of hosts, or --all-empty");
     return kBadUsage;
@@ -75,24 +71,6 @@ int test(const TestOptions& options) {
   return follow(tail, asked.value())
              ? 0
              : fail("power test", "not every host slept and woke; see above");
-}
-
-}  // namespace
-
-void add_power(CLI::App& app, int& exit_code) {
-  CLI::App* power = app.add_subcommand("power", "Tests that hosts can sleep and wake");
-  power->require_subcommand(1);
-  power->footer("Example: nemuri power test --all-empty");
-  auto options = std::make_shared<TestOptions>();
-  CLI::App* command = power->add_subcommand(
-      "test", "Puts empty hosts to sleep and wakes them again, one after the other");
-  command->footer(
-      "Example: nemuri power test server1\n"
-      "Exit codes: 0 every host slept and woke, 1 one did not, 2 wrong usage.");
-  command->add_option("host", options->hosts, "Names of hosts without VMs");
-  command->add_flag("--all-empty", options->all_empty, "Test all hosts without VMs that may sleep");
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->callback([options, &exit_code] { exit_code = test(*options); });
 }
 
 }  // namespace commands

@@ -7,9 +7,9 @@
 #include <memory>
 
 #include "actors/controller/replay.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/journal_source.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 #include "tools/commands/recorded_loads.h"
 #include "tools/commands/simulation_setup.h"
 #include "tools/sim/sim.h"
@@ -21,14 +21,6 @@ using actors::JournalEntry;
 using reactor::Result;
 
 namespace {
-
-struct ReplayOptions {
-  std::string config = kConfigFile, state_dir, file, save, scenario, policy;
-  std::vector<std::string> set;
-  bool what_if = false;
-  bool from_snapshot = false;
-  bool all_runs = false;
-};
 
 // Entries of one run by their turns: after a blind time some may have been written late.
 Result<std::vector<JournalEntry>> read_runs(JournalSource& source, bool all_runs) {
@@ -132,6 +124,8 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
   return compares ? make_scenario(loads, migrations, options.scenario) : 0;
 }
 
+}  // namespace
+
 int replay(const ReplayOptions& options) {
   const auto config = options.file.empty() ? load_config(options.config, options.state_dir)
                                            : std::optional{drivers::config::Loaded{}};
@@ -148,41 +142,6 @@ int replay(const ReplayOptions& options) {
   std::vector<JournalEntry> chosen = std::move(entries).value();
   if (options.from_snapshot) keep_from_snapshot(chosen);
   return run(*source, std::move(chosen), options, config->drivers.energy);
-}
-
-}  // namespace
-
-void add_replay(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<ReplayOptions>();
-  CLI::App* command = app.add_subcommand(
-      "replay",
-      "Repeats the recorded decisions of a controller and reports the first one that differs");
-  command->footer(
-      "Examples: nemuri replay --what-if --set window=30s\n"
-      "          nemuri replay --scenario hour && nemuri sim hour");
-  command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
-  command->add_option("--state-dir", options->state_dir,
-                      "Folder of `nemuri run --simulate`, which has no conf.yaml");
-  command->add_option("--file", options->file,
-                      "Read a journal that --save wrote, instead of Redis");
-  command->add_option("--save", options->save,
-                      "Write journal and samples to this file; replay nothing");
-  command->add_option("--scenario", options->scenario,
-                      "Also write the recorded loads and settings to this folder, for nemuri sim");
-  CLI::Option* what_if =
-      command->add_flag("--what-if", options->what_if,
-                        "Also simulate the recorded loads, with the recorded settings and yours");
-  command
-      ->add_option("--set", options->set,
-                   "With --what-if: a setting of conf.yaml, such as window=30s; may be repeated")
-      ->allow_extra_args(false)
-      ->needs(what_if);
-  command->add_option("--policy", options->policy, "With --what-if: another policy")
-      ->needs(what_if);
-  command->add_flag("--from-snapshot", options->from_snapshot, "Begin at the last snapshot");
-  command->add_flag("--all", options->all_runs,
-                    "Replay all runs of the controller, not only the last");
-  command->callback([options, &exit_code] { exit_code = replay(*options); });
 }
 
 }  // namespace commands

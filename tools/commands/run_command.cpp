@@ -8,8 +8,8 @@
 
 #include "drivers/log.h"
 #include "drivers/process/service.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 #include "tools/commands/running.h"
 #include "tools/commands/simulation_setup.h"
 
@@ -139,33 +139,9 @@ int run_simulated(const RunOptions& options) {
 
 }  // namespace
 
-void add_run(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<RunOptions>();
-  CLI::App* command = app.add_subcommand(
-      "run", "Runs the controller: decides which VMs move and which hosts sleep");
-  command->footer(
-      "Examples: nemuri run --config /etc/nemuri/conf.yaml --dry-run\n"
-      "          nemuri run --simulate tests/scenarios/day --state-dir /tmp/day\n"
-      "Signals: SIGHUP reads conf.yaml again; SIGTERM and SIGINT wait for running migrations, then "
-      "end.");
-  command
-      ->add_option("--config", options->config,
-                   "Settings of the pool; /usr/share/doc/nemuri/conf.yaml explains them")
-      ->capture_default_str();
-  command->add_flag("--dry-run", options->dry_run,
-                    "Show what nemuri would do; move no VM and put no host to sleep");
-  command->add_flag("--check", options->check, "Check the settings, list all faults, and end");
-  auto* simulate =
-      command->add_option("--simulate", options->simulate,
-                          "Simulate the hosts of this scenario in real time; no libvirt is needed");
-  command
-      ->add_option("--state-dir", options->state_dir,
-                   "Folder for the Redis and the socket of a simulation; default: a temporary one")
-      ->needs(simulate);
-  command->callback([options, &exit_code] {
-    drivers::log::to_stderr("nemuri");
-    exit_code = options->simulate.empty() ? run_real(*options) : run_simulated(*options);
-  });
+int run_controller(const RunOptions& options) {
+  drivers::log::to_stderr("nemuri");
+  return options.simulate.empty() ? run_real(options) : run_simulated(options);
 }
 
 }  // namespace commands

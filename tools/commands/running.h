@@ -13,20 +13,12 @@
 #include "drivers/redis/redis_stream.h"
 #include "drivers/redis/server.h"
 #include "reactor/loop.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/live_page.h"
-#include "tools/commands/options.h"
 #include "tools/commands/pool_hosts.h"
 #include "tools/commands/requests.h"
 
 namespace commands {
-
-struct RunOptions {
-  std::string config = kConfigFile;
-  bool dry_run = false;
-  bool check = false;
-  std::string simulate;   ///< a scenario that replaces the real hosts; empty: real hosts
-  std::string state_dir;  ///< for a simulation; empty: a temporary folder
-};
 
 class Running {
  public:

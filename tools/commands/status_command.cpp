@@ -7,8 +7,8 @@
 
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
-#include "tools/commands/options.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -16,11 +16,6 @@ namespace commands {
 using actors::Json;
 
 namespace {
-
-struct StatusOptions {
-  std::string socket, name;
-  bool json = false, power = false, meters = false;
-};
 
 std::string cores(const Json& in, const char* key) {
   if (!in.contains(key)) return "-";
@@ -176,6 +171,8 @@ void print(const Json& status) {
   print_alerts(status);
 }
 
+}  // namespace
+
 int status(const StatusOptions& options) {
   const auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
   if (!status.ok()) return fail("status", status.error().detail);
@@ -197,32 +194,6 @@ int explain(const StatusOptions& options) {
   for (const Json& line : all["lines"])
     fmt::print("  {:<{}}{}\n", actors::as_name(line.value("about", "")), wide, reason_text(line));
   return 0;
-}
-
-}  // namespace
-
-void add_explain(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<StatusOptions>();
-  CLI::App* command = app.add_subcommand(
-      "explain", "Shows why a host does not sleep, or to which hosts a VM could move");
-  command->footer("Examples: nemuri explain srv2\n          nemuri explain web1");
-  command->add_option("name", options->name, "A host, or a VM (name or UUID)")->required();
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->add_flag("--json", options->json, "Print one line of JSON");
-  command->callback([options, &exit_code] { exit_code = explain(*options); });
-}
-
-void add_status(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<StatusOptions>();
-  CLI::App* command = app.add_subcommand(
-      "status", "Shows the state and load of hosts and VMs, and what each waits for");
-  command->footer("Example: nemuri status --json | python3 -m json.tool");
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->add_flag("--power", options->power, "Show how reliably and how fast each host wakes");
-  command->add_flag("--meters", options->meters,
-                    "Show what each watt meter reads, or why it fails");
-  command->add_flag("--json", options->json, "Print one line of JSON");
-  command->callback([options, &exit_code] { exit_code = status(*options); });
 }
 
 }  // namespace commands

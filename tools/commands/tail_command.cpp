@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "actors/ports/json.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
-#include "tools/commands/options.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -15,12 +15,6 @@ using actors::Json;
 
 namespace {
 
-struct TailOptions {
-  std::string socket, vm, host;
-  bool json = false;
-  std::int64_t since_ms = 0;
-};
-
 void print(const TailOptions& options, const std::string& text, bool colour) {
   const Json line = actors::parse_json(text);
   if (line.is_discarded()) return;
@@ -28,6 +22,8 @@ void print(const TailOptions& options, const std::string& text, bool colour) {
   std::puts(options.json ? text.c_str() : to_terminal(line, colour).c_str());
   std::fflush(stdout);
 }
+
+}  // namespace
 
 int tail(const TailOptions& options) {
   auto client = open_tail(options.socket, options.since_ms);
@@ -40,24 +36,6 @@ int tail(const TailOptions& options) {
     if (!line.value()) return fail("tail", "the controller has ended");
     print(options, *line.value(), colour);
   }
-}
-
-}  // namespace
-
-void add_tail(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<TailOptions>();
-  CLI::App* command =
-      app.add_subcommand("tail", "Shows each change when it happens, and the reason");
-  command->footer("Example: nemuri tail --vm web1 --since 10m");
-  command->add_option("--socket", options->socket, "Socket of `nemuri run`");
-  command->add_option("--vm", options->vm, "Show only this VM (name or UUID)");
-  command->add_option("--host", options->host, "Show only this host");
-  command->add_flag("--json", options->json, "Print lines of JSON");
-  command
-      ->add_option("--since", options->since_ms, "Begin with the lines of the last 30s, 10m or 1h")
-      ->option_text("TIME")
-      ->transform(time_with_unit());
-  command->callback([options, &exit_code] { exit_code = tail(*options); });
 }
 
 }  // namespace commands

@@ -8,8 +8,8 @@
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "drivers/power/way_maker.h"
+#include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
-#include "tools/commands/options.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -24,13 +24,6 @@ using reactor::Unit;
 namespace {
 
 constexpr reactor::Duration kBetweenReads{1'000};
-
-struct WakeOptions {
-  std::string config = kConfigFile;
-  std::vector<std::string> hosts;
-  bool all = false;
-  std::int64_t watch_ms = 10'000;
-};
 
 /// One host, from its first way to its last reading; prints a line when it is through.
 class Waking {
@@ -160,6 +153,8 @@ void leave_awake(const drivers::DriverSettings& settings, const std::vector<Host
     (void)std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
 }
 
+}  // namespace
+
 int wake_them(const WakeOptions& options) {
   if (options.all != options.hosts.empty())
     return fail("wake", "give the names of hosts, or --all", kBadUsage);
@@ -173,31 +168,6 @@ int wake_them(const WakeOptions& options) {
   std::printf("%zu of %zu requests sent. `nemuri status` shows when a host is awake.\n",
               hosts.size() - failed, hosts.size());
   return failed == 0 ? 0 : kFailed;
-}
-
-}  // namespace
-
-void add_wake(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<WakeOptions>();
-  CLI::App* command =
-      app.add_subcommand("wake", "Wakes hosts as conf.yaml says; works without the controller");
-  command->footer(
-      "Examples: nemuri wake server1 server2\n"
-      "          nemuri wake --all --config /etc/nemuri/conf.yaml\n"
-      "Tries the `wake` entries of a host in order until one request was sent. Then it reads the\n"
-      "power state, if the BMC or AMT can tell it. If the controller runs, the host then stays\n"
-      "awake for power.after_hand.\n"
-      "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
-  command->add_option("HOST", options->hosts, "Names of hosts in conf.yaml");
-  command->add_flag("--all", options->all, "Wake all hosts that have `wake` in conf.yaml");
-  command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
-  command
-      ->add_option("--watch", options->watch_ms,
-                   "How long to wait until the power state is on, 0s to 10m; default: 10s")
-      ->option_text("TIME")
-      ->transform(time_with_unit())
-      ->check(CLI::Range(0, 600'000));
-  command->callback([options, &exit_code] { exit_code = wake_them(*options); });
 }
 
 }  // namespace commands

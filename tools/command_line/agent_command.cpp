@@ -18,12 +18,16 @@
 #include "drivers/agent/agent.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
-#include "tools/commands/options.h"
+#include "tools/command_line/options.h"
+#include "tools/commands/commands.h"
 
-namespace commands {
+namespace command_line {
 
 namespace {
 
+using commands::fail;
+using commands::kBadUsage;
+using commands::kFailed;
 using drivers::agent::AgentSettings;
 
 const std::map<std::string, drivers::agent::SuspendBy> kSuspendBy{
@@ -232,4 +236,4 @@ void add_agent(CLI::App& app, int& exit_code) {
   });
 }
 
-}  // namespace commands
+}  // namespace command_line

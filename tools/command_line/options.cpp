@@ -1,19 +1,11 @@
-#include "tools/commands/options.h"
+#include "tools/command_line/options.h"
 
 #include <cstdint>
-#include <cstdio>
 #include <map>
 
-#include "actors/ports/text.h"
 #include "drivers/redis/text.h"
 
-namespace commands {
-
-int fail(const char* command, const std::string& why, int code) {
-  constexpr std::size_t kLongestLine = 4'000;
-  std::fprintf(stderr, "nemuri %s: %s\n", command, actors::clean(why, kLongestLine).c_str());
-  return code;
-}
+namespace command_line {
 
 std::string no_address(const std::string& text) {
   return drivers::redis::is_address(text) ? "" : text + " is neither an IP address nor a host name";
@@ -25,4 +17,4 @@ CLI::AsNumberWithUnit time_with_unit() {
   return CLI::AsNumberWithUnit(units, CLI::AsNumberWithUnit::UNIT_REQUIRED);
 }
 
-}  // namespace commands
+}  // namespace command_line

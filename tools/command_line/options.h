@@ -1,0 +1,19 @@
+// The parts of the command line that `nemuri` and `nemuri-agent` share.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <string>
+
+namespace command_line {
+
+/// Adds `nemuri agent`. It also reads options from a file, so its callback may throw a
+/// CLI::ParseError.
+void add_agent(CLI::App& app, int& exit_code);
+
+/// What is wrong with the address of a host; empty: nothing.
+std::string no_address(const std::string& text);
+
+/// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.
+CLI::AsNumberWithUnit time_with_unit();
+
+}  // namespace command_line
