@@ -1,5 +1,5 @@
 // The settings of `nemuri agent`. They come from its command line
-// (tools/commands/agent_command.cpp).
+// (tools/command_line/agent_command.cpp).
 #pragma once
 
 #include <string>
