@@ -169,6 +169,22 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
   return out;
 }
 
+// Names both reasons if there are two, because `virsh start` would load the saved memory.
+std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
+  const Host& host = *defined.last;
+  std::string why;
+  if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
+    why =
+        "it has run elsewhere since, so this definition may name old disks; Redis has the newest "
+        "one, see \"A VM is lost\" in docs/failures.md";
+  else if (defined.perhaps)
+    why = "it is also defined on " + defined.perhaps->plan.name.text +
+          ", and nemuri does not know where it ran last; on the right host, type " +
+          "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
+  const std::string memory = why_not_without_memory(pool, host, vm);
+  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
+}
+
 Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
   const std::string name = host.record.shut_off().at(vm);
@@ -190,16 +206,8 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
     out["why_not"] = "its host does not answer";
   else if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
     out["why_not"] = why_not_start(pool, vm, *other);
-  else if (const std::string memory = why_not_without_memory(pool, host, vm); !memory.empty())
-    out["why_not"] = memory;
-  else if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
-    out["why_not"] =
-        "it has run elsewhere since, so this definition may name old disks; Redis has the newest "
-        "one, see \"A VM is lost\" in docs/failures.md";
-  else if (defined.perhaps)
-    out["why_not"] = "it is also defined on " + defined.perhaps->plan.name.text +
-                     ", and nemuri does not know where it ran last; on the right host, type " +
-                     "`virsh start " + vm_word(name, vm) + "`";
+  else if (const std::string why = why_not_boot(pool, vm, defined); !why.empty())
+    out["why_not"] = why;
   else
     out["start"] = "nemuri start " + (defined.named ? vm_word(name, vm) : vm.text());
   return out;

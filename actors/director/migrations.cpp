@@ -312,19 +312,23 @@ void Migrations::finish(const Migration& migration, Reason why) {
     vms_.tell(plan.vm, Vanished{std::move(why), plan.target});
   } else {
     vms_.tell(plan.vm, Vanished{std::move(why)});
-    if (migration.ended_on_either()) doubt_last_host(plan);
+    doubt_last_host(migration);
   }
   if (arrived ? migration.started_again() : !stayed) expect_remains(plan);
   vms_.tell_desk(plan.target, Ended{plan.vm, arrived});
   look_where_it_is(migration);
 }
 
-// Only one of the two definitions may name the VM's newest disks. With equal numbers, `nemuri
-// start` asks the operator.
-void Migrations::doubt_last_host(const MigrationPlan& plan) {
-  Host& target = pool_.hosts.at(plan.target);
-  target.record.ended(plan.vm, pool_.hosts.at(plan.source).record.last_end(plan.vm));
-  if (target.record_read) stage_.keep_record(plan.target);
+// Perhaps only one definition names the VM's newest disks. If several hosts have the highest
+// number, `nemuri start` asks the operator.
+void Migrations::doubt_last_host(const Migration& migration) {
+  const MigrationPlan& plan = migration.plan();
+  for (const HostId& id : migration.may_have_ended_on()) {
+    Host* host = pool_.find(id);
+    if (!host) continue;
+    host->record.ended(plan.vm, pool_.hosts.at(plan.source).record.last_end(plan.vm));
+    if (host->record_read) stage_.keep_record(id);
+  }
 }
 
 // The VM's owner may have paused it or started a job on it meanwhile. Only the migration's record

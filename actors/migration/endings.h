@@ -44,6 +44,7 @@ class Endings {
   const std::optional<Meant>& meant() const { return meant_; }
   /// Events of this host may have been missed.
   void unheard(End end) { target_unheard_ = target_unheard_ || end == End::target; }
+  bool target_unheard() const { return target_unheard_; }
   /// Perhaps a person ended the VM, so it must not be started again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
   /// From the last look.

@@ -70,20 +70,30 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
-// libvirt reports "migrated", moves the definition, and saves a VM, only when the target has all of
-// it.
+// libvirt removes the source's definition, and saves a VM, only when the target has all of it. Our
+// own migration defines the VM on the target before it runs there.
 bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
-  const bool saved = meant && meant->end == End::target && meant->how == Ending::saved;
-  const bool left = source_ == DomainState::absent || endings_.at(End::source) == Ending::migrated;
-  return (left || saved) && target_ == DomainState::shut_off &&
+  const bool there =
+      meant && meant->end == End::target && (plan_.ours || meant->how == Ending::saved);
+  return (source_ == DomainState::absent || there) && target_ == DomainState::shut_off &&
          (phase_ != ended || reason_.about == plan_.target.text);
 }
 
 // If a libvirtd dies during the migration, the source may keep its definition although the VM
-// arrives.
-bool Migration::ended_on_either() const {
-  return source_ == DomainState::shut_off && target_ == DomainState::shut_off;
+// arrives. And if the migration was adopted, the VM may have arrived although the source still has
+// a part.
+std::vector<HostId> Migration::may_have_ended_on() const {
+  std::vector<HostId> hosts;
+  const bool may_have_left = left_ || resumed_at_ || endings_.target_unheard();
+  if (may_have_left && target_ == DomainState::shut_off &&
+      (source_ == DomainState::shut_off || adopted_))
+    hosts.push_back(plan_.target);
+  const HostId said{reason_.about};
+  if (phase_ == ended && said != plan_.source && said != plan_.target &&
+      source_ != DomainState::absent)
+    hosts.push_back(said);
+  return hosts;
 }
 
 std::optional<std::string> Migration::why_not_again() const {
@@ -91,6 +101,7 @@ std::optional<std::string> Migration::why_not_again() const {
   if (not_yet_switched()) return kEndedAtSource;
   // libvirt reports the owner's pause like the stop before the switch.
   if (!left_ && !resumed_at_ && !source_gone_ && phase_ != clearing) return kMayBeMeant;
+  if (has_all_) return "not started again, as it ended after it had arrived";
   if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
   if (owner_paused_ || paused_there_) return "not started again, as its owner had paused it";
   return std::nullopt;

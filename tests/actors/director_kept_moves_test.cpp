@@ -309,7 +309,7 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
 }
 
 // Its owner may have changed its disks on the target before it ended.
-TEST_CASE("director: killed, then it ended, and both hosts define it: the source is never chosen") {
+TEST_CASE("director: killed, then it ended, and both hosts define it: neither is chosen") {
   using enum ports::Ending;
   for (const ports::Ending on_source : {migrated, crashed, unknown})
     for (const ports::Ending on_target : {destroyed, crashed, unknown}) {
@@ -325,9 +325,32 @@ TEST_CASE("director: killed, then it ended, and both hosts define it: the source
       const auto end = [&](const HostId& host) {
         return life.seen().hosts.at(host).record.last_end(kVm);
       };
-      CHECK(end(kTarget) >= end(kSource));  // if they are equal, the operator decides
-      CHECK((end(kTarget) > end(kSource)) == (on_source == migrated));
+      CHECK(end(kTarget) == end(kSource));
     }
+}
+
+TEST_CASE("director: killed, then it ended on a third host, and its source still defines it") {
+  Life life;
+  life.there = {{kSource, shut_off}, {kOther, shut_off}};
+  life.endings = {{kSource, ports::Ending::migrated}, {kOther, ports::Ending::shut_down}};
+  life.meet_all();
+  life.read(KeptStage::moving);
+  life.run(80s);
+  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) ==
+        life.seen().hosts.at(kSource).record.last_end(kVm));
+}
+
+TEST_CASE("director: it arrives, then both hosts lose power: not started from its old definition") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, shut_off}, {kTarget, shut_off}};
+  life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}}});
+  life.run(2min);
+  CHECK(life.starts == 0);
+  CHECK(life.marks == std::vector{KeptStage::vanished});
 }
 
 TEST_CASE(
@@ -339,6 +362,21 @@ TEST_CASE(
   life.run(6min);
   CHECK(life.said(ReasonCode::other_end_missing) == 1);
   CHECK(life.destroyed + life.starts == 0);
+}
+
+TEST_CASE(
+    "director: shut down on its target, while its source still has a part: it ran last there") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
+  life.endings[kTarget] = ports::Ending::shut_down;
+  life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
+  life.run(1min);
+  CHECK(life.seen().hosts.at(kTarget).record.last_end(kVm) >
+        life.seen().hosts.at(kSource).record.last_end(kVm));
 }
 
 TEST_CASE("director: saved on its target, while its source still has a part: it ran last there") {
