@@ -70,13 +70,19 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
+// Only the target counts, because a source could lie to make nemuri choose an old definition there.
+bool Migration::may_have_arrived() const {
+  return resumed_at_ || endings_.target_unheard();
+}
+
 // libvirt removes the source's definition, and saves a VM, only when the target has all of it. Our
 // own migration defines the VM on the target before it runs there.
 bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
   const bool there =
       meant && meant->end == End::target && (plan_.ours || meant->how == Ending::saved);
-  return (source_ == DomainState::absent || there) && target_ == DomainState::shut_off &&
+  const bool left = source_ == DomainState::absent && may_have_arrived();
+  return (left || there) && target_ == DomainState::shut_off &&
          (phase_ != ended || reason_.about == plan_.target.text);
 }
 
@@ -85,8 +91,7 @@ bool Migration::ended_on_target() const {
 // a part.
 std::vector<HostId> Migration::may_have_ended_on() const {
   std::vector<HostId> hosts;
-  const bool may_have_left = left_ || resumed_at_ || endings_.target_unheard();
-  if (may_have_left && target_ == DomainState::shut_off &&
+  if (may_have_arrived() && target_ == DomainState::shut_off &&
       (source_ == DomainState::shut_off || adopted_))
     hosts.push_back(plan_.target);
   const HostId said{reason_.about};

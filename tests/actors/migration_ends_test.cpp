@@ -499,3 +499,14 @@ TEST_CASE("migration: started on the target: a start and a pause on the source d
     CHECK(life.look(DomainState::absent, DomainState::running).effects.empty());
   CHECK(life.phase() == ended);
 }
+
+TEST_CASE("migration: the VM never ran on the target: an old definition there does not count") {
+  for (const DomainState source : {DomainState::absent, DomainState::shut_off}) {
+    Life life = to_be_restarted(copying_one());
+    life.on(CallEnded{kBroken});
+    look_twice(life, source, DomainState::shut_off);
+    REQUIRE(life.migration.over());
+    CHECK_FALSE(life.migration.ended_on_target());
+    CHECK(life.migration.may_have_ended_on().empty());
+  }
+}
