@@ -6,9 +6,6 @@ namespace actors {
 
 namespace {
 
-// These states mean an incomplete copy. A VM that migrates or starts normally has them, too.
-constexpr const char* kPart = "'post-copy\\|migrating\\|starting'";
-
 std::string virsh(const std::string& uri, const std::string& command) {
   return "virsh -c " + shell_word(uri) + " " + command;
 }
@@ -17,15 +14,25 @@ std::string state_of(const std::string& uri, const VmId& vm) {
   return virsh(uri, "domstate --reason " + vm.text());
 }
 
+// A test for the shell: the domain is a part of a postcopy, or is being received. `paused
+// (migrating)` proves nothing, because a complete VM can have this state, too.
+std::string is_part(const std::string& uri, const VmId& vm) {
+  return "{ " + state_of(uri, vm) + " | grep -q post-copy || " +
+         virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source'; }";
+}
+
 // Before somebody pastes the command, the VM may run there again, or migrate again. So the command
 // checks first that the domain is still in this state, and names it by its number, which no later
 // domain gets.
-std::string destroy_if(const char* state, const std::string& uri, const VmId& vm,
+std::string destroy_if(const std::string& test, const std::string& uri, const VmId& vm,
                        std::int64_t run) {
   if (run == 0) return {};
-  return virsh(uri, "domid " + vm.text()) + " | grep -qx " + std::to_string(run) + " && " +
-         state_of(uri, vm) + " | grep -q " + state + " && " +
-         virsh(uri, "destroy " + std::to_string(run));
+  return virsh(uri, "domid " + vm.text()) + " | grep -qx " + std::to_string(run) + " && " + test +
+         " && " + virsh(uri, "destroy " + std::to_string(run));
+}
+
+std::string destroy_part(const std::string& uri, const VmId& vm, std::int64_t run) {
+  return destroy_if(is_part(uri, vm), uri, vm, run);
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
@@ -43,8 +50,8 @@ std::string end_incoming(const Trouble& trouble) {
 
 /// For a lost VM: removes the remains on both hosts, so that it can be started again.
 std::string destroy_both(const Trouble& trouble) {
-  const std::string target = destroy_if(kPart, trouble.target_uri, trouble.vm, trouble.target_run);
-  const std::string source = destroy_if(kPart, trouble.source_uri, trouble.vm, trouble.source_run);
+  const std::string target = destroy_part(trouble.target_uri, trouble.vm, trouble.target_run);
+  const std::string source = destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
@@ -68,9 +75,10 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);
     case ReasonCode::part_left_over:
-      return destroy_if(kPart, trouble.source_uri, trouble.vm, trouble.source_run);
+      return destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
     case ReasonCode::runs_twice:
-      return destroy_if("paused", trouble.target_uri, trouble.vm, trouble.target_run);
+      return destroy_if(state_of(trouble.target_uri, trouble.vm) + " | grep -q paused",
+                        trouble.target_uri, trouble.vm, trouble.target_run);
     case ReasonCode::resume_stuck:
     case ReasonCode::lost: return destroy_both(trouble);
     default: return {};

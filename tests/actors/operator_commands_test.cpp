@@ -81,12 +81,19 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
   const std::string commands = commands_for(
       ReasonCode::lost,
       {.vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7});
-  const auto destroys = [&](const std::string& state, int run = 7) {
-    const std::string virsh = "virsh() { case $3 in domstate) echo '" + state + "';; domid) echo " +
+  const auto destroys = [&](const std::string& state, int run = 7,
+                            const std::string& job = "Job type: None") {
+    const std::string virsh = "virsh() { case $3 in domstate) echo '" + state +
+                              "';; domjobinfo) echo '" + job + "' >&2;; domid) echo " +
                               std::to_string(run) + ";; *) echo $3 $2;; esac; }; ";
     return said_by(virsh + commands + "; true");
   };
   CHECK(destroys("paused (post-copy failed)") == "destroy t\ndestroy s\n");
+  CHECK(destroys("paused (migrating)", 7,
+                 "error: migration statistics are available only on the source host") ==
+        "destroy t\ndestroy s\n");
+  CHECK(destroys("paused (migrating)") == "");  // it was saved while paused, and restored
+  CHECK(destroys("paused (starting up)") == "");
   CHECK(destroys("running (migrated)") == "");
   CHECK(destroys("running (booted)") == "");
   CHECK(destroys("shut off (saved)") == "");
