@@ -230,6 +230,10 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
   if (act != DomainAct::destroy && !stops(act)) return {};
+  int reason = 0;
+  if (act == DomainAct::destroy && is_paused(domain, &reason) &&
+      reason == VIR_DOMAIN_PAUSED_STARTING_UP)
+    return "somebody is starting the VM";
   const auto seen = look(domain);
   if (!seen) return {};
   const bool whole = !is_part(seen->state) || is_restored(*seen);

@@ -295,6 +295,28 @@ TEST_CASE("hypervisor: a guest that is defined: defined at the target, no more a
   CHECK(pool.lab.run("in h2 virsh -q list --persistent --name") == "g1");
 }
 
+// Such a domain looks like the beginning of a migration, and a false source can claim its end.
+TEST_CASE("hypervisor: a VM that somebody is starting is not destroyed") {
+  Pool pool;
+  const VmId vm = pool.lab.guest(kH1, "g1");
+  std::string xml = pool.lab.run("in h1 virsh dumpxml g1");
+  xml.insert(
+      xml.rfind("</domain>"),  // QEMU waits until somebody connects to this socket
+      "<commandline xmlns='http://libvirt.org/schemas/domain/qemu/1.0'><arg value='-chardev'/>"
+      "<arg value='socket,id=waits,path=/run/waits,server=on,wait=on'/></commandline>");
+  pool.lab.run("in h1 virsh destroy g1");
+  const auto start = std::async(std::launch::async, [&] {
+    virConnectPtr conn = virConnectOpen(pool.uris[kH2].c_str());
+    if (virDomainPtr domain = virDomainCreateXML(conn, xml.c_str(), 0)) virDomainFree(domain);
+    virConnectClose(conn);
+  });
+  pool.world.until([&] { return pool.lab.run("in h2 virsh -q list --name") == "g1"; }, 30s);
+  const auto done = pool.world.answer<Unit>(
+      [&](auto d) { pool.hypervisor->act(kH2, vm, actors::ports::DomainAct::destroy, d); });
+  CHECK((done && !done->ok() && done->error().detail.ends_with("somebody is starting the VM")));
+  pool.lab.run("in h2 sh -c 'virsh destroy g1 || true'");  // it may be gone before the answer
+}
+
 TEST_CASE("hypervisor: libvirtd killed, host frozen: unlinked in time, linked again when back") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
