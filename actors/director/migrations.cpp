@@ -307,27 +307,33 @@ void Migrations::finish(const Migration& migration, Reason why) {
     came(migration);
   } else if (stayed || migration.taken_to()) {
     vms_.tell(plan.vm, Stayed{std::move(why)});
-  } else if (migration.ended_on_target()) {
-    pool_.vms.at(plan.vm).migrated_away = false;
-    vms_.tell(plan.vm, Vanished{std::move(why), plan.target});
   } else {
-    vms_.tell(plan.vm, Vanished{std::move(why)});
-    doubt_last_host(migration);
+    vanish(migration, std::move(why));
   }
   if (arrived ? migration.started_again() : !stayed) expect_remains(plan);
   vms_.tell_desk(plan.target, Ended{plan.vm, arrived});
   look_where_it_is(migration);
 }
 
-// Perhaps only one definition names the VM's newest disks. If several hosts have the highest
-// number, `nemuri start` asks the operator.
-void Migrations::doubt_last_host(const Migration& migration) {
+// Somebody may have moved the VM on and changed its disks while nemuri did not watch. So all hosts
+// on which it may have run last get the same number. If several define it, `nemuri start` asks the
+// operator.
+void Migrations::vanish(const Migration& migration, Reason why) {
   const MigrationPlan& plan = migration.plan();
-  for (const HostId& id : migration.may_have_ended_on()) {
-    Host* host = pool_.find(id);
-    if (!host) continue;
-    host->record.ended(plan.vm, pool_.hosts.at(plan.source).record.last_end(plan.vm));
-    if (host->record_read) stage_.keep_record(id);
+  const HostId& last = migration.ended_on_target() ? plan.target : plan.source;
+  std::vector<Host*> perhaps;
+  for (auto& [id, host] : pool_.hosts) {
+    const bool is_new =
+        host.record.is_shut_off(plan.vm) && host.record.last_end(plan.vm) != kOldDefinition;
+    if (id == plan.target ? migration.may_have_ended_on_target() : is_new && id != plan.source)
+      perhaps.push_back(&host);
+  }
+  if (last == plan.target) pool_.vms.at(plan.vm).migrated_away = false;
+  vms_.tell(plan.vm,
+            Vanished{std::move(why), last == plan.target ? std::optional{last} : std::nullopt});
+  for (Host* host : perhaps) {
+    host->record.ended(plan.vm, pool_.hosts.at(last).record.last_end(plan.vm));
+    if (host->record_read) stage_.keep_record(host->plan.name);
   }
 }
 

@@ -58,7 +58,7 @@ class Migrations {
   void conclude(const MigrationId& id);
   void shun(const HostId& target);
   void finish(const Migration& migration, Reason why);
-  void doubt_last_host(const Migration& migration);
+  void vanish(const Migration& migration, Reason why);
   void look_where_it_is(const Migration& migration);
   void came(const Migration& migration);
   void expect_remains(const MigrationPlan& plan);

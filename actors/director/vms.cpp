@@ -60,7 +60,8 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   if (vm.host() != host || gone) changed_place(id, host);
   const bool arrived = vm.host() != host && vm.state() != VmState::moving;
   if (arrived) note_unseen_end(id, host);
-  if (arrived || (gone && !found->second.migrated_away)) note_run(id);
+  const bool begins = std::holds_alternative<MigrationBegan>(event);
+  if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;
   if (const Host* last = pool_.find(vm.host()); last && last->record_read)
     stage_.keep_record(vm.host());

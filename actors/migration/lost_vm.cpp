@@ -89,16 +89,9 @@ bool Migration::ended_on_target() const {
 // If a libvirtd dies during the migration, the source may keep its definition although the VM
 // arrives. And if the migration was adopted, the VM may have arrived although the source still has
 // a part.
-std::vector<HostId> Migration::may_have_ended_on() const {
-  std::vector<HostId> hosts;
-  if (may_have_arrived() && target_ == DomainState::shut_off &&
-      (source_ == DomainState::shut_off || adopted_))
-    hosts.push_back(plan_.target);
-  const HostId said{reason_.about};
-  if (phase_ == ended && said != plan_.source && said != plan_.target &&
-      source_ != DomainState::absent)
-    hosts.push_back(said);
-  return hosts;
+bool Migration::may_have_ended_on_target() const {
+  return may_have_arrived() && target_ == DomainState::shut_off &&
+         (source_ == DomainState::shut_off || adopted_);
 }
 
 std::optional<std::string> Migration::why_not_again() const {

@@ -95,9 +95,8 @@ class Migration {
   bool may_be_meant() const { return may_be_meant_; }
   /// For a VM that runs nowhere: it had arrived.
   bool ended_on_target() const;
-  /// For a VM that runs nowhere, and has not surely arrived: the hosts besides the source on which
-  /// it may have run last.
-  std::vector<HostId> may_have_ended_on() const;
+  /// For a VM that runs nowhere: it may have arrived, and have a newer definition there.
+  bool may_have_ended_on_target() const;
   /// The VM was started on its source or target during the migration.
   bool started_again() const { return anew_.has_value(); }
   /// Somebody else moved the VM there meanwhile.

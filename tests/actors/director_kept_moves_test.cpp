@@ -329,15 +329,20 @@ TEST_CASE("director: killed, then it ended, and both hosts define it: neither is
     }
 }
 
-TEST_CASE("director: killed, then it ended on a third host, and its source still defines it") {
-  Life life;
-  life.there = {{kSource, shut_off}, {kOther, shut_off}};
-  life.endings = {{kSource, ports::Ending::migrated}, {kOther, ports::Ending::shut_down}};
-  life.meet_all();
-  life.read(KeptStage::moving);
-  life.run(80s);
-  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) ==
-        life.seen().hosts.at(kSource).record.last_end(kVm));
+TEST_CASE("director: killed, then it ended on a third host: the definition there is not old") {
+  for (const ports::DomainState source : {shut_off, absent})
+    for (const ports::Ending there : {ports::Ending::shut_down, ports::Ending::unknown}) {
+      Life life;
+      life.there = {{kOther, shut_off}};
+      if (source == shut_off) life.there[kSource] = shut_off;
+      life.endings = {{kOther, there}};
+      life.meet_all();
+      life.read(KeptStage::moving);
+      life.run(80s);
+      const auto end = life.seen().hosts.at(kOther).record.last_end(kVm);
+      CHECK(end > kSavedUnseen);
+      CHECK(end >= life.seen().hosts.at(kSource).record.last_end(kVm));
+    }
 }
 
 TEST_CASE("director: it arrives, then both hosts lose power: not started from its old definition") {

@@ -44,6 +44,20 @@ TEST_CASE("hands: shut off where it ran last: an older definition elsewhere is n
   CHECK(off[0]["host"] == "wh1");
 }
 
+// So a definition that is not marked after the migration has appeared since.
+TEST_CASE("hands: when a migration begins, the definitions on other hosts are marked as old") {
+  World world = with_active_vm();  // on s1
+  world.define("a", "wh1");
+  world.give(input::News{{{"wh1"}, vm_id("a"), ports::News::changed}});
+  world.run(1s);
+  const auto end = [&] { return world.pool().hosts.at({"wh1"}).record.last_end(vm_id("a")); };
+  REQUIRE(world.pool().hosts.at({"wh1"}).record.is_shut_off(vm_id("a")));
+  CHECK(end() != kOldDefinition);
+  world.load("a", 50);
+  CHECK(world.run_until([&] { return end() == kOldDefinition; }));
+  CHECK(world.place("a") == "s1");
+}
+
 TEST_CASE("hands: a VM that is shut off on a sleeping host: known, also to the next controller") {
   World world = with_active_vm(Duration{});
   world.shut_off("a");

@@ -507,6 +507,6 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
     look_twice(life, source, DomainState::shut_off);
     REQUIRE(life.migration.over());
     CHECK_FALSE(life.migration.ended_on_target());
-    CHECK(life.migration.may_have_ended_on().empty());
+    CHECK_FALSE(life.migration.may_have_ended_on_target());
   }
 }
