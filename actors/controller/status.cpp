@@ -175,7 +175,7 @@ std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& define
   std::string why;
   if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
     why =
-        "it has run elsewhere since, so this definition may name old disks; Redis has the newest "
+        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
         "one, see \"A VM is lost\" in docs/failures.md";
   else if (defined.perhaps)
     why = "it is also defined on " + defined.perhaps->plan.name.text +

@@ -21,7 +21,8 @@ void KeptMoves::take(const input::MovesRead& event) {
 void KeptMoves::keep(const KeptMove& move) {
   if (const Migration* migration = pool_.migration_of(move.vm)) {
     const MigrationPlan& plan = migration->plan();
-    if (!is_over(move.stage) && plan.source == move.source && plan.target == move.target)
+    if (!is_over(move.stage) && plan.source == move.source && plan.target == move.target &&
+        !move.is_later(pool_.vms.at(move.vm).run))
       pool_.migrations.at(plan.id).claim();
     return;
   }
@@ -87,8 +88,15 @@ void KeptMoves::follow_gone(const KeptMove& move) {
 void KeptMoves::follow(Kept& kept) {
   const KeptMove move = kept.move;
   if (!pool_.find(move.source) || !pool_.find(move.target)) return tell_not_named(kept);
+  if (is_overtaken(pool_, move)) return close(kept.move);
   if (gone_from_target(move)) return follow_gone(move);
   sightings_.adopt(move, passes(pool_, move.vm) ? Found::under_way : Found::nowhere);
+}
+
+// The saved definition stays, because it may be the only one.
+void KeptMoves::close(KeptMove& move) {
+  move.stage = KeptStage::vanished;
+  if (!pool_.settings.dry_run) stage_.ask(effect::MarkDefinition{{{}, move}});
 }
 
 void KeptMoves::tell_not_named(Kept& kept) {

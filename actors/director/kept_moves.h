@@ -31,6 +31,7 @@ class KeptMoves {
   bool gone_from_target(const ports::KeptMove& move) const;
   void follow_gone(const ports::KeptMove& move);
   void follow(Kept& kept);
+  void close(ports::KeptMove& move);
   void tell_not_named(Kept& kept);
 
   Stage& stage_;

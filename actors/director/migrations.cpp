@@ -132,14 +132,14 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
   tell(migration, Begin{});
 }
 
-void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
+void Migrations::adopt(const VmId& vm, const Ends& ends, Found found, bool ours) {
   const auto& [source, target] = ends;
   const MigrationPlan plan{.id = next_id(),
                            .vm = vm,
                            .source = source,
                            .target = target,
                            .memory = pool_.vms.at(vm).max_memory,
-                           .ours = moved_by_us(pool_, vm, ends)};
+                           .ours = ours};
   const bool ended = pool_.hosts.at(target).record.last_end(vm) >= 0;
   const Migration migration = Migration::adopted(plan, found, stage_.now, ended);
   follow(migration);
@@ -275,7 +275,8 @@ ports::KeptMove Migrations::kept_of(const MigrationPlan& plan, KeptStage stage) 
           .source = plan.source,
           .target = plan.target,
           .stage = stage,
-          .target_boot = target.hello ? std::optional{target.hello->boot.text} : std::nullopt};
+          .target_boot = target.hello ? std::optional{target.hello->boot.text} : std::nullopt,
+          .source_run = vm.run};
 }
 
 void Migrations::conclude(const MigrationId& id) {

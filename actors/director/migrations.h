@@ -21,7 +21,7 @@ class Migrations {
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);
   /// Follows a migration that this controller did not start, and tells its VM.
-  void adopt(const VmId& vm, const Ends& ends, Found found);
+  void adopt(const VmId& vm, const Ends& ends, Found found, bool ours);
   /// None: no followed migration moves the VM from or to this host.
   std::optional<Side> side(const HostId& host, const VmId& vm) const;
 

@@ -173,6 +173,7 @@ void Sightings::describe(const ports::DomainLook& look) {
   vm.name = look.name;
   vm.vcpus = look.vcpus;
   vm.max_memory = look.max_memory;
+  vm.run = look.run;
   vm.in_hands = hands_on(look);
   vm.migrated_away = false;
 }
@@ -296,10 +297,12 @@ void Sightings::adopt(const ports::KeptMove& move, Found found) {
 }
 
 void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found found) {
+  const bool ours = moved_by_us(pool_, look.vm, ends);
   describe(look);
+  pool_.vms.at(look.vm).run = pool_.hosts.at(ends.source).passing[look.vm].run;
   for (const HostId& end : {ends.source, ends.target})
     pool_.hosts.at(end).passing.erase(look.vm);
-  migrations_.adopt(look.vm, ends, found);
+  migrations_.adopt(look.vm, ends, found, ours);
   for (const HostId& end : {ends.source, ends.target})
     if (pool_.hosts.at(end).linked) surveys_.ask(end, look.vm);
   surveys_.judge(look.vm);

@@ -133,10 +133,24 @@ bool passes(const Pool& pool, const VmId& vm) {
   });
 }
 
+bool is_overtaken(const Pool& pool, const ports::KeptMove& move) {
+  const auto part_on = [&](const HostId& id) {
+    const auto host = pool.hosts.find(id);
+    return host != pool.hosts.end() && host->second.passing.contains(move.vm)
+               ? host->second.passing.at(move.vm)
+               : Part{};
+  };
+  const Part source = part_on(move.source);
+  const bool left =
+      pool.hosts.contains(move.source) && pool.hosts.at(move.source).known && is_gone(source.state);
+  return move.is_later(source.run) || (left && has_switched(part_on(move.target).state));
+}
+
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends) {
   const auto kept = pool.kept.find(vm);
   if (kept == pool.kept.end() || is_over(kept->second.move.stage)) return false;
   const ports::KeptMove& move = kept->second.move;
+  if (is_overtaken(pool, move)) return false;
   return (move.source == ends.source && move.target == ends.target) ||
          (move.source == ends.target && move.target == ends.source);
 }

@@ -12,6 +12,9 @@ struct Ends {
 
 /// Source and target of such a VM. None: it does not migrate, or only one host shows it so far.
 std::optional<Ends> ends_of(const Pool& pool, const VmId& vm);
+/// True if the hosts show that this migration is over, and that somebody has started or migrated
+/// the VM since.
+bool is_overtaken(const Pool& pool, const ports::KeptMove& move);
 /// True if a migration of ours, whose end nobody has seen, was between these hosts.
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
 /// True if this domain was left on the host by an earlier migration.

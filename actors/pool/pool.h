@@ -185,6 +185,7 @@ struct Vm {
   std::string name;
   std::int64_t vcpus = 1;
   Kib max_memory;
+  std::int64_t run = 0;                  ///< as in DomainLook; during a migration, on the source
   std::optional<std::string> unmovable;  ///< why it cannot move, by the agent of its host
   bool listed = false;                   ///< an agent has listed it, so `unmovable` is known
   /// What a person or a tool does with it now. nemuri does not move it until this ends.
@@ -199,7 +200,7 @@ struct Vm {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("in_hands", self.in_hands)("needs", self.needs)("unnamed", self.unnamed);
-    archive("usual_mcores", self.usual)("migrated_away", self.migrated_away);
+    archive("usual_mcores", self.usual)("migrated_away", self.migrated_away)("run", self.run);
   }
 };
 

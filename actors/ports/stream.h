@@ -52,12 +52,17 @@ struct KeptMove {
   HostId source, target;
   KeptStage stage = KeptStage::moving;
   std::optional<std::string> target_boot{};  ///< when the VM left; none: not known
+  std::optional<std::int64_t> source_run{};  ///< as in DomainLook; none or 0: not known
+  /// True if this domain on the source is surely a later one than the one that left.
+  bool is_later(std::int64_t run) const {
+    return run != 0 && source_run.value_or(0) != 0 && run != source_run;
+  }
   friend bool operator==(const KeptMove&, const KeptMove&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
-    archive("stage", self.stage)("target_boot", self.target_boot);
+    archive("stage", self.stage)("target_boot", self.target_boot)("source_run", self.source_run);
   }
 };
 

@@ -345,6 +345,38 @@ TEST_CASE("director: killed, then it ended on a third host: the definition there
     }
 }
 
+// Its owner moved it back, and may have changed its disks. So the saved definition may be old.
+TEST_CASE("director: killed, then somebody migrates it between the same hosts: not started anew") {
+  for (const std::int64_t run : {1, 7})  // the source shows run 1
+    for (const bool read_first : {true, false}) {
+      Life life;
+      life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+      ports::KeptMove move = move_of(KeptStage::moving);
+      move.source_run = run;
+      if (read_first) life.read(std::vector{move});
+      life.meet_all();
+      if (!read_first) life.read(std::vector{move});
+      life.run(1s);
+      life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
+      life.endings[kTarget] = ports::Ending::crashed;
+      life.turn({input::News{{kTarget, kVm, ports::News::crashed}}});
+      life.run(1min);
+      CHECK(life.starts == (run == 1 ? 1 : 0));
+      life.check_replays();
+    }
+}
+
+TEST_CASE("director: killed, then somebody moves it on and loses it: the remains are reported") {
+  Life life;
+  life.there = {{kTarget, paused_postcopy_failed}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(6min);
+  CHECK(life.record() == nullptr);
+  CHECK(life.said(ReasonCode::other_end_missing) == 1);
+  CHECK(life.destroyed + life.starts + life.drops == 0);
+}
+
 TEST_CASE("director: it arrives, then both hosts lose power: not started from its old definition") {
   Life life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
