@@ -65,13 +65,13 @@ void Surveys::ask(const HostId& host, const VmId& vm) {
   stage_.ask(effect::Survey{{host, {vm}, {}}});
 }
 
-// Saved memory on a host keeps its VM from moving there. libvirt sends no event when somebody
-// removes it.
+// Saved memory on a host keeps its VM from moving there. So does a transient domain that is shut
+// off; libvirt also lists one for a moment when a VM leaves. libvirt sends no event when these go
+// away.
 void Surveys::ask_again(Host& host) {
   constexpr Duration kEvery{30'000};
-  if (!host.linked || !host.offers ||
-      std::ranges::none_of(host.offers->defined, &ports::DefinedDomain::saved))
-    return;
+  const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
+  if (!host.linked || !host.offers || std::ranges::none_of(host.offers->defined, blocks)) return;
   if (stage_.now >= host.survey_again) {
     host.survey_again = stage_.now + kEvery;
     stage_.ask(effect::Survey{{host.plan.name, {}, {}}});

@@ -61,20 +61,23 @@ TEST_CASE("preflight: unmanaged: the line says how to mend it") {
         "both have");
 }
 
-TEST_CASE("preflight: somebody removes saved memory on a host: noticed without an event") {
+TEST_CASE("preflight: saved memory or a transient domain goes away: noticed without an event") {
   World world = choosy_world({"s1"});
-  const auto has_saved_memory = [&] {
-    return !world.pool().hosts.at({"wh1"}).offers->defined.empty();
-  };
+  const auto is_listed = [&] { return !world.pool().hosts.at({"wh1"}).offers->defined.empty(); };
   ports::Survey survey{.offers = *world.pool().hosts.at({"wh1"}).offers};
-  survey.offers.defined = {{.vm = vm_id("c"), .name = "c", .saved = true}};
-  for (int answer = 0; answer < 2; ++answer) {  // the model itself reports no saved memory
+  SUBCASE("saved memory") {
+    survey.offers.defined = {{.vm = vm_id("c"), .name = "c", .saved = true}};
+  }
+  SUBCASE("transient") {
+    survey.offers.defined = {{.vm = vm_id("c"), .name = "c", .persistent = false}};
+  }
+  for (int answer = 0; answer < 2; ++answer) {  // the model itself reports neither
     world.give(input::Surveyed{.host = {"wh1"}, .survey = survey});
     world.run(1s);
   }
-  REQUIRE(has_saved_memory());
+  REQUIRE(is_listed());
   world.run(30s);
-  CHECK_FALSE(has_saved_memory());
+  CHECK_FALSE(is_listed());
   world.check_replays();
 }
 
