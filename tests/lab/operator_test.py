@@ -94,6 +94,7 @@ class Operator(PoolTest):
         self.failed_create_leaves_nothing(file)
         with open(file, "w", encoding="utf-8") as out:
             out.write(re.sub(r"<uuid>.*</uuid>", "", definition))
+        self.settled()  # else h2 may be about to fall asleep
         self.lab("wake", "h2")
         self.virsh("h2", "define", file)  # another VM with the same name, and perhaps the same disks
         until(lambda: self.controller.status()["shut_off"], 10, "nemuri sees it")
