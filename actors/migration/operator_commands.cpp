@@ -17,8 +17,8 @@ std::string state_of(const std::string& uri, const VmId& vm) {
 // A test for the shell: the domain is a part of a postcopy, or is being received. `paused
 // (migrating)` proves nothing, because a complete VM can have this state, too.
 std::string is_part(const std::string& uri, const VmId& vm) {
-  return "{ " + state_of(uri, vm) + " | grep -q post-copy || " +
-         virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source'; }";
+  return "(" + state_of(uri, vm) + " | grep -q post-copy || " +
+         virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source')";
 }
 
 // Before somebody pastes the command, the VM may run there again, or migrate again. So the command

@@ -94,6 +94,7 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
         "destroy t\ndestroy s\n");
   CHECK(destroys("paused (migrating)") == "");  // it was saved while paused, and restored
   CHECK(destroys("paused (starting up)") == "");
+  CHECK(std::ranges::count(commands, ';') == 1);  // so each of the two can be pasted alone
   CHECK(destroys("running (migrated)") == "");
   CHECK(destroys("running (booted)") == "");
   CHECK(destroys("shut off (saved)") == "");
