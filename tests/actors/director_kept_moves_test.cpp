@@ -6,6 +6,13 @@
 
 namespace restarted {
 
+static void find_own_postcopy(Life& life) {
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+}
+
 TEST_CASE("director: kept moves are read whenever it begins to lead") {
   Life life;
   CHECK(life.reads == 1);
@@ -211,10 +218,7 @@ TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the V
 TEST_CASE("director: started on its source before the target's events arrive: it is found there") {
   using ports::News;
   Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
+  find_own_postcopy(life);
   life.there = {{kSource, running}};
   life.turn({input::News{{kSource, kVm, News::stopped_migrated}},
              input::News{{kSource, kVm, News::started}},
@@ -379,10 +383,7 @@ TEST_CASE("director: killed, then somebody moves it on and loses it: the remains
 
 TEST_CASE("director: it arrives, then both hosts lose power: not started from its old definition") {
   Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
+  find_own_postcopy(life);
   life.there = {{kSource, shut_off}, {kTarget, shut_off}};
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}}});
   life.run(2min);
@@ -404,10 +405,7 @@ TEST_CASE(
 TEST_CASE(
     "director: shut down on its target, while its source still has a part: it ran last there") {
   Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
+  find_own_postcopy(life);
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
   life.endings[kTarget] = ports::Ending::shut_down;
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
@@ -418,10 +416,7 @@ TEST_CASE(
 
 TEST_CASE("director: saved on its target, while its source still has a part: it ran last there") {
   Life life;
-  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
-  life.read(KeptStage::moving);
-  life.meet_all();
-  life.run(1s);
+  find_own_postcopy(life);
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
   life.endings[kTarget] = ports::Ending::saved;
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}},
