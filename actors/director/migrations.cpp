@@ -317,8 +317,8 @@ void Migrations::finish(const Migration& migration, Reason why) {
 }
 
 // Somebody may have moved the VM on and changed its disks while nemuri did not watch. So all hosts
-// on which it may have run last get the same number. If several define it, `nemuri start` asks the
-// operator.
+// on which it may have run last get the same HostRecord::last_end(). If several define it, `nemuri
+// start` asks the operator.
 void Migrations::vanish(const Migration& migration, Reason why) {
   const MigrationPlan& plan = migration.plan();
   const HostId& last = migration.ended_on_target() ? plan.target : plan.source;

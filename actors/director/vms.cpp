@@ -60,6 +60,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   if (vm.host() != host || gone) changed_place(id, host);
   const bool arrived = vm.host() != host && vm.state() != VmState::moving;
   if (arrived) note_unseen_end(id, host);
+  // After the migration, a definition that is not marked as old is then a new one.
   const bool begins = std::holds_alternative<MigrationBegan>(event);
   if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;

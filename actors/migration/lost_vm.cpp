@@ -70,7 +70,8 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
-// Only the target counts, because a source could lie to make nemuri choose an old definition there.
+// What the source reports does not count. It could lie, so that nemuri chooses an old definition on
+// the target.
 bool Migration::may_have_arrived() const {
   return resumed_at_ || endings_.target_unheard();
 }
