@@ -8,13 +8,15 @@ lab_agent() {
   [ $# = 2 ] || [ "$# ${2:-}" = "3 start" ] || bad_usage
   need_host "$1"
   need_awake "$1"
-  case $2 in
-    start) start_agent "$1" "${3:-}" ;;
-    stop) end_agent "$1" TERM ;;
-    kill) end_agent "$1" KILL ;;
-    pid) agent_pid "$1" || die "$1: no agent runs" ;;
-    *) bad_usage ;;
-  esac
+  # Without the lock, two starts at the same time could leave an agent that no pid file names.
+  ( flock -w 30 8 || die "$1: the lock of its agent is held for too long"
+    case $2 in
+      start) start_agent "$1" "${3:-}" ;;
+      stop) end_agent "$1" TERM ;;
+      kill) end_agent "$1" KILL ;;
+      pid) agent_pid "$1" || die "$1: no agent runs" ;;
+      *) bad_usage ;;
+    esac ) 8>"$(home_of "$1")/agent.lock"
 }
 
 start_agent() {
@@ -22,17 +24,17 @@ start_agent() {
   [ -x "$NEMURI" ] || die "there is no $NEMURI (build it, or set NEMURI)"
   agent_pid "$host" >/dev/null && return 0
   log=$(home_of "$host")/log/agent.log
+  rm -f "$(home_of "$host")/run/nemuri/agent.pid"
   agent_in_host "$host" "${2:-$host}" </dev/null >>"$log" 2>&1 8>&- &
   disown
   wait_until 10 agent_has_begun "$host" || { say "$host: see $log"; return 1; }
 }
-agent_has_begun() { [ -s "$(home_of "$1")/run/nemuri/agent.pid" ]; }
+agent_has_begun() { agent_pid "$1" >/dev/null; }
 
 agent_in_host() {
   local host=$1 name=$2 home address
   home=$(home_of "$host")
   address=$(address_of "$host")
-  rm -f "$home/run/nemuri/agent.pid"
   # All hosts share the kernel's own boot_id; /run is new at each boot of a host.
   [ -s "$home/run/nemuri/boot_id" ] ||
     cat /proc/sys/kernel/random/uuid >"$home/run/nemuri/boot_id" || return 1
@@ -50,4 +52,4 @@ end_agent() {
   kill "-$signal" "$pid"
   wait_until 15 agent_is_gone "$host" || die "$host: the agent ($pid) does not end"
 }
-agent_is_gone() { ! agent_pid "$1" >/dev/null; }
+agent_is_gone() { ! agent_has_begun "$1"; }
