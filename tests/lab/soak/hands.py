@@ -159,7 +159,10 @@ class Hands:
         self.against.pop(vm, None)
 
     def ended(self, vm, since, surely):
-        """Whether somebody has ended the guest since then. The tail may tell of it much later."""
+        """Whether somebody has ended the guest since then. The tail may tell of it much later, and a
+        guest needs some seconds to shut down."""
+        if self.wanted[vm] == OFF and not surely:
+            return True
         return max(self.ended_at.get(vm, 0), 0 if surely else self.tried_at.get(vm, 0)) > since - NOTICED_S
 
     def started_anew(self, vm):
