@@ -1,6 +1,7 @@
 #include "actors/controller/status.h"
 
 #include "actors/pool/passing.h"
+#include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
@@ -141,50 +142,6 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
   return out;
 }
 
-/// Where a VM is defined that runs nowhere.
-struct Defined {
-  const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
-  const Host* perhaps = nullptr;  ///< it may have run last there instead
-  bool named = false;             ///< its name is enough for `nemuri start`
-};
-
-std::map<VmId, Defined> shut_off(const Pool& pool) {
-  std::map<VmId, Defined> out;
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, name] : host.record.shut_off()) {
-      if (pool.vms.contains(vm)) continue;
-      Defined& known = out[vm];
-      const std::int64_t end = host.record.last_end(vm);
-      const std::int64_t last = known.last ? known.last->record.last_end(vm) : end - 1;
-      if (end > last) known = {&host};
-      if (end == last) known.perhaps = &host;
-    }
-  std::map<std::string_view, int> times;
-  for (const auto& [vm, known] : out)
-    ++times[known.last->record.shut_off().at(vm)];
-  for (auto& [vm, known] : out) {
-    const std::string& name = known.last->record.shut_off().at(vm);
-    known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
-  }
-  return out;
-}
-
-// Names both reasons if there are two, because `virsh start` would load the saved memory.
-std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const Host& host = *defined.last;
-  std::string why;
-  if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
-    why =
-        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
-        "one, see \"A VM is lost\" in docs/failures.md";
-  else if (defined.perhaps)
-    why = "it is also defined on " + defined.perhaps->plan.name.text +
-          ", and nemuri does not know where it ran last; on the right host, type " +
-          "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
-  const std::string memory = why_not_without_memory(pool, host, vm);
-  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
-}
-
 Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
   const std::string name = host.record.shut_off().at(vm);
@@ -193,20 +150,7 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   out["name"] = name;
   out["host"] = host.plan.name.text;
   out["state"] = "shut_off";
-  if (host.record.in_maintenance())
-    out["why_not"] = "its host is in maintenance; `nemuri maintenance --end " +
-                     host.plan.name.text + "` ends that";
-  else if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
-    out["why_not"] =
-        "libvirt has not answered the order to start it, and may still start it; nemuri waits two "
-        "minutes; if libvirtd hangs there, restart it";
-  else if (host.refused)
-    out["why_not"] = "the name of its host leads to the wrong machine; see nemuri tail";
-  else if (!host.linked && host.actor.state() == HostState::silent)
-    out["why_not"] = "its host does not answer";
-  else if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
-    out["why_not"] = why_not_start(pool, vm, *other);
-  else if (const std::string why = why_not_boot(pool, vm, defined); !why.empty())
+  if (const std::string why = why_not_start(pool, vm, defined); !why.empty())
     out["why_not"] = why;
   else
     out["start"] = "nemuri start " + (defined.named ? vm_word(name, vm) : vm.text());

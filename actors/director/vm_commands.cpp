@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/pool/passing.h"
+#include "actors/pool/shut_off.h"
 #include "actors/ports/text.h"
 
 namespace actors {
@@ -134,7 +135,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.actor.state() != HostState::awake || !host.linked)
     return refuse(host, vm, "the host does not answer");
   if (const auto other = may_run_on(pool_, vm, start.is_new)) {
-    if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_not_start(pool_, vm, *other));
+    if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_it_may_run(pool_, vm, *other));
     return;
   }
   const std::string memory = why_not_without_memory(pool_, host, vm);

@@ -34,19 +34,6 @@ std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm);
 std::optional<HostId> left_over_on(const Pool& pool, const VmId& vm);
 /// True if a host has a part of the VM, except what earlier migrations left.
 bool passes(const Pool& pool, const VmId& vm);
-/// A host on which the VM runs or may run, because the host has a part of it or does not answer.
-/// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
-/// agent's last report lists the VM. If `is_new`, the same applies to every silent host that has
-/// reported before.
-std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
-/// A host that does not answer, and had a VM with this name at its agent's last report.
-std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);
-/// For people: the VM cannot be started because of this host.
-std::string why_not_start(const Pool& pool, const VmId& vm, const HostId& on);
-/// For people: this host cannot start the VM because of saved memory on some host. Empty: it can.
-std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm);
-/// True if we do not know yet whether the VM is on this host, but will soon know.
-bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);
 /// True if a VM leaves the host and its target is not known yet.
 bool leaves_for_nowhere(const Pool& pool, const Host& host);
 

@@ -2,6 +2,7 @@
 // then something else broke.
 #include <doctest/doctest.h>
 
+#include "actors/pool/shut_off.h"
 #include "tests/actors/restarted.h"
 
 namespace restarted {

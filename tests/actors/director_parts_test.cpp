@@ -1,6 +1,7 @@
 // Incomplete copies of a VM that belong to no migration of nemuri.
 #include <doctest/doctest.h>
 
+#include "actors/pool/shut_off.h"
 #include "tests/actors/restarted.h"
 
 namespace restarted {
@@ -42,7 +43,7 @@ TEST_CASE("director: half of a VM that runs elsewhere again: told once, and how 
   CHECK(left_over_on(life.seen(), kVm) == part);
   CHECK(life.seen().obstacle(life.seen().hosts.at(part), kVm).has_value());
   CHECK_FALSE(life.seen().obstacle(life.seen().hosts.at(kOther), kVm));
-  CHECK(why_not_start(life.seen(), kVm, part).find("to remove it, type virsh") !=
+  CHECK(why_it_may_run(life.seen(), kVm, part).find("to remove it, type virsh") !=
         std::string::npos);
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
   CHECK(life.destroyed + life.starts == 0);
@@ -98,7 +99,7 @@ TEST_CASE("director: a migration broke, and a third host claims the VM: no comma
   life.run(1min);
   CHECK(life.said(ReasonCode::parts_and_copy) == 2);
   CHECK(life.said(ReasonCode::part_left_over) == 0);
-  CHECK(why_not_start(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
+  CHECK(why_it_may_run(life.seen(), kVm, kSource).find("destroy") == std::string::npos);
 }
 
 TEST_CASE("director: two hosts claim to be the target of somebody's migration: it is not touched") {

@@ -1,4 +1,5 @@
 // VMs that are shut off: where nemuri lists them, and when `nemuri start` starts them.
+#include "actors/pool/shut_off.h"
 #include "tests/actors/people.h"
 
 namespace people {

@@ -7,7 +7,7 @@
 #include "actors/controller/explanation.h"
 #include "actors/controller/live_view.h"
 #include "actors/controller/status.h"
-#include "actors/pool/passing.h"
+#include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "drivers/log.h"

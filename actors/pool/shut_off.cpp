@@ -1,0 +1,183 @@
+#include "actors/pool/shut_off.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "actors/migration/operator_commands.h"
+#include "actors/pool/passing.h"
+#include "actors/ports/text.h"
+
+namespace actors {
+
+using ports::DomainState;
+
+namespace {
+
+/// The host's agent had the VM in its last report.
+bool lists(const Host& host, const VmId& vm) {
+  return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
+}
+
+// For a host whose libvirt does not answer. A host that a person has woken counts as asleep until
+// then, but its agent already lists its VMs.
+bool may_run_unseen(const Host& host, const VmId& vm) {
+  using enum HostState;
+  const HostState state = host.actor.state();
+  if (!host.hello || state == awake || state == silent) return true;
+  if (host.hello->state == ports::AgentState::up) return state == faulty || lists(host, vm);
+  return state == faulty && host.record.is_shut_off(vm);
+}
+
+// On another host, `in_file` may also mean that somebody removed the memory, as nemuri advised. And
+// nobody can remove it from a host that is broken.
+bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there) {
+  using enum SavedMemory;
+  if (starts_there) return saved != old_file;
+  return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
+}
+
+// Names both reasons if there are two, because `virsh start` would load the saved memory.
+std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
+  const Host& host = *defined.last;
+  std::string why;
+  if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
+    why =
+        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
+        "one, see \"A VM is lost\" in docs/failures.md";
+  else if (defined.perhaps)
+    why = "it is also defined on " + defined.perhaps->plan.name.text +
+          ", and nemuri does not know where it ran last; on the right host, type " +
+          "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
+  const std::string memory = why_not_without_memory(pool, host, vm);
+  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
+}
+
+}  // namespace
+
+std::map<VmId, Defined> shut_off(const Pool& pool) {
+  std::map<VmId, Defined> out;
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, name] : host.record.shut_off()) {
+      if (pool.vms.contains(vm)) continue;
+      Defined& known = out[vm];
+      const std::int64_t end = host.record.last_end(vm);
+      const std::int64_t last = known.last ? known.last->record.last_end(vm) : end - 1;
+      if (end > last) known = {&host};
+      if (end == last) known.perhaps = &host;
+    }
+  std::map<std::string_view, int> times;
+  for (const auto& [vm, known] : out)
+    ++times[known.last->record.shut_off().at(vm)];
+  for (auto& [vm, known] : out) {
+    const std::string& name = known.last->record.shut_off().at(vm);
+    known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
+  }
+  return out;
+}
+
+std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined) {
+  const Host& host = *defined.last;
+  if (host.record.in_maintenance())
+    return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
+           "` ends that";
+  if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
+    return "libvirt has not answered the order to start it, and may still start it; nemuri waits "
+           "two "
+           "minutes; if libvirtd hangs there, restart it";
+  if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
+  if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
+  if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
+    return why_it_may_run(pool, vm, *other);
+  return why_not_boot(pool, vm, defined);
+}
+
+std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
+  using enum HostState;
+  if (const auto known = pool.vms.find(vm); known != pool.vms.end())
+    return known->second.actor.host();
+  const auto kept = pool.kept.find(vm);
+  if (kept != pool.kept.end() && kept->second.told && !is_over(kept->second.move.stage))
+    return kept->second.move.target;
+  for (const auto& [id, host] : pool.hosts) {
+    const HostState state = host.actor.state();
+    const bool trusted = host.record.in_maintenance()
+                             ? state == silent || (state != awake && !host.linked)
+                             : state == silent && is_new && host.hello;
+    if (trusted && !lists(host, vm)) continue;
+    if (host.passing.contains(vm) || (!host.linked && may_run_unseen(host, vm))) return id;
+  }
+  return std::nullopt;
+}
+
+std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name) {
+  for (const auto& [id, host] : pool.hosts) {
+    const bool answers = host.linked || host.actor.state() != HostState::silent || !host.hello;
+    if (!answers && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
+      return id;
+  }
+  return std::nullopt;
+}
+
+std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
+  const std::string& name = on.text;
+  const Host& host = pool.hosts.at(on);
+  const auto here = host.passing.find(vm);
+  if (here != host.passing.end() && (here->second.left_over || here->second.said) && host.linked &&
+      !has_both_parts(pool, vm))
+    return "an incomplete copy of it is left on " + name + "; to remove it, type " +
+           commands_for(
+               ReasonCode::part_left_over,
+               {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_run = here->second.run});
+  if (here != host.passing.end() && is_part(here->second.state))
+    return name +
+           " has a copy of it that is starting, migrating or incomplete; type `virsh domstate "
+           "--reason " +
+           vm.text() + "` there";
+  if (host.record.in_maintenance() && lists(host, vm))
+    return "it ran on " + name + " when that host last reported; if " + name +
+           " is off, type `virsh start` on another host";
+  if (host.refused)
+    return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
+  return "it may run on " + name +
+         (host.linked ? ""
+                      : ", which does not answer; if " + name +
+                            " is off, type `nemuri maintenance " + name + "`, then try again");
+}
+
+bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
+  const auto found = pool.hosts.find(id);
+  if (found == pool.hosts.end()) return false;
+  const Host& host = found->second;
+  const auto here = host.passing.find(vm);
+  const HostState state = host.actor.state();
+  const bool comes =
+      state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
+  return here != host.passing.end() && here->second.state == DomainState::absent &&
+         (comes || host.linked);
+}
+
+// nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
+// while a host has saved memory of it. Only a person can know whether that memory is old.
+std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
+  for (const auto& [id, host] : pool.hosts) {
+    const auto saved = host.record.saved_memory(vm);
+    if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
+    const std::string word =
+        host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
+    if (saved == SavedMemory::in_file)
+      return fmt::format(
+          "somebody saved its memory to a file, or removed its saved memory; on {}, type "
+          "`virsh restore FILE`, or `virsh start {}` to boot it without that memory",
+          id.text, word);
+    return fmt::format(
+        "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
+        "`nemuri wake {0}`; then, if the VM has run since it was saved, type `virsh "
+        "managedsave-remove {1}` on {0}, then `nemuri "
+        "start {1}`; if you are sure that it has not, type `virsh start {1}` on {0}",
+        id.text, word);
+  }
+  return {};
+}
+
+}  // namespace actors

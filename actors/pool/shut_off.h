@@ -1,0 +1,34 @@
+// VMs that run nowhere: on which host each one ran last, and whether nemuri may start it there.
+#pragma once
+
+#include "actors/pool/pool.h"
+
+namespace actors {
+
+/// Where a VM is defined that runs nowhere.
+struct Defined {
+  const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
+  const Host* perhaps = nullptr;  ///< it may have run last there instead
+  bool named = false;             ///< its name is enough for `nemuri start`
+};
+
+/// All VMs that a host defines, and that run nowhere.
+std::map<VmId, Defined> shut_off(const Pool& pool);
+/// For people: why `nemuri start` refuses the VM. Empty: it starts the VM on `defined.last`.
+std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined);
+
+/// A host on which the VM runs or may run, because the host has a part of it or does not answer.
+/// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
+/// agent's last report lists the VM. If `is_new`, the same applies to every silent host that has
+/// reported before.
+std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
+/// A host that does not answer, and had a VM with this name at its agent's last report.
+std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);
+/// For people: the VM cannot be started because of this host.
+std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
+/// For people: this host cannot start the VM because of saved memory on some host. Empty: it can.
+std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm);
+/// True if we do not know yet whether the VM is on this host, but will soon know.
+bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);
+
+}  // namespace actors
