@@ -87,9 +87,10 @@ void Migration::take(const CallEnded& event, Turn& turn) {
   call_ended_ = true;
   if (event.error && !aborted_) detail_ = event.error->detail;
   if (event.error && event.error->code == reactor::Errc::vanished) endings_.target_answered();
-  const bool nothing_moved = event.error && (event.error->code == reactor::Errc::busy ||
-                                             event.error->code == reactor::Errc::refused);
-  if (nothing_moved && phase_ == copying && !stopped_at_) return stay(turn);
+  const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
+  const bool refused = event.error && event.error->code == reactor::Errc::refused;
+  if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);
+  if (not_begun) return taken(plan_.source, turn);  // all events were of somebody else's work
   doubt(turn.now);
 }
 

@@ -101,9 +101,10 @@ class Hypervisor {
   virtual void survey(const SurveyCall& call, Done<Survey> done) = 0;
 
   /// Moves a VM, peer-to-peer; answers when the call has ended, which may take for ever: no time
-  /// limit. Errors: busy (the bounded pool is full), refused (libvirt said no before anything
-  /// moved), unreachable, vanished (the target has no copy of the VM any more), outcome_unknown
-  /// (all other errors). After the last two, look at both ends.
+  /// limit. Errors: busy (nothing was begun: too many calls run, or somebody else works on the VM),
+  /// refused (libvirt said no before anything moved), unreachable, vanished (the target has no copy
+  /// of the VM any more), outcome_unknown (all other errors). After the last two, look at both
+  /// ends.
   virtual void migrate(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
   /// Resumes a postcopy over a new connection, after both hosts have reported the failure. The

@@ -105,6 +105,10 @@ Error unreachable(std::string_view tried) {
   return failed(Errc::unreachable, tried, last_fault(), kRelinks);
 }
 
+Error not_ours(const std::string& tried) {
+  return {Errc::refused, tried + ": not done, because nemuri's own migration does not run"};
+}
+
 std::string on(std::string_view what, const VmId& vm) {
   return std::string{what} + " VM " + vm.text();
 }
@@ -214,10 +218,9 @@ void stay_paused(virDomainPtr domain) {
     virDomainSuspend(domain);
 }
 
-int abort_job(const Conn& conn, virDomainPtr domain) {
-  const auto by_owner = paused_by_somebody(conn, id_of(domain));
+int abort_job(virDomainPtr domain, bool paused) {
   const int code = virDomainAbortJobFlags(domain, 0);
-  if (code == 0 && by_owner.ok() && by_owner.value()) stay_paused(domain);
+  if (code == 0 && paused) stay_paused(domain);
   return code;
 }
 
@@ -246,14 +249,15 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
          "with `virsh dumpxml`, and type `virsh define`";
 }
 
-int call(const Conn& conn, virDomainPtr domain, DomainAct act) {
+/// `paused`: somebody has paused the VM during its migration.
+int call(virDomainPtr domain, DomainAct act, bool paused) {
   switch (act) {
     case DomainAct::suspend: return virDomainSuspend(domain);
     case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:
     case DomainAct::destroy: return virDomainDestroy(domain);
-    case DomainAct::abort: return abort_job(conn, domain);
+    case DomainAct::abort: return abort_job(domain, paused);
     case DomainAct::pause_postcopy:
       return virDomainAbortJobFlags(domain, VIR_DOMAIN_ABORT_JOB_POSTCOPY);
     case DomainAct::switch_over: break;  // see start_postcopy()
@@ -263,9 +267,9 @@ int call(const Conn& conn, virDomainPtr domain, DomainAct act) {
 
 }  // namespace
 
-Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act) {
+Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act, const OwnJob* job) {
   if (act == DomainAct::switch_over) {
-    const auto result = start_postcopy(conn, vm);
+    const auto result = start_postcopy(conn, vm, job);
     if (!result.ok()) return result.error();
     if (result.value() == Switch::begun) return Unit{};
     return Error{Errc::refused, "not switched to postcopy: somebody paused the VM"};
@@ -274,7 +278,10 @@ Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act) {
   const Domain domain{conn, vm};
   if (const std::string why = why_not(domain.get(), act); !why.empty())
     return Error{Errc::refused, tried + " on this host: not done, because " + why};
-  if (domain.get() != nullptr && call(conn, domain.get(), act) == 0) return Unit{};
+  const auto paused = act == DomainAct::abort ? paused_by_somebody(conn, vm) : false;
+  if (act == DomainAct::abort && job && !job->may_run) return not_ours(tried);
+  if (domain.get() != nullptr && call(domain.get(), act, paused.ok() && paused.value()) == 0)
+    return Unit{};
   const Fault fault = last_fault();
   if (stops(act) && domain.get() != nullptr && virDomainIsActive(domain.get()) == 0) return Unit{};
   if (!alive(conn) && domain.get() == nullptr)
@@ -319,8 +326,9 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
   return text && text->find(R"("paused")") != std::string::npos;
 }
 
-Result<Switch> start_postcopy(const Conn& conn, const VmId& vm) {
+Result<Switch> start_postcopy(const Conn& conn, const VmId& vm, const OwnJob* job) {
   const std::string tried = on("switching to postcopy", vm);
+  if (job && !job->may_run) return not_ours(tried);
   const Domain domain{conn, vm};
   int state = 0;
   int reason = 0;

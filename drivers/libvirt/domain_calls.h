@@ -2,6 +2,7 @@
 // control lane.
 #pragma once
 
+#include <atomic>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -34,9 +35,16 @@ reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actor
 /// See ports::Hypervisor. Errors: refused, unreachable.
 reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 
-/// See ports::Hypervisor. Errors: refused, unreachable, outcome_unknown.
+/// libvirt's jobs have no owner, so an abort or a switch hits any migration of the VM. A job can be
+/// ours only while our call to migrate waits for its answer, or if this call lost its connection.
+struct OwnJob {
+  std::atomic<bool> may_run = false;
+};
+
+/// See ports::Hypervisor. `job` is null if we made no call to migrate the VM. Errors: refused,
+/// unreachable, outcome_unknown.
 reactor::Result<reactor::Unit> act(const Conn& conn, const actors::VmId& vm,
-                                   actors::ports::DomainAct act);
+                                   actors::ports::DomainAct act, const OwnJob* job);
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);
 /// Defines the VM and starts it. If it does not start, the definition is removed again.
 reactor::Result<reactor::Unit> create(const Conn& conn, const std::string& xml);
@@ -52,6 +60,6 @@ reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& v
 enum class Switch { begun, paused_by_somebody };
 
 /// Errors: refused (QEMU does not run the migration yet, or not any more), unreachable.
-reactor::Result<Switch> start_postcopy(const Conn& conn, const actors::VmId& vm);
+reactor::Result<Switch> start_postcopy(const Conn& conn, const actors::VmId& vm, const OwnJob* job);
 
 }  // namespace drivers::libvirt

@@ -120,9 +120,10 @@ void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
 // start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
 // paused the VM, perhaps while no controller ran.
 void Hypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> done) {
+  const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   call<Unit>(
       host, std::string{doing(act)} + " VM " + vm.text(), Errc::outcome_unknown,
-      [vm, act](const Conn& conn) { return libvirt::act(conn, vm, act); },
+      [vm, act, job](const Conn& conn) { return libvirt::act(conn, vm, act, job.get()); },
       [=, this, done = std::move(done)](const Result<Unit>& result) {
         if (act == DomainAct::switch_over && !result.ok()) ask_who_paused(host, vm);
         done(result);
@@ -166,16 +167,18 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
   if (std::ssize(migrations_) >= most)
     return fail({Errc::busy, what + ": as many migrations as libvirt.migrate_calls run already"});
   const Owner id = ++last_owner_;
+  const auto job = std::make_shared<OwnJob>();
   const bool begun = migrate_pool_.submit(
-      [this, uri = link->uri, id, call, kind] {
+      [this, uri = link->uri, id, call, kind, job] {
         scope_.post([this, id] {
           scope_.after(settings_.call_limit, [this, id] { events_.cut_if_connecting(id); });
         });
-        return libvirt::migrate(uri, id, call, kind);
+        return libvirt::migrate(uri, id, call, kind, *job);
       },
       [this, id](const MigrateEnd& end) { migrated(id, end); });
   if (!begun) return fail({Errc::busy, what + ": the pool of migrations is full"});
-  migrations_[id] = {.call = call, .done = std::move(done), .link = link->owner};
+  migrations_[id] = {.call = call, .done = std::move(done), .job = job, .link = link->owner};
+  jobs_[call.vm] = job;
   return id;
 }
 
@@ -183,6 +186,9 @@ void Hypervisor::migrated(Owner id, const MigrateEnd& end) {
   events_.catch_up();  // handles the last events of the migration before its result
   scope_.post([this, id, end] {
     const auto migration = migrations_.extract(id);
+    scope_.after(settings_.call_limit, [this, job = migration.mapped().job] {
+      std::erase_if(jobs_, [&](const auto& known) { return known.second == job; });
+    });
     migration.mapped().done(judge(migration.mapped(), end));
   });
 }
@@ -252,11 +258,14 @@ void Hypervisor::try_switch(Owner id) {
   Migration& migration = found->second;
   migration.asked = true;
   const MigrateCall& of = migration.call;
-  call<Switch>(of.source, "switching VM " + of.vm.text() + " to postcopy", Errc::outcome_unknown,
-               about(start_postcopy, of.vm),
-               [this, id, tries = ++migration.tries](const Result<Switch>& result) {
-                 switch_tried(id, tries, result);
-               });
+  call<Switch>(
+      of.source, "switching VM " + of.vm.text() + " to postcopy", Errc::outcome_unknown,
+      [vm = of.vm, job = migration.job](const Conn& conn) {
+        return start_postcopy(conn, vm, job.get());
+      },
+      [this, id, tries = ++migration.tries](const Result<Switch>& result) {
+        switch_tried(id, tries, result);
+      });
 }
 
 // With `postcopy`, a paused VM was paused by somebody. In the other modes, the end of the precopy

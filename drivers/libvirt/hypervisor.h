@@ -59,6 +59,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   struct Migration {
     actors::ports::MigrateCall call;
     actors::ports::Done<reactor::Unit> done;
+    std::shared_ptr<OwnJob> job;
     Owner link = 0;      ///< the source's connection at the begin; if it changed, events were lost
     int passes = 0;      ///< passes that have begun, by libvirt's events
     bool asked = false;  ///< the switch was requested, and not refused
@@ -89,6 +90,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
   Owner last_owner_ = 0;
   std::map<Owner, Migration>
       migrations_;  ///< calls that have not returned, by their sockets' owner
+  /// The last call for each VM. It stays after its end, because an abort may come late.
+  std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   Links links_;
   ControlLane lane_;
   reactor::Pool migrate_pool_;

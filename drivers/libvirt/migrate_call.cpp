@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <libvirt/virterror.h>
 
-#include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/mapping.h"
 
 namespace drivers::libvirt {
@@ -19,6 +18,7 @@ using reactor::Unit;
 namespace {
 
 constexpr std::string_view kNotBegun = "the VM was not moved: fix that, then try again";
+constexpr std::string_view kMigrates = "you or another program migrates it";
 constexpr std::int64_t kBeforeSwitchMibS = 1;
 
 /// Owns a list of named parameters for libvirt.
@@ -76,11 +76,21 @@ std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors:
   const auto look = look_up(conn, vm);
   if (!look.ok()) return std::nullopt;
   if (look.value().state == DomainState::paused) return "it is paused";
-  if (look.value().job == Job::migration) return "you or another program migrates it";
+  if (look.value().job == Job::migration) return kMigrates;
   if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
   if (virDomainHasManagedSaveImage(Domain{conn, vm}.get(), 0) == 1)
     return "it has old saved memory, which would stay behind; type `virsh managedsave-remove`";
   return std::nullopt;
+}
+
+Error left_alone(std::string_view tried, std::string_view why) {
+  return {Errc::busy, fmt::format("{}: {}: it is left alone", tried, why)};
+}
+
+// True if somebody began a migration between our check and our call.
+bool came_second(const Fault& fault) {
+  return fault.code == VIR_ERR_OPERATION_INVALID &&
+         fault.text.find("another migration job is already running") != std::string::npos;
 }
 
 // True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).
@@ -96,7 +106,7 @@ std::string_view verb_of(MigrateKind kind) {
 }
 
 MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall& call,
-                   MigrateKind kind) {
+                   MigrateKind kind, OwnJob& job) {
   const auto conn = connect(source_uri, owner);
   if (!conn.ok()) return {conn.error(), {}};
   // The tail names the VM and both hosts.
@@ -108,13 +118,17 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
             {}};
   if (kind == MigrateKind::whole)
     if (const auto why = somebody_at_work(conn.value(), call.vm))
-      return {Error{Errc::refused, fmt::format("{}: {}: it is left alone", tried, *why)}, {}};
+      return {left_alone(tried, *why), {}};
   Params params;
   fill(params, call);
-  if (virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(), params.count(),
-                             flags_of(call, kind, domain.get())) == 0)
-    return {Unit{}, {}};
+  const unsigned flags = flags_of(call, kind, domain.get());
+  job.may_run = true;
+  const int code = virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(),
+                                          params.count(), flags);
   const Fault fault = last_fault();
+  job.may_run = virConnectIsAlive(conn.value().get()) != 1;
+  if (code == 0) return {Unit{}, {}};
+  if (kind == MigrateKind::whole && came_second(fault)) return {left_alone(tried, kMigrates), {}};
   if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, kNotBegun), {}};
   MigrateEnd end{failed(ended_at_target(fault) ? Errc::vanished : Errc::outcome_unknown, tried,
                         fault, "check the VM on both hosts before you try again"),

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "drivers/libvirt/connection.h"
+#include "drivers/libvirt/domain_calls.h"
 
 namespace drivers::libvirt {
 
@@ -28,8 +28,9 @@ enum class MigrateKind {
 /// For messages: "migrating", "resuming the postcopy of".
 std::string_view verb_of(MigrateKind kind);
 
-/// Errors: refused, unreachable, outcome_unknown, vanished (the copy on the target has ended).
+/// Errors: busy (somebody else works on the VM), refused, unreachable, outcome_unknown, vanished
+/// (the copy on the target has ended).
 MigrateEnd migrate(const std::string& source_uri, Owner owner,
-                   const actors::ports::MigrateCall& call, MigrateKind kind);
+                   const actors::ports::MigrateCall& call, MigrateKind kind, OwnJob& job);
 
 }  // namespace drivers::libvirt

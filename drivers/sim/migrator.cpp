@@ -42,8 +42,8 @@ Migrator::Migrator(reactor::Scheduler& loop, World& world, const LinkModel& link
 void Migrator::begin(std::size_t vm, std::size_t source, std::size_t target, MigrationMode mode,
                      Done done, bool bare) {
   const std::string what = "migrating " + world_.vms()[vm].model.name + ": ";
+  if (migrating(vm)) return done(Error{Errc::busy, what + "it is migrating already"});
   // libvirt's VIR_ERR_OPERATION_INVALID. The caller cannot know whether the migration has begun.
-  if (migrating(vm)) return done(Error{Errc::outcome_unknown, what + "it is migrating already"});
   if (!runs(world_.domain(source, vm)))
     return done(Error{Errc::outcome_unknown, what + "domain is not running"});
   const bool paused = world_.domain(source, vm)->state == DomainState::paused;

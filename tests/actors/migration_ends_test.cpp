@@ -53,6 +53,16 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
   }
 }
 
+TEST_CASE(
+    "migration: somebody else's postcopy came first: nemuri lets go, though it has switched") {
+  for (const Life& begun : {switched_one(), resumed_one()}) {
+    Life life = to_be_restarted(begun);
+    CHECK(life.on(CallEnded{reactor::Error{reactor::Errc::busy, "migrates"}}).effects.empty());
+    CHECK(life.phase() == ended);
+    CHECK(life.migration.taken_to() == HostId{"wh1"});
+  }
+}
+
 TEST_CASE("migration: the VM rests on its source, then its owner migrates it: nemuri lets go") {
   using enum DomainState;
   for (const int rests : {1, 2}) {

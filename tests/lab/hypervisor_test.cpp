@@ -235,6 +235,32 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   CHECK(again->error().code == Errc::refused);
 }
 
+TEST_CASE(
+    "hypervisor: two migrations begin at once: the loser is told so, and cannot abort the winner") {
+  Pool pool;
+  const VmId vm = pool.lab.guest(kH1, "g1");
+  pool.lab.run("slow h1 20");
+  Heard heard;
+  Hypervisor other{pool.world.loop, LibvirtSettings{}, heard};
+  other.open(kH1, pool.uris[kH1]);
+  REQUIRE(pool.world.until([&] { return heard.up.size() == 1; }, 30s));
+  std::map<Hypervisor*, Result<Unit>> ended;
+  for (Hypervisor* each : {pool.hypervisor.get(), &other})
+    each->migrate(pool.call(vm, kH1, kH2, MigrationMode::precopy),
+                  [&, each](const Result<Unit>& result) { ended.emplace(each, result); });
+  REQUIRE(pool.world.until([&] { return !ended.empty(); }, 45s));
+  const auto& [loser, result] = *ended.begin();
+  CHECK_MESSAGE(result.error().code == Errc::busy, result.error().detail);
+  REQUIRE(pool.world.until([&] { return pool.heard.has(kH2, News::arriving); }, 30s));
+  const auto aborts = [&](Hypervisor& one) {
+    const auto act = [&](auto done) { one.act(kH1, vm, actors::ports::DomainAct::abort, done); };
+    return pool.world.answer<Unit>(act).value().ok();
+  };
+  CHECK_FALSE(aborts(*loser));
+  CHECK(aborts(loser == &other ? *pool.hypervisor : other));
+  CHECK(pool.world.until([&] { return ended.size() == 2; }, 30s));
+}
+
 TEST_CASE("hypervisor: a migration that cannot begin: refused, the guest stays") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
