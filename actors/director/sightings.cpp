@@ -36,6 +36,8 @@ void Sightings::take(const input::Linked& event) {
 // A VM that is not in a complete list is not there.
 void Sightings::unlisted(Host& host, const std::vector<ports::DomainLook>& domains) {
   std::set<VmId> missing = host.use.residents;
+  for (const auto& [vm, part] : host.passing)
+    missing.insert(vm);
   for (const auto& [id, migration] : pool_.migrations)
     if (migration.plan().target == host.plan.name) missing.insert(migration.plan().vm);
   for (const ports::DomainLook& look : domains)
@@ -128,14 +130,19 @@ void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
   vms_.tell(look.vm, Vanished{{.code = ReasonCode::stopped,
                                .about = here.text,
                                .detail = std::string{words_of(how)}}});
-  if (left && !passes(pool_, look.vm)) seek(look.vm);
+  if (left && !passes(pool_, look.vm)) seek(look.vm, pool_.hosts.at(here));
 }
 
 // A VM has left its host, and no other host has shown it. Perhaps nemuri mistook its arrival for a
 // part of its own migration. Or its new host fell asleep at the same moment: then the VM is frozen,
 // and nobody reports it. So wake that host.
-void Sightings::seek(const VmId& vm) {
-  constexpr Duration kJustNow{60'000};
+//
+// A false host can invent such VMs without end. So a host can cause about ten searches at once, and
+// then one every two minutes.
+void Sightings::seek(const VmId& vm, Host& left) {
+  constexpr Duration kJustNow{60'000}, kEach{120'000};
+  if (left.sought_until > stage_.now + kEach * 10) return;
+  left.sought_until = std::max(left.sought_until, stage_.now) + kEach;
   for (auto& [id, host] : pool_.hosts) {
     const HostState state = host.actor.state();
     const bool just = stage_.now - host.actor.since() < kJustNow;
@@ -218,12 +225,12 @@ void Sightings::look_if_whole(const Host& host, const VmId& vm, const Part& part
 }
 
 // Reports a part of a VM that belongs to no migration, when it has been there for a while.
-void Sightings::tell_if_alone(const Host& host, const VmId& vm, Part& part) {
+void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
   if (!is_alone(vm, part)) return part.alone_since.reset();
   if (!host.linked) return;  // its URI may lead to another machine by now
   if (!part.alone_since) {
     part.alone_since = stage_.now;
-    if (!part.left_over) seek(vm);
+    if (!part.left_over) seek(vm, host);
   }
   constexpr Duration kLeftOverAfter{30'000};
   const Duration limit = part.left_over ? kLeftOverAfter : pool_.settings.migration.resume_limit;

@@ -43,7 +43,7 @@ class Sightings {
 
  private:
   void place(Host& host, ports::DomainLook look);
-  void seek(const VmId& vm);
+  void seek(const VmId& vm, Host& left);
   void vanished(const HostId& here, const ports::DomainLook& look);
   void place_whole(const Host& host, const ports::DomainLook& look);
   void unlisted(Host& host, const std::vector<ports::DomainLook>& domains);
@@ -55,7 +55,7 @@ class Sightings {
   void let_go(const VmId& vm);
   void note_left_over(const Host& whole, const VmId& vm);
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
-  void tell_if_alone(const Host& host, const VmId& vm, Part& part);
+  void tell_if_alone(Host& host, const VmId& vm, Part& part);
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
   bool found_twice(Host& host, const ports::DomainLook& look);

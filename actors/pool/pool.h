@@ -118,7 +118,8 @@ struct Host {
   /// Parts of VMs here that no record follows: from a migration that nemuri did not start, or
   /// remains of a lost VM.
   std::map<VmId, Part> passing;
-  reactor::Instant look_again{};  ///< when to check these parts again
+  reactor::Instant look_again{};    ///< when to check these parts again
+  reactor::Instant sought_until{};  ///< each search for a VM that left this host makes it later
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
@@ -151,6 +152,7 @@ struct Host {
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);
+    archive("sought_until", self.sought_until);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
     archive("survey_again", self.survey_again);
     archive("suspend_order", self.suspend_order)("record", self.record);

@@ -277,6 +277,26 @@ TEST_CASE("director: a false host: thousands of VMs are gone at once: its record
         }) == 1);
 }
 
+TEST_CASE(
+    "director: a false host: invents incomplete VMs: they do not pile up, and few are sought") {
+  Names names;
+  names.meet({"wh1"}, "pc1", {});
+  names.meet({"s1"}, "pc2", {});
+  std::int64_t sought = 0;
+  for (int list = 0; list < 20; ++list) {
+    std::vector<ports::DomainLook> parts;
+    for (int i = 0; i < 50; ++i)
+      parts.push_back({.vm = vm_id("vm" + std::to_string(list * 50 + i)),
+                       .state = ports::DomainState::paused_postcopy});
+    for (const Effect& effect : names.turn({input::Linked{{"s1"}, parts, "pc2"}}).effects)
+      if (const auto* look = std::get_if<effect::LookAt>(&effect))
+        sought += look->host.text == "wh1" ? 1 : 0;
+  }
+  CHECK(names.pool().hosts.at({"s1"}).passing.size() == 50);
+  CHECK(sought > 0);
+  CHECK(sought < 15);
+}
+
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {
   World world{pool_of(1, 1)};
   world.host("s1").duties = {kCommand};
