@@ -70,6 +70,7 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   const std::int64_t last = last_end(domain.vm);
   if (is_meant(ending) && last < kSavedUnseen && last != kOldDefinition)
     ended(domain.vm, ending == Ending::saved ? kSavedUnseen : kEndedUnseen);
+  if (domain.ending == Ending::migrated) ended(domain.vm, kOldDefinition);
   note_memory(domain.vm, domain.ending, domain.has_memory);
 }
 

@@ -37,6 +37,17 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
+// Of several definitions, one is surely the newest only if nemuri saw the VM end on its host, and
+// all others were there before. Everything else would be a guess, so the operator decides.
+const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
+  const bool seen = last.record.last_end(vm) > kSavedUnseen;
+  for (const auto& [id, host] : pool.hosts)
+    if (&host != &last && host.record.is_shut_off(vm) &&
+        (!seen || host.record.last_end(vm) != kOldDefinition))
+      return &host;
+  return nullptr;
+}
+
 // Names both reasons if there are two, because `virsh start` would load the saved memory.
 std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
@@ -61,16 +72,15 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
     for (const auto& [vm, name] : host.record.shut_off()) {
       if (pool.vms.contains(vm)) continue;
       Defined& known = out[vm];
-      const std::int64_t end = host.record.last_end(vm);
-      const std::int64_t last = known.last ? known.last->record.last_end(vm) : end - 1;
-      if (end > last) known = {&host};
-      if (end == last) known.perhaps = &host;
+      if (!known.last || host.record.last_end(vm) > known.last->record.last_end(vm))
+        known.last = &host;
     }
   std::map<std::string_view, int> times;
   for (const auto& [vm, known] : out)
     ++times[known.last->record.shut_off().at(vm)];
   for (auto& [vm, known] : out) {
     const std::string& name = known.last->record.shut_off().at(vm);
+    known.perhaps = rival_of(pool, *known.last, vm);
     known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
   }
   return out;

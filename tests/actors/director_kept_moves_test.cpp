@@ -314,7 +314,7 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
 }
 
 // Its owner may have changed its disks on the target before it ended.
-TEST_CASE("director: killed, then it ended, and both hosts define it: neither is chosen") {
+TEST_CASE("director: killed, then it ended, and both hosts define it: the source is not chosen") {
   using enum ports::Ending;
   for (const ports::Ending on_source : {migrated, crashed, unknown})
     for (const ports::Ending on_target : {destroyed, crashed, unknown}) {
@@ -327,11 +327,22 @@ TEST_CASE("director: killed, then it ended, and both hosts define it: neither is
       life.read(KeptStage::moving);
       life.run(80s);
       CHECK(life.starts == 0);
-      const auto end = [&](const HostId& host) {
-        return life.seen().hosts.at(host).record.last_end(kVm);
-      };
-      CHECK(end(kTarget) == end(kSource));
+      const Defined chosen = actors::shut_off(life.seen()).at(kVm);
+      const bool is_sure = chosen.perhaps == nullptr;
+      CHECK(is_sure == (on_source == migrated));
+      if (is_sure) CHECK(chosen.last->plan.name == kTarget);
     }
+}
+
+// A host forgets the reason of an end when it boots, so the host with a reason may be the older
+// one.
+TEST_CASE("director: two hosts define it, and nemuri saw no end: the operator decides") {
+  Life life;
+  life.there = {{kSource, shut_off}, {kTarget, shut_off}};
+  life.endings = {{kSource, ports::Ending::destroyed}};
+  life.meet_all();
+  life.run(1s);
+  CHECK(actors::shut_off(life.seen()).at(kVm).perhaps != nullptr);
 }
 
 TEST_CASE("director: killed, then it ended on a third host: the definition there is not old") {

@@ -126,9 +126,10 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
 
 TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it for a VM") {
   World world = with_active_vm();
+  world.define("a", "wh1");
+  world.run(1s);
   world.shut_off("a");
   world.run(1s);
-  world.define("a", "wh1");
   world.give(input::MaintenanceAsked{{"wh1"}, true});
   world.run(1s);
   world.cut_off("wh1");
@@ -338,11 +339,10 @@ TEST_CASE("hands: an operator starts a VM that sleeps on another host: that host
 
 TEST_CASE("hands: another host has saved memory of a VM: it is not booted without this memory") {
   World world = with_active_vm();  // on s1
-  world.shut_off("a");
-  world.run(1s);
   input::LookDone unseen_save = memory_on_s1(ports::Ending::saved);
   unseen_save.host = {"wh1"};
   world.give(unseen_save);
+  world.shut_off("a");
   world.run(1s);
   const Json off = status(world)["shut_off"][0];
   CHECK(off["host"] == "s1");
