@@ -212,7 +212,7 @@ std::optional<std::size_t> Hands::defined_on(std::size_t vm) const {
     const auto& defined = world_.hosts()[host].defined;
     const auto found = defined.find(vm);
     if (found == defined.end()) continue;
-    if (!out || found->second != Ending::migrated) out = host;
+    if (!out || found->second.ending != Ending::migrated) out = host;
   }
   return out;
 }

@@ -106,7 +106,7 @@ std::set<std::size_t> World::known_on(std::size_t host) const {
   std::set<std::size_t> out;
   for (const Domain& domain : hosts_[host].domains)
     out.insert(domain.vm);
-  for (const auto& [vm, ending] : hosts_[host].defined)
+  for (const auto& [vm, definition] : hosts_[host].defined)
     out.insert(vm);
   return out;
 }
@@ -121,7 +121,7 @@ actors::ports::DomainLook World::look(std::size_t host, std::size_t vm) const {
   return {.vm = vms_[vm].id,
           .run = here ? here->run : 0,
           .state = here ? here->state : DomainState::shut_off,
-          .ending = here ? Ending::unknown : defined->second,
+          .ending = here ? Ending::unknown : defined->second.ending,
           .job = here && here->job    ? Job::migration
                  : here && here->busy ? Job::other
                                       : Job::none,
@@ -229,6 +229,7 @@ void World::appear(std::size_t host, std::size_t vm, DomainState state) {
 
 void World::begin(std::size_t host, std::size_t vm) {
   vms_[vm].lost = false;
+  if (hosts_[host].defined.contains(vm)) hosts_[host].defined.at(vm).outdated = false;
   appear(host, vm, DomainState::running);
   set_state(host, vm, DomainState::running, false);
   announce(host, vm, actors::ports::News::started);
@@ -241,6 +242,9 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   here->state = state;
   here->job = job;
   share(hosts_[host]);
+  if (job || !runs_here(state)) return;
+  for (Host& other : hosts_)
+    if (&other != &hosts_[host] && other.defined.contains(vm)) other.defined.at(vm).outdated = true;
 }
 
 void World::slow_down(std::size_t host, std::size_t vm, std::int64_t pct) {
@@ -267,7 +271,7 @@ void World::vanish(std::size_t host, std::size_t vm) {
 void World::end(std::size_t host, std::size_t vm, Ending how) {
   vanish(host, vm);
   const auto defined = hosts_[host].defined.find(vm);
-  if (defined != hosts_[host].defined.end()) defined->second = how;
+  if (defined != hosts_[host].defined.end()) defined->second.ending = how;
   announce(host, vm, news_of(how));
 }
 
@@ -307,8 +311,8 @@ void World::resume(std::size_t host) {
 void World::crash(std::size_t host) {
   if (hosts_[host].power == HostPower::off) return;
   set_power(host, HostPower::off);
-  for (auto& [vm, ending] : hosts_[host].defined) {
-    ending = actors::ports::Ending::unknown;
+  for (auto& [vm, definition] : hosts_[host].defined) {
+    definition.ending = actors::ports::Ending::unknown;
     if (vms_[vm].wish == Wish::off && vms_[vm].left.host == host) vms_[vm].end_forgotten = true;
   }
   for (const Domain& domain : hosts_[host].domains) {

@@ -38,21 +38,27 @@ struct Domain {
   Instant since{};            ///< when this domain began
 };
 
+/// What libvirt keeps on a host's disk to start a VM there.
+struct Definition {
+  actors::ports::Ending ending{};  ///< how the VM's last run on this host ended
+  bool outdated =
+      false;  ///< the VM has run elsewhere since, where its owner may have changed its disks
+};
+
 struct Host {
   HostModel model;
   HostPower power = HostPower::awake;
   Instant since{};  ///< when `power` changed
   int changes = 0;  ///< how often `power` changed; each change cancels planned ones
   std::vector<Domain> domains;
-  /// VMs that are defined here, so libvirt can start them, and how the last run of each ended.
-  std::map<std::size_t, actors::ports::Ending> defined{};
-  std::int64_t cpu_ns = 0;      ///< CPU time of the whole host
-  Ucores moving = 0;            ///< CPU that migrations use now
-  Ucores used = 0;              ///< CPU that the whole host uses now
-  std::int64_t milliwatts = 0;  ///< power now
-  std::int64_t energy_uj = 0;   ///< energy since the beginning, in microjoules (mW times ms)
-  Sla sla{};                    ///< of its VMs; a paused VM wants no CPU
-  Instant counted{};            ///< when all counters were last updated
+  std::map<std::size_t, Definition> defined{};  ///< by VM
+  std::int64_t cpu_ns = 0;                      ///< CPU time of the whole host
+  Ucores moving = 0;                            ///< CPU that migrations use now
+  Ucores used = 0;                              ///< CPU that the whole host uses now
+  std::int64_t milliwatts = 0;                  ///< power now
+  std::int64_t energy_uj = 0;  ///< energy since the beginning, in microjoules (mW times ms)
+  Sla sla{};                   ///< of its VMs; a paused VM wants no CPU
+  Instant counted{};           ///< when all counters were last updated
 };
 
 /// The last domain of a VM that ended.

@@ -59,6 +59,24 @@ Deed deed(Random random, Duration at, const Scenario& scenario) {
   return out;
 }
 
+// Somebody migrates a VM and stops it for good, about when the controller cannot see it.
+void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
+                      std::vector<Deed>& deeds) {
+  constexpr std::array kHiding{FaultKind::controller_killed, FaultKind::libvirtd_killed,
+                               FaultKind::link_lost};
+  constexpr std::array kStops{DeedKind::destroy, DeedKind::shut_down, DeedKind::save};
+  const auto fault =
+      std::ranges::find(scenario.faults, kHiding.at(place(random, kHiding.size())), &Fault::kind);
+  if (fault == scenario.faults.end()) return;
+  const Duration at = std::max(fault->at - ms(random, 0, 8'000), kShortest);
+  const Duration stop = at + ms(random, 0, 8'000);
+  if (stop > calm - kShortest) return;
+  const std::size_t vm = place(random, scenario.vms.size());
+  std::erase_if(deeds, [&](const Deed& other) { return other.vm == vm && other.until > at; });
+  deeds.push_back({DeedKind::migrate, vm, place(random, scenario.hosts.size()), at});
+  deeds.push_back({kStops.at(place(random, kStops.size())), vm, 0, stop});
+}
+
 }  // namespace
 
 std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& scenario,
@@ -73,6 +91,7 @@ std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& s
     const auto busy = [&](const Deed& other) { return other.vm == next.vm && other.until > at; };
     if (std::ranges::none_of(out, busy)) out.push_back(next);
   }
+  add_unseen_deeds(random.branch(number), scenario, calm, out);
   return out;
 }
 

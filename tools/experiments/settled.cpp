@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/pool/shut_off.h"
+
 namespace experiments {
 
 using namespace drivers::sim;
@@ -30,6 +32,8 @@ class Look {
       look_at_host(host);
     for (const auto& [vm, move] : models_.stream().moves())
       look_at_kept(move);
+    for (const auto& [vm, defined] : actors::shut_off(director_.pool()))
+      look_at_start(vm, defined);
     return std::move(wrong_);
   }
 
@@ -63,6 +67,20 @@ class Look {
     return models_.stream().moves().contains(world_.vms()[vm].id) ||
            std::ranges::any_of(world_.hosts(),
                                [&](const Host& host) { return host.defined.contains(vm); });
+  }
+
+  // `nemuri start` may refuse a VM. But it must not choose an outdated definition while a host has
+  // the newest one.
+  void look_at_start(const VmId& id, const actors::Defined& chosen) {
+    const std::size_t vm = *world_.find(id);
+    const auto has_newest = [vm](const Host& host) {
+      return host.defined.contains(vm) && !host.defined.at(vm).outdated;
+    };
+    const Host& host = world_.hosts()[*world_.find(chosen.last->plan.name)];
+    if (host.defined.contains(vm) && !has_newest(host) &&
+        std::ranges::any_of(world_.hosts(), has_newest) &&
+        actors::why_not_start(director_.pool(), id, chosen).empty())
+      wrong("would start from an outdated definition", world_.vms()[vm].model.name);
   }
 
   // The saved definition of a VM may remain only if the VM is lost and this was reported. With
