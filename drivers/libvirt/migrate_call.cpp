@@ -93,6 +93,15 @@ bool came_second(const Fault& fault) {
          fault.text.find("another migration job is already running") != std::string::npos;
 }
 
+// If the owner pauses the VM while the source connects to the target, libvirt refuses a postcopy,
+// and lets the VM run again. So pause it again.
+void keep_paused(const Conn& conn, const actors::VmId& vm, const Fault& fault) {
+  if (fault.text.find("paused migration") == std::string::npos) return;
+  const auto look = look_up(conn, vm);
+  if (look.ok() && look.value().state == DomainState::running_canceled)
+    static_cast<void>(act(conn, vm, actors::ports::DomainAct::suspend, nullptr));
+}
+
 // True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).
 bool ended_at_target(const Fault& fault) {
   return fault.code == VIR_ERR_NO_DOMAIN ||
@@ -129,6 +138,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
   job.may_run = virConnectIsAlive(conn.value().get()) != 1;
   if (code == 0) return {Unit{}, {}};
   if (kind == MigrateKind::whole && came_second(fault)) return {left_alone(tried, kMigrates), {}};
+  keep_paused(conn.value(), call.vm, fault);
   if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, kNotBegun), {}};
   MigrateEnd end{failed(ended_at_target(fault) ? Errc::vanished : Errc::outcome_unknown, tried,
                         fault, "check the VM on both hosts before you try again"),

@@ -261,6 +261,21 @@ TEST_CASE(
   CHECK(pool.world.until([&] { return ended.size() == 2; }, 30s));
 }
 
+TEST_CASE("hypervisor: paused while its source connects to the target: it stays paused") {
+  Pool pool;
+  const VmId vm = pool.lab.guest(kH1, "g1");
+  pool.lab.run("in h2 sh -c 'kill -STOP $(cat /run/libvirtd.pid)'");
+  std::optional<Result<Unit>> ended;
+  pool.hypervisor->migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy),
+                           [&](Result<Unit> result) { ended.emplace(std::move(result)); });
+  pool.world.until([&] { return pool.lab.run("in h1 ss -Htn dport 16509") != ""; }, 20s);
+  pool.lab.run("in h1 virsh suspend g1");
+  pool.lab.run("in h2 sh -c 'kill -CONT $(cat /run/libvirtd.pid)'");
+  REQUIRE(pool.world.until([&] { return ended.has_value(); }, 30s));
+  CHECK_MESSAGE(ended->error().code == Errc::refused, ended->error().detail);
+  CHECK(pool.look(kH1, vm).state == DomainState::paused);
+}
+
 TEST_CASE("hypervisor: a migration that cannot begin: refused, the guest stays") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
