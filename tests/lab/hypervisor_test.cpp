@@ -235,30 +235,33 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   CHECK(again->error().code == Errc::refused);
 }
 
+// Both calls find no job. Then libvirt refuses one of them.
 TEST_CASE(
-    "hypervisor: two migrations begin at once: the loser is told so, and cannot abort the winner") {
+    "hypervisor: two migrations begin at once: the second one is told that it began nothing") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
-  pool.lab.run("slow h1 20");
-  Heard heard;
-  Hypervisor other{pool.world.loop, LibvirtSettings{}, heard};
-  other.open(kH1, pool.uris[kH1]);
-  REQUIRE(pool.world.until([&] { return heard.up.size() == 1; }, 30s));
-  std::map<Hypervisor*, Result<Unit>> ended;
-  for (Hypervisor* each : {pool.hypervisor.get(), &other})
-    each->migrate(pool.call(vm, kH1, kH2, MigrationMode::precopy),
-                  [&, each](const Result<Unit>& result) { ended.emplace(each, result); });
-  REQUIRE(pool.world.until([&] { return !ended.empty(); }, 45s));
-  const auto& [loser, result] = *ended.begin();
-  CHECK_MESSAGE(result.error().code == Errc::busy, result.error().detail);
+  std::vector<Result<Unit>> ended;
+  for (int call = 0; call < 2; ++call)
+    pool.hypervisor->migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy),
+                             [&](const Result<Unit>& result) { ended.push_back(result); });
+  REQUIRE(pool.world.until([&] { return ended.size() == 2; }, 60s));
+  CHECK_MESSAGE(ended[0].error().code == Errc::busy, ended[0].error().detail);
+  CHECK(ended[1].ok());
+}
+
+TEST_CASE("hypervisor: somebody else's migration came first: it is not aborted") {
+  Pool pool;
+  const VmId vm = pool.lab.guest(kH1, "g1");
+  const auto by_hand = std::async(std::launch::async, [&] {
+    return shell("virsh -c " + pool.uris[kH1] + " migrate --live --p2p --bandwidth 1 g1 " +
+                 pool.uris[kH2]);
+  });
   REQUIRE(pool.world.until([&] { return pool.heard.has(kH2, News::arriving); }, 30s));
-  const auto aborts = [&](Hypervisor& one) {
-    const auto act = [&](auto done) { one.act(kH1, vm, actors::ports::DomainAct::abort, done); };
-    return pool.world.answer<Unit>(act).value().ok();
-  };
-  CHECK_FALSE(aborts(*loser));
-  CHECK(aborts(loser == &other ? *pool.hypervisor : other));
-  CHECK(pool.world.until([&] { return ended.size() == 2; }, 30s));
+  CHECK(pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy)).error().code == Errc::busy);
+  const auto aborted = pool.world.answer<Unit>(
+      [&](auto done) { pool.hypervisor->act(kH1, vm, actors::ports::DomainAct::abort, done); });
+  CHECK_FALSE(aborted.value().ok());
+  pool.lab.run("in h1 virsh domjobabort g1");
 }
 
 TEST_CASE("hypervisor: paused while its source connects to the target: it stays paused") {
