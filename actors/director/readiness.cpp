@@ -111,10 +111,12 @@ void Readiness::find_old_definitions(Host& host) {
 void Readiness::take(const input::LookDone& event) {
   Host* host = pool_.find(event.host);
   if (!host || !event.look) return;
-  const bool was_there = host->record.is_shut_off(event.vm);
+  const auto known = [&] {
+    return std::pair{host->record.is_shut_off(event.vm), host->record.last_end(event.vm)};
+  };
+  const auto before = known();
   host->record.looked(*event.look);
-  if (host->record_read && host->record.is_shut_off(event.vm) != was_there)
-    stage_.keep_record(event.host);
+  if (host->record_read && known() != before) stage_.keep_record(event.host);
 }
 
 void Readiness::take(const input::DrillAsked& event) {

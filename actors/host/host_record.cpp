@@ -114,14 +114,14 @@ std::optional<SavedMemory> HostRecord::saved_memory(const VmId& vm) const {
 }
 
 bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
-  const auto before = saved_;
+  const auto before = std::pair{saved_, ends_};
   shut_off_.reset();
   for (const ports::DomainLook& domain : domains)
     looked(domain);
   const auto is_gone = [this](const auto& entry) { return !is_shut_off(entry.first); };
   if (ends_) std::erase_if(*ends_, is_gone);
   if (saved_) std::erase_if(*saved_, is_gone);
-  return saved_ != before;
+  return std::pair{saved_, ends_} != before;
 }
 
 void HostRecord::take_shut_off(const HostRecord& newer) {
@@ -136,7 +136,9 @@ void HostRecord::take_shut_off(const HostRecord& newer) {
                   mark ? std::optional{true} : std::nullopt);
   }
   for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
-    if (number > (last_end(vm) == kOldDefinition ? kSavedUnseen : last_end(vm))) ended(vm, number);
+    if (number == kOldDefinition ||
+        number > (last_end(vm) == kOldDefinition ? kSavedUnseen : last_end(vm)))
+      ended(vm, number);
 }
 
 std::int64_t HostRecord::last_end(const VmId& vm) const {

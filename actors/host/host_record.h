@@ -70,7 +70,8 @@ class HostRecord {
 
   /// Updates the record from a look at one domain.
   void looked(const ports::DomainLook& domain);
-  /// The same for all domains. True if this corrected what the record said about saved memory.
+  /// The same for all domains. True if this corrected what the record said about saved memory, or
+  /// about where a VM ran last.
   bool listed(const std::vector<ports::DomainLook>& domains);
   void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }

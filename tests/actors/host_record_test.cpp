@@ -120,6 +120,16 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     record.take_shut_off(seen);
     CHECK_FALSE(record.saved_memory(vm));
   }
+  SUBCASE(
+      "it migrated away while no controller ran: its definition is old, whatever is read first") {
+    record.ended(vm, kSavedUnseen + 1);
+    HostRecord saved = record, seen;
+    seen.listed({off(Ending::migrated)});
+    saved.take_shut_off(seen);
+    CHECK(record.listed({off(Ending::migrated)}));
+    for (const HostRecord& each : {record, saved})
+      CHECK(each.last_end(vm) == kOldDefinition);
+  }
   SUBCASE("somebody started it without this memory, and ended it") {
     record.looked({.vm = vm, .state = DomainState::running, .name = "a"});
     auto again = off(Ending::destroyed);
