@@ -137,18 +137,19 @@ void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
 // part of its own migration. Or its new host fell asleep at the same moment: then the VM is frozen,
 // and nobody reports it. So wake that host.
 //
-// A false host can invent such VMs without end. So a host can cause about ten searches at once, and
-// then one every two minutes.
+// A false host can invent such VMs without end. So we allow each host to wake about ten hosts at
+// once, and then one every two minutes. A search that wakes no host counts as one second.
 void Sightings::seek(const VmId& vm, Host& left) {
-  constexpr Duration kJustNow{60'000}, kEach{120'000};
-  if (left.sought_until > stage_.now + kEach * 10) return;
-  left.sought_until = std::max(left.sought_until, stage_.now) + kEach;
+  constexpr Duration kJustNow{60'000}, kSearch{1'000}, kWake{120'000};
+  if (left.sought_until > stage_.now + kWake * 10) return;
+  left.sought_until = std::max(left.sought_until, stage_.now) + kSearch;
   for (auto& [id, host] : pool_.hosts) {
     const HostState state = host.actor.state();
     const bool just = stage_.now - host.actor.since() < kJustNow;
     if (host.linked) stage_.ask(effect::LookAt{id, vm});
-    if (state == HostState::suspending || (state == HostState::asleep && just))
-      stage_.may_run(vm, host);
+    if (state != HostState::suspending && (state != HostState::asleep || !just)) continue;
+    stage_.may_run(vm, host);
+    left.sought_until += kWake;
   }
 }
 

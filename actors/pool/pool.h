@@ -119,7 +119,7 @@ struct Host {
   /// remains of a lost VM.
   std::map<VmId, Part> passing;
   reactor::Instant look_again{};    ///< when to check these parts again
-  reactor::Instant sought_until{};  ///< each search for a VM that left this host makes it later
+  reactor::Instant sought_until{};  ///< limits the rate of Sightings::seek()
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;

@@ -283,7 +283,7 @@ TEST_CASE(
   names.meet({"wh1"}, "pc1", {});
   names.meet({"s1"}, "pc2", {});
   std::int64_t sought = 0;
-  for (int list = 0; list < 20; ++list) {
+  for (int list = 0; list < 40; ++list) {
     std::vector<ports::DomainLook> parts;
     for (int i = 0; i < 50; ++i)
       parts.push_back({.vm = vm_id("vm" + std::to_string(list * 50 + i)),
@@ -294,7 +294,7 @@ TEST_CASE(
   }
   CHECK(names.pool().hosts.at({"s1"}).passing.size() == 50);
   CHECK(sought > 0);
-  CHECK(sought < 15);
+  CHECK(sought < 1'300);
 }
 
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {
