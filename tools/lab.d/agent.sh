@@ -8,24 +8,28 @@ lab_agent() {
   [ $# = 2 ] || [ "$# ${2:-}" = "3 start" ] || bad_usage
   need_host "$1"
   need_awake "$1"
-  # Without the lock, two starts at the same time could leave an agent that no pid file names.
-  ( flock -w 30 8 || die "$1: the lock of its agent is held for too long"
-    case $2 in
-      start) start_agent "$1" "${3:-}" ;;
-      stop) end_agent "$1" TERM ;;
-      kill) end_agent "$1" KILL ;;
-      pid) agent_pid "$1" || die "$1: no agent runs" ;;
-      *) bad_usage ;;
-    esac ) 8>"$(home_of "$1")/agent.lock"
+  case $2 in
+    start) start_agent "$1" "${3:-}" ;;
+    stop) end_agent "$1" TERM ;;
+    kill) end_agent "$1" KILL ;;
+    pid) agent_pid "$1" || die "$1: no agent runs" ;;
+    *) bad_usage ;;
+  esac
 }
 
+# Without the lock, two starts at the same time could leave an agent that no pid file names.
 start_agent() {
+  ( flock -w 30 7 || die "$1: the lock of its agent is held for too long"
+    start_agent_once "$@" ) 7>"$(home_of "$1")/agent.lock"
+}
+
+start_agent_once() {
   local host=$1 log
   [ -x "$NEMURI" ] || die "there is no $NEMURI (build it, or set NEMURI)"
   agent_pid "$host" >/dev/null && return 0
   log=$(home_of "$host")/log/agent.log
   rm -f "$(home_of "$host")/run/nemuri/agent.pid"
-  agent_in_host "$host" "${2:-$host}" </dev/null >>"$log" 2>&1 8>&- &
+  agent_in_host "$host" "${2:-$host}" </dev/null >>"$log" 2>&1 7>&- 8>&- &
   disown
   wait_until 10 agent_has_begun "$host" || { say "$host: see $log"; return 1; }
 }
