@@ -328,13 +328,13 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
 
 Result<Switch> start_postcopy(const Conn& conn, const VmId& vm, const OwnJob* job) {
   const std::string tried = on("switching to postcopy", vm);
-  if (job && !job->may_run) return not_ours(tried);
   const Domain domain{conn, vm};
   int state = 0;
   int reason = 0;
   if (domain.get() != nullptr && virDomainGetState(domain.get(), &state, &reason, 0) == 0 &&
       to_state(state, reason) == DomainState::paused_migrating)
     return Switch::paused_by_somebody;
+  if (job && !job->may_run) return not_ours(tried);
   if (domain.get() != nullptr && virDomainMigrateStartPostCopy(domain.get(), 0) == 0)
     return Switch::begun;
   const Fault fault = last_fault();
