@@ -90,7 +90,8 @@ void Migration::take(const CallEnded& event, Turn& turn) {
   const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
   const bool refused = event.error && event.error->code == reactor::Errc::refused;
   if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);
-  if (not_begun) return taken(plan_.source, turn);  // all events were of somebody else's work
+  if (not_begun)
+    return taken(plan_.source, turn);  // the events came from somebody else's migration
   doubt(turn.now);
 }
 

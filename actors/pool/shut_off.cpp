@@ -37,8 +37,8 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
-// Of several definitions, one is surely the newest only if nemuri saw the VM end on its host, and
-// all others were there before. Everything else would be a guess, so the operator decides.
+// Returns another host whose definition may be newer than the one on `last`. We trust `last` only
+// if nemuri saw the VM stop there, and all other definitions are marked as old.
 const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
   const bool seen = last.record.last_end(vm) > kSavedUnseen;
   for (const auto& [id, host] : pool.hosts)
@@ -92,9 +92,8 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
     return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
            "` ends that";
   if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
-    return "libvirt has not answered the order to start it, and may still start it; nemuri waits "
-           "two "
-           "minutes; if libvirtd hangs there, restart it";
+    return "libvirt has not answered the order to start it, and may still start it; nemuri "
+           "waits two minutes; if libvirtd hangs there, restart it";
   if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
   if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))

@@ -5,7 +5,7 @@
 
 namespace actors {
 
-/// Where a VM is defined that runs nowhere.
+/// The hosts that define a VM that is shut off.
 struct Defined {
   const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
   const Host* perhaps = nullptr;  ///< it may have run last there instead

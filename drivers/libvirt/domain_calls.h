@@ -35,14 +35,15 @@ reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actor
 /// See ports::Hypervisor. Errors: refused, unreachable.
 reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 
-/// libvirt's jobs have no owner, so an abort or a switch hits any migration of the VM. A job can be
-/// ours only while our call to migrate waits for its answer, or if this call lost its connection.
+/// libvirt's jobs have no owner, so an abort or a switch hits any migration of the VM. `may_run` is
+/// true while our migrate call waits for libvirt's answer. It stays true if the call lost its
+/// connection, because the migration may continue.
 struct OwnJob {
   std::atomic<bool> may_run = false;
 };
 
-/// See ports::Hypervisor. `job` is null if we made no call to migrate the VM. Errors: refused,
-/// unreachable, outcome_unknown.
+/// See ports::Hypervisor. `job` is null if this controller has no recent migrate call for the VM.
+/// Errors: refused, unreachable, outcome_unknown.
 reactor::Result<reactor::Unit> act(const Conn& conn, const actors::VmId& vm,
                                    actors::ports::DomainAct act, const OwnJob* job);
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);

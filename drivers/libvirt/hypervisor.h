@@ -90,7 +90,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
   Owner last_owner_ = 0;
   std::map<Owner, Migration>
       migrations_;  ///< calls that have not returned, by their sockets' owner
-  /// The last call for each VM. It stays after its end, because an abort may come late.
+  /// The job of each VM's last migrate call. It is kept for `call_limit` after the call, so that a
+  /// late abort is refused.
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   Links links_;
   ControlLane lane_;

@@ -41,8 +41,7 @@ struct Domain {
 /// What libvirt keeps on a host's disk to start a VM there.
 struct Definition {
   actors::ports::Ending ending{};  ///< how the VM's last run on this host ended
-  bool outdated =
-      false;  ///< the VM has run elsewhere since, where its owner may have changed its disks
+  bool outdated = false;           ///< the VM later ran elsewhere, so its disks may have changed
 };
 
 struct Host {

@@ -59,7 +59,8 @@ Deed deed(Random random, Duration at, const Scenario& scenario) {
   return out;
 }
 
-// Somebody migrates a VM and stops it for good, about when the controller cannot see it.
+// Somebody migrates a VM and then stops it, at about the time when a fault hides this from the
+// controller.
 void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
                       std::vector<Deed>& deeds) {
   constexpr std::array kHiding{FaultKind::controller_killed, FaultKind::libvirtd_killed,
