@@ -144,6 +144,8 @@ Result<HostLook> list(const Conn& conn) {
 
 Result<DomainLook> look_up(const Conn& conn, const VmId& vm) {
   const Domain domain{conn, vm};
+  if (domain.get() != nullptr && id_of(domain.get()) != vm)
+    return Error{Errc::unreachable, on("looking at", vm) + ": the host answers with another VM"};
   if (domain.get() != nullptr)
     if (auto found = look(domain.get())) return std::move(*found);
   const int code = last_fault().code;

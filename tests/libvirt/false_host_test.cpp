@@ -38,8 +38,11 @@ class FalseDaemon {
   enum Call : std::uint32_t {
     kOpen = 1,
     kClose = 2,
+    kDomainInfo = 16,
+    kLookUp = 24,
     kHasFeature = 60,
     kAuthList = 66,
+    kDomainState = 212,
     kListDomains = 273,
     kListen = 316,
     kHearClose = 360,
@@ -170,6 +173,26 @@ TEST_CASE("false host: it counts more domains than it lists: only the list is re
   hypervisor.open({"false"}, daemon.uri());
   REQUIRE(world.until([&] { return heard.links == 1; }));
   CHECK(heard.up.at({"false"}).empty());
+}
+
+TEST_CASE("false host: it is asked for one VM, and answers with another: no answer") {
+  tests::World world;
+  tests::Heard heard;
+  const FalseDaemon daemon{
+      {{FalseDaemon::kListDomains, {0, 0}},
+       {FalseDaemon::kLookUp, {4, 0x61616161, 0, 1, 0, 2, 7}},  // name, UUID, id
+       {FalseDaemon::kDomainState, {1, 1}},
+       {FalseDaemon::kDomainInfo, {1, 0, 1, 0, 1, 1, 0, 1}},
+       {FalseDaemon::kStopHearingClose, {}}}};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+  hypervisor.open({"false"}, daemon.uri());
+  REQUIRE(world.until([&] { return heard.links == 1; }));
+  const auto answers = [&](const actors::VmId& vm) {
+    const auto ask = [&](auto done) { hypervisor.look_up({"false"}, vm, done); };
+    return world.answer<actors::ports::DomainLook>(ask).value().ok();
+  };
+  CHECK(answers({1, 2}));
+  CHECK_FALSE(answers({1, 3}));
 }
 
 TEST_CASE("false host: it refuses to remove the close callback, then triggers it: it is cut off") {
