@@ -258,9 +258,12 @@ void Controller::carry_out(const effect::KeepDefinition& effect) {
     put(input::DefinitionDone{id, failure_of(result)});
   };
   ports_.hypervisor.describe(effect.move.source, effect.move.vm,
-                             [this, move = effect.move, finish](const Result<std::string>& xml) {
+                             [this, effect, finish](const Result<std::string>& xml) {
                                if (!xml.ok()) return finish(xml.error());
-                               ports_.stream.keep_definition(move, xml.value(), finish);
+                               // Otherwise the definition of a migration that is over would stay in
+                               // Redis.
+                               if (director_.pool().migrations.contains(effect.migration))
+                                 ports_.stream.keep_definition(effect.move, xml.value(), finish);
                              });
 }
 
@@ -356,11 +359,9 @@ void Controller::carry_out(const effect::SendAlert& effect) {
 // Answers a call that was not made, so that the actor can continue. The answer is an input of the
 // next turn.
 void Controller::refuse(const Effect& effect, const Error& why) {
-  const input::Failure failure{why.code == Errc::outcome_unknown ? Errc::unreachable : why.code,
-                               why.detail};
   const input::Failure not_tried{Errc::busy, why.detail};
   if (const auto* keep = std::get_if<effect::KeepDefinition>(&effect)) {
-    put(input::DefinitionDone{keep->migration, failure});
+    put(input::DefinitionDone{keep->migration, not_tried});
   } else if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect)) {
     put(input::DefinitionDone{mark->migration, not_tried});
   } else if (const auto* migrate = std::get_if<effect::Migrate>(&effect)) {

@@ -108,7 +108,8 @@ struct ReadPower : OfHost {
   static constexpr bool kConsequences = false;
 };
 
-/// Reads the VM's definition on the source, and saves it in Redis before the migration.
+/// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again
+/// before a lost VM is restarted.
 struct KeepDefinition : OfMove {
   static constexpr auto kKind = "keep_definition"sv;
   static constexpr bool kConsequences = true;

@@ -178,7 +178,10 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
 void Migration::take_step(ClearingStep step, Turn& turn) {
   const auto ask = [&](MigrationEffect effect) { turn.out.effects.push_back(effect); };
   switch (step) {
-    case ClearingStep::check_definition: return ask(MigrationEffect::check_definition);
+    case ClearingStep::check_definition:
+      // Somebody may have changed a disk just after we saved the definition. The remains know it.
+      return ask(has_switched(*source_) ? MigrationEffect::keep_definition
+                                        : MigrationEffect::check_definition);
     case ClearingStep::destroy_at_source: return ask(MigrationEffect::destroy_at_source);
     case ClearingStep::destroy_at_target:
       endings_.stands_still();  // nemuri ends it, not a person

@@ -151,8 +151,8 @@ void meet_broken(ports::DomainState at_target, const Settings& settings, const N
     answers.clear();
     for (const Effect& effect : director.turn(now, inputs).effects) {
       std::visit(note, effect);
-      if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect))
-        answers.emplace_back(input::DefinitionDone{mark->migration, std::nullopt});
+      if (const auto* keep = std::get_if<effect::KeepDefinition>(&effect))
+        answers.emplace_back(input::DefinitionDone{keep->migration, std::nullopt});
       if (const auto* search = std::get_if<effect::Search>(&effect))
         answers.emplace_back(input::Searched{search->migration, {}});  // there is no third host
     }

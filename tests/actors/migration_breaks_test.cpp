@@ -156,9 +156,22 @@ TEST_CASE("migration: lost, and Redis does not answer: nothing is destroyed unti
     life.on(DefinitionKept{"Redis does not answer"});
     CHECK(life.after(10s, Tick{}).effects == kLooks);
     CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
-          std::vector{MigrationEffect::check_definition});
+          std::vector{MigrationEffect::keep_definition});
   }
   CHECK(life.phase() == clearing);
+}
+
+// Its owner may have changed a disk just after the definition was saved.
+TEST_CASE(
+    "migration: lost: the saved definition is used only if the source has no remains to ask") {
+  for (const DomainState source : {DomainState::paused_postcopy_failed, DomainState::shut_off}) {
+    Life life = unchecked_one();
+    life.on(DefinitionKept{"Redis does not answer"});
+    life.after(10s, Tick{});
+    const auto effects = life.look(source, DomainState::absent).effects;
+    CHECK(std::ranges::count(effects, MigrationEffect::keep_definition) ==
+          (source == DomainState::shut_off ? 0 : 1));
+  }
 }
 
 TEST_CASE("migration: lost, and no definition is kept: what can't be started is not destroyed") {

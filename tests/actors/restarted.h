@@ -123,6 +123,9 @@ class Life {
     marks.push_back(effect.move.stage);
     answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
   }
+  void carry(const effect::KeepDefinition& effect) {
+    answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
+  }
   void carry(const effect::Act& effect) {
     if (effect.act == ports::DomainAct::pause_postcopy) ++paused;
     if (effect.act != ports::DomainAct::destroy) return;

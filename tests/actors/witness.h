@@ -61,8 +61,9 @@ class TurnRules {
 
   void check_effects(const actors::Turn& turn) const {
     for (const actors::Effect& effect : turn.effects) {
-      const bool keeps = std::holds_alternative<actors::effect::KeepDefinition>(effect);
-      REQUIRE_FALSE((keeps && director_.blind()));
+      const auto* keep = std::get_if<actors::effect::KeepDefinition>(&effect);
+      if (keep && director_.blind())
+        REQUIRE(pool().migrations.at(keep->migration).phase() == actors::Phase::clearing);
       const auto* order = std::get_if<actors::effect::GiveOrder>(&effect);
       if (!order || order->order.kind != actors::ports::OrderKind::suspend) continue;
       CAPTURE(order->host.text);
