@@ -13,6 +13,8 @@ namespace {
 
 constexpr Duration kPeriod{10'000}, kMost{3'000};
 constexpr Duration kMostOfOne{2'000};  // the machine may have stopped during the command
+constexpr Duration kLongPeriod{
+    600'000};  // for such commands, because the next one can outlast kPeriod
 constexpr std::size_t kWords = 3, kAddress = 4, kFields = 5;
 
 std::string without_port(const std::string& address) {
@@ -57,8 +59,9 @@ std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
     if (!own)
       slow_.push_back({now, host_of(entry), without_port(address), std::min(took, kMostOfOne)});
   }
-  while (!slow_.empty() && now - slow_.front().at > kPeriod)
-    slow_.pop_front();
+  std::erase_if(slow_, [&](const Slow& slow) {
+    return now - slow.at > (slow.took < kMostOfOne ? kPeriod : kLongPeriod);
+  });
   std::map<HostId, Duration> sums;
   for (const Slow& slow : slow_)
     sums[slow.host] += slow.took;

@@ -1,7 +1,6 @@
 // Finds hosts whose commands keep Redis busy. Redis runs one command at a time, so all others wait.
 #pragma once
 
-#include <deque>
 #include <map>
 #include <set>
 #include <vector>
@@ -18,7 +17,7 @@ class SlowHosts {
   explicit SlowHosts(Keys keys) : keys_(std::move(keys)) {}
 
   /// Takes the answer of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of the
-  /// last 10 seconds.
+  /// last 10 seconds. A command of more than 2 seconds counts as 2, but for ten minutes.
   std::vector<actors::HostId> take(reactor::Instant now, const Value& log);
   /// The IP addresses that kept Redis as busy with commands in which the log shows no key. The log
   /// has only the first 32 words of a command. If there are any, call locate().
@@ -37,7 +36,7 @@ class SlowHosts {
 
   const Keys keys_;
   std::int64_t last_ = -1;  ///< number of the newest entry that was taken
-  std::deque<Slow> slow_;
+  std::vector<Slow> slow_;
 };
 
 }  // namespace drivers::redis

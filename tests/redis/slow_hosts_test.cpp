@@ -45,6 +45,15 @@ TEST_CASE("slow hosts: busy for more than 3 of 10 seconds, each command counted 
   CHECK(slow.take(now + 12s, more).empty());
 }
 
+TEST_CASE("slow hosts: each command takes more than 10 seconds: found at the second one") {
+  SlowHosts slow{Keys{"default"}};
+  const reactor::Instant now{1h};
+  CHECK(slow.take(now, list({entry(0, 20'000, kAgent)})).empty());
+  const Value log = list({entry(1, 20'000, kAgent)});
+  CHECK(slow.take(now + 1min, log) == std::vector{HostId{"h3"}});
+  CHECK(slow.take(now + 11min, log).empty());
+}
+
 TEST_CASE("slow hosts: Redis restarts, and its log counts from the beginning: found again") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
