@@ -106,13 +106,19 @@ void Surveys::take(const input::Surveyed& event) {
 void Surveys::learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>& cpus) {
   if (std::ranges::all_of(cpus, [&](const auto& cpu) { return pool_.cpus.contains(cpu.id); }))
     return;
-  std::set<CpuId> used;
-  for (const auto& [id, vm] : pool_.vms)
-    if (vm.needs && vm.needs->cpu) used.insert(*vm.needs->cpu);
+  std::set<CpuId> used, known_there;
+  for (const auto& [id, vm] : pool_.vms) {
+    if (!vm.needs || !vm.needs->cpu) continue;
+    const CpuId& cpu = *vm.needs->cpu;
+    used.insert(cpu);
+    if (vm.actor.host() == from && pool_.cpus.contains(cpu)) known_there.insert(cpu);
+  }
   const auto is_unused = [&](const auto& known) { return !used.contains(known.first); };
   std::vector<ports::GuestCpu> fresh;
   for (const ports::GuestCpu& cpu : cpus)
-    if (used.contains(cpu.id) && pool_.cpus.emplace(cpu.id, cpu).second) fresh.push_back(cpu);
+    if (known_there.size() + fresh.size() < ports::kMostCpus && used.contains(cpu.id) &&
+        pool_.cpus.emplace(cpu.id, cpu).second)
+      fresh.push_back(cpu);
   if (fresh.empty()) return;
   std::erase_if(pool_.cpus, is_unused);
   for (auto& [id, host] : pool_.hosts)

@@ -159,6 +159,10 @@ struct SurveyCall {
   }
 };
 
+/// nemuri checks at most this many CPU models for the VMs of one host. For others, only libvirt
+/// checks, when the migration begins.
+constexpr std::size_t kMostCpus = 32;
+
 struct Survey {
   HostOffers offers;
   std::vector<VmNeeds> vms;      ///< the requested VMs that are on the host

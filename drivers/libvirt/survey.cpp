@@ -81,7 +81,7 @@ void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Surv
   if (!read) return;
   into.vms.push_back(std::move(read->needs));
   if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) return;
-  into.cpus.push_back(*std::move(read->cpu));
+  if (into.cpus.size() < actors::ports::kMostCpus) into.cpus.push_back(*std::move(read->cpu));
 }
 
 // A guest's CPU is compared with the CPUs that QEMU offers on that host. A host's CPU is compared

@@ -297,6 +297,20 @@ TEST_CASE(
   CHECK(sought < 1'300);
 }
 
+TEST_CASE("director: a false host: each of its VMs has its own CPU model: only a few are checked") {
+  Names names;
+  std::vector<VmId> vms;
+  for (int i = 0; i < 100; ++i)
+    vms.push_back(vm_id("vm" + std::to_string(i)));
+  names.meet({"s1"}, "pc2", vms);
+  for (const VmId& vm : vms) {
+    const CpuId cpu{vm.text()};
+    const ports::Survey survey{.vms = {{.vm = vm, .cpu = cpu}}, .cpus = {{.id = cpu}}};
+    names.turn({input::Surveyed{{"s1"}, survey}});
+  }
+  CHECK(names.pool().cpus.size() == ports::kMostCpus);
+}
+
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {
   World world{pool_of(1, 1)};
   world.host("s1").duties = {kCommand};
