@@ -142,6 +142,8 @@ class Hands:
             runs_on = [host for host, state in where.items() if state == RUNS]
             if self.wanted[vm] is None and where:
                 self.wanted[vm] = RUNS if runs_on else min(where.values())
+                if self.typed_on.get(vm) not in where:  # it migrated just before it ended
+                    self.typed_on[vm] = min(where)
             if runs_on or self.wanted[vm] in (PAUSED, OFF):
                 self.ran_at[vm] = time.monotonic()
             elif time.monotonic() - self.ran_at[vm] > STANDS_S:
