@@ -42,7 +42,7 @@ Resolver::~Resolver() {
   uv_cancel(reinterpret_cast<uv_req_t*>(&request_->handle));
 }
 
-// libuv keeps no callback of a request it refuses.
+// If libuv refuses the request, it never calls the callback, so the request is freed here.
 Result<Unit> Resolver::look_up(const std::string& name, Done done) {
   INVARIANT(request_ == nullptr);
   auto request = std::make_unique<Request>(Request{{}, this, name, std::move(done)});

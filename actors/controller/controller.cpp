@@ -133,7 +133,7 @@ void Controller::command(Input input) {
   end_turn();
 }
 
-// First drops the definitions of earlier commands that are over.
+// Keeps the XML of the new VM. First drops the XML of VMs that no longer wait to be started.
 void Controller::create(input::CreateAsked vm, std::string xml) {
   std::erase_if(definitions_, [this](const auto& kept) {
     return std::ranges::none_of(director_.pool().hosts, [&](const auto& host) {
@@ -260,8 +260,8 @@ void Controller::carry_out(const effect::KeepDefinition& effect) {
   ports_.hypervisor.describe(effect.move.source, effect.move.vm,
                              [this, effect, finish](const Result<std::string>& xml) {
                                if (!xml.ok()) return finish(xml.error());
-                               // Otherwise the definition of a migration that is over would stay in
-                               // Redis.
+                               // Save the definition only if the migration is not over. Otherwise
+                               // it would stay in Redis.
                                if (director_.pool().migrations.contains(effect.migration))
                                  ports_.stream.keep_definition(effect.move, xml.value(), finish);
                              });

@@ -15,10 +15,10 @@ struct Difference {
 
 class Replay {
  public:
-  /// Takes the entries in order, with the samples of their `stats` inputs. Returns the first
-  /// difference in this entry; the caller should stop then. Entries before the first full state are
-  /// skipped. If something is missing, because Redis was killed, all entries up to the next full
-  /// state are skipped.
+  /// Replays one entry. Pass the entries in order, with the samples of their `stats` inputs.
+  /// Returns the first difference in this entry; the caller should stop then. Skips all entries
+  /// before the first full state. If entries or samples are missing (Redis was killed), skips to
+  /// the next full state.
   /// Errors: malformed (a state that does not parse).
   reactor::Result<std::optional<Difference>> feed(const JournalEntry& entry);
 

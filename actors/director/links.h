@@ -11,7 +11,8 @@ class Links {
   Links(Stage& stage, Surveys& surveys) : stage_(stage), pool_(stage.pool), surveys_(surveys) {}
 
   void ask_hello(Host& host);
-  /// The host has a newer hello. Reads it at once, or later if the last one was long.
+  /// Call this when the host's agent has a newer hello. Reads it now, or after a pause: the larger
+  /// the last hello was, the longer the pause.
   void want_hello(Host& host);
   /// Reads the hello if a retry is due.
   void ask_hello_again(Host& host);

@@ -159,7 +159,7 @@ bool Moves::ready(const VmActor& vm) const {
          surveys_.answered(vm.target());
 }
 
-// Much may have changed since the desk gave the ticket.
+// Checks again that the VM may move: much may have changed since the target admitted it.
 void Moves::start_or_refuse(const VmId& id) {
   const VmActor& vm = pool_.vms.at(id).actor;
   const HostId target = vm.target();

@@ -225,7 +225,7 @@ void Sightings::look_if_whole(const Host& host, const VmId& vm, const Part& part
   if (home != host.plan.name) stage_.ask(effect::LookAt{home, vm});
 }
 
-// Reports a part of a VM that belongs to no migration, when it has been there for a while.
+// Reports a part of a VM that no known migration explains, once it has been alone for a while.
 void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
   if (!is_alone(vm, part)) return part.alone_since.reset();
   if (!host.linked) return;  // its URI may lead to another machine by now

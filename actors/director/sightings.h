@@ -1,5 +1,5 @@
-// Where VMs are, as libvirt reports it: lists, events and looks. During a migration that nemuri
-// follows, the migration's record handles these reports.
+// Tracks where VMs are, from libvirt's domain lists, events and answers about single VMs. During a
+// migration that nemuri follows, the migration's record handles these reports.
 //
 // Operators and earlier controllers migrate VMs, too. nemuri follows a migration that was running
 // when this controller started. It only watches one that somebody starts later, and keeps both

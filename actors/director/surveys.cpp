@@ -40,7 +40,8 @@ bool is_on(const Vm& vm, const HostId& host) {
   return vm.actor.host() == host || (vm.actor.target() == host && !vm.needs);
 }
 
-/// False if the host can run the same VMs as before. Its free memory never forbids a migration.
+/// True if the survey may change which VMs the host can run. Ignores free memory, because it never
+/// forbids a migration.
 bool offers_change(const Host& host, const ports::Survey& survey) {
   auto known = host.offers;
   if (known) known->free = survey.offers.free;

@@ -22,7 +22,7 @@ class Surveys {
   /// Call this for each host on the agenda.
   void ask_again(Host& host);
   void take(const input::Surveyed& event);
-  /// True if a migration to the host need not wait for its answer.
+  /// True if the host has answered the survey, or the wait for its answer has timed out.
   bool answered(const HostId& host) const;
 
   // Checks again whether VMs can move, and tells their actors.

@@ -62,7 +62,8 @@ struct Ended {
 };
 using DeskEvent = std::variant<Measured, Asked, FoundComing, Withdrawn, Starting, Ended>;
 
-/// granted and moving have a ticket. granted, moving and settling have a reservation.
+/// A request holds a ticket while it is `granted` or `moving`. It holds a reservation in these two
+/// states and while it is `settling`.
 enum class RequestState { asked, queued, granted, moving, settling, closed };
 constexpr auto names(RequestState) {
   return std::array{"asked"sv, "queued"sv, "granted"sv, "moving"sv, "settling"sv, "closed"sv};

@@ -12,9 +12,10 @@ namespace actors {
 
 class HostLoad {
  public:
-  /// Returns false and changes nothing if the sample is old or repeated. `now` is when it was read.
-  /// The smallest delay seen in this boot serves as the offset between the two clocks, so a late
-  /// sample is accepted, but sampled_at() shows when it was really taken.
+  /// Adds a sample that was read at `now`. Returns false and changes nothing if it is not newer
+  /// than the last one. A late sample is accepted, and sampled_at() shows when it was taken. The
+  /// offset between the host's clock and ours is estimated as the smallest delay since the host
+  /// booted.
   bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings,
             std::optional<Mcores> capacity = {});
 

@@ -83,8 +83,8 @@ class HostRecord {
   void ended(const VmId& vm, std::int64_t number);
   /// The VM runs on another host, or ended there. True if the record changed.
   bool ran_elsewhere(const VmId& vm);
-  /// The VM runs on another host, and nobody saw how it ended here. So this host may have outdated
-  /// memory of it, until the next look shows otherwise.
+  /// Records that the VM now runs on another host, and that we did not see how it ended here. We
+  /// assume that this host has outdated saved memory of the VM, until libvirt shows otherwise.
   void left_unseen(const VmId& vm);
   /// None: there is no saved memory, as far as we know.
   std::optional<SavedMemory> saved_memory(const VmId& vm) const;

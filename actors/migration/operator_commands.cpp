@@ -14,8 +14,8 @@ std::string state_of(const std::string& uri, const VmId& vm) {
   return virsh(uri, "domstate --reason " + vm.text());
 }
 
-// A test for the shell: the domain is a part of a postcopy, or is being received. `paused
-// (migrating)` proves nothing, because a complete VM can have this state, too.
+// Returns a shell condition that is true if the domain is one end of a postcopy, or the target of a
+// migration. The state `paused (migrating)` is no proof: a complete VM can have it, too.
 std::string is_part(const std::string& uri, const VmId& vm) {
   return "(" + state_of(uri, vm) + " | grep -q post-copy || " +
          virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source')";

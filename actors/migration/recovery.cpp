@@ -27,9 +27,9 @@ void Recovery::note_half_open(Instant now, const BothEnds& ends) {
   }
 }
 
-// If the source has failed and the VM never ran on the target, nothing can save it. But libvirt
-// also reports a failed source if only its call broke. Then the VM still arrives. So wait as long
-// as for a resume, and never stop the source.
+// If the source has failed and the VM never ran on the target, the migration cannot be recovered.
+// But libvirt also reports a failed source when only the migration call broke, and then the VM
+// still arrives. So in this case wait for `resume_limit`, and never stop the source.
 RecoveryStep Recovery::step(Instant now, const MigrationSettings& settings, const BothEnds& ends) {
   goes_on_ = are_halves(ends.source, ends.target) && !is_broken(ends.source, ends.target);
   if (gave_up_ || resuming_since_) return waited(now, settings);

@@ -18,9 +18,9 @@ class Drills {
   bool asked(const HostId& host) const { return std::ranges::count(asked_, host) > 0; }
   bool runs(const HostId& host) const { return running_ == host; }
 
-  /// Starts a drill with this host if no drill runs, no VM needs the host, and it can sleep now.
-  /// The drill must be due, or an operator must have asked for it. For an operator's drill, the
-  /// host may also be asleep or left awake.
+  /// Starts a drill of this host if one is due or an operator asked for it. No other drill may be
+  /// running, no VM may need the host, and the host must be ready to sleep. If an operator asked,
+  /// the host may also be asleep already, or be one that nemuri leaves awake.
   void consider(reactor::Instant now, const Host& host, const Settings& settings);
   /// True if the host may sleep: it passed a drill, is in one, or needs none.
   bool may_sleep(reactor::Instant now, const Host& host, const PowerSettings& settings) const;

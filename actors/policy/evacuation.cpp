@@ -35,7 +35,8 @@ std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& 
   return Need{
       {.code = ReasonCode::rule_broken, .about = there, .detail = *rule},
       {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"},
-      // If a VM left one group to join another, it would move back and forth for ever.
+      // A VM that leaves to join its group must not leave partners behind here. Otherwise it would
+      // move back and forth for ever.
       must_join(pool, vm, rooms.planned()) ? Partners::stay : Partners::follow};
 }
 

@@ -28,8 +28,8 @@ std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& 
 std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned = {});
 /// The first VM of a group that belongs together is on another host than this member.
 bool must_join(const Pool& pool, const VmId& vm, const Planned& planned);
-/// The rule for which this VM has to leave its host. If several VMs together break a rule, the
-/// first ones may stay. None: it may stay.
+/// Returns the rule that forces this VM to leave its host. None: the VM may stay. If a host has
+/// more VMs of a group than a rule allows, the first ones may stay.
 std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm,
                                        const Planned& planned = {});
 /// The `vms` of each rule that names no VM.

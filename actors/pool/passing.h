@@ -19,7 +19,7 @@ bool is_overtaken(const Pool& pool, const ports::KeptMove& move);
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
 /// True if this domain was left on the host by an earlier migration.
 bool is_left_over(const Host& host, const ports::DomainLook& look);
-/// The source, if the VM migrates without a fault between two hosts other than this one.
+/// Returns the source host if the VM is in a healthy migration that does not involve `host`.
 std::optional<HostId> migrates_elsewhere(const Pool& pool, const VmId& vm, const HostId& host);
 /// The hosts that have a part of the VM in such a state, even of an earlier migration.
 std::vector<HostId> hosts_where(const Pool& pool, const VmId& vm,

@@ -73,10 +73,10 @@ struct Part {
   ports::DomainState state = ports::DomainState::absent;  ///< at the last look
   std::int64_t run = 0;                                   ///< as in ports::DomainLook
   bool migrates = false;                                  ///< a migration job runs on it
-  /// The complete VM ran on another host since. So this part belongs to no later migration.
+  /// This part is from an old migration: the complete VM has since run on another host.
   bool left_over = false;
   std::string name{};  ///< name of the VM; may be empty
-  /// Since when no other host has shown the other part of this VM. None: another host shows it.
+  /// When this part was first seen without a migration that explains it. None: it is not alone.
   std::optional<reactor::Instant> alone_since{};
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
   bool told = false;                 ///< the tail reported that the VM runs twice

@@ -80,7 +80,7 @@ struct VmNeeds {
   }
 };
 
-/// What one QEMU of a host can run.
+/// A kind of guest that a host can run: virtualization type, architecture and machine types.
 struct GuestKind {
   std::string virt, arch;
   std::vector<std::string> machines;  ///< sorted, aliases too

@@ -18,7 +18,7 @@ std::vector<std::int64_t> numbers(std::string_view text) {
   return all;
 }
 
-// v1 shows "no limit" as a number near 2^63.
+// cgroup v1 shows "no limit" as a number near 2^63.
 constexpr std::int64_t kNoLimit = std::int64_t{1} << 60;
 
 struct Names {

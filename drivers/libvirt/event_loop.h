@@ -47,9 +47,9 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  /// Runs now what libvirt wants to run on the loop at once. Call this before you use the answer of
-  /// a call. Then all events that the connection sent before the answer are handled first. Only on
-  /// the loop's thread.
+  /// Runs libvirt's callbacks with a timeout of 0 now. Call this before you use the answer of a
+  /// call, so that all events that came before the answer are handled first. Call it only on the
+  /// loop's thread.
   void catch_up();
 
   /// Shuts down the sockets of `owner`. Every call that waits for one of them then ends with an

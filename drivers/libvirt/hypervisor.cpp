@@ -91,7 +91,7 @@ void Hypervisor::call(const HostId& host, const std::string& what, Errc late,
                       std::function<Result<T>(const Conn&)> run, Done<T> done) {
   const auto link = links_.find(host);
   if (!link) return scope_.post([done, error = no_link(what, host)] { done(error); });
-  // The listener must get events that came before the answer first.
+  // If events arrived before the answer, the listener must get them before `done` runs.
   const Done<T> answered = [this, done = std::move(done)](const Result<T>& result) {
     events_.catch_up();
     scope_.post([done, result] { done(result); });
@@ -268,8 +268,8 @@ void Hypervisor::try_switch(Owner id) {
       });
 }
 
-// With `postcopy`, a paused VM was paused by somebody. In the other modes, the end of the precopy
-// may have paused it.
+// In mode `postcopy`, a paused VM means that someone else paused it, so we report that. In the
+// other modes, QEMU itself may have paused the VM at the end of the precopy.
 void Hypervisor::switch_tried(Owner id, int tries, const Result<Switch>& result) {
   const auto asked = migrations_.find(id);
   if (asked == migrations_.end()) return;

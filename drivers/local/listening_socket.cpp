@@ -74,8 +74,8 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
   return {};
 }
 
-// Made for its owner alone (Linux gives the file the descriptor's mode), then opened to the group
-// that it belongs to by then: nobody else can slip in between.
+// Creates the socket file with mode 0600 (Linux takes the mode from the descriptor). Then sets its
+// group, and only then mode 0660. So no other user can connect between these steps.
 std::optional<Error> bind_at(int fd, const std::string& path, const std::string& group) {
   if (fchmod(fd, 0600) != 0 || with_address(bind, fd, path) != 0) return failed(path, "bind");
   if (group.empty()) return {};

@@ -101,7 +101,7 @@ Error rmcpp_error(unsigned code) {
 
 }  // namespace
 
-// After a wrong password the library reports EINVAL, because the BMC's answer does not match it.
+// The library reports a wrong password as EINVAL: it cannot verify the BMC's answer with it.
 Error login_error(int error) {
   const auto bits = static_cast<unsigned>(error);
   const unsigned code = bits & 0xffU;

@@ -29,7 +29,7 @@ struct RedfishLink {
   std::string resource;  ///< had the last reading; empty: not known
 };
 
-// These return within the time limit of the settings. Errors: as Way says.
+// These return within the time limit of the settings. For their errors, see class Way in way.h.
 reactor::Result<reactor::Unit> wake_by(const WolSettings& settings, const Stop& stop);
 reactor::Result<reactor::Unit> wake_by(const RedfishSettings& settings, const Stop& stop);
 reactor::Result<Power> read_by(const RedfishSettings& settings, const Stop& stop);

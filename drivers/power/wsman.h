@@ -13,7 +13,7 @@
 
 namespace drivers::power::wsman {
 
-/// The only PowerState that nemuri can request. Others would cost a sleeping host its memory.
+/// nemuri requests only the PowerState "on". With others, a sleeping host would lose its memory.
 enum class AskedState { on = 2 };
 
 /// RequestPowerStateChange of CIM_PowerManagementService. `id`: any number. The answer

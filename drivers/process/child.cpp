@@ -28,7 +28,7 @@ uv_stream_t* stream(Handle* handle) {
   return reinterpret_cast<uv_stream_t*>(handle);
 }
 
-// Without the blank lines and the newline at its end that most commands print.
+// Removes white space from the end, such as the newline that most commands print.
 std::string_view trimmed(std::string_view text) {
   const std::size_t end = text.find_last_not_of(" \t\r\n");
   return text.substr(0, end == text.npos ? 0 : end + 1);

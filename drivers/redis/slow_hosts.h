@@ -22,7 +22,8 @@ class SlowHosts {
   /// The IP addresses that kept Redis as busy with commands in which the log shows no key. The log
   /// has only the first 32 words of a command. If there are any, call locate().
   std::set<std::string> unknown() const;
-  /// Takes the answer of CLIENT LIST. An address belongs to a host if no other host uses it.
+  /// Uses the answer of CLIENT LIST to find the hosts of the addresses in unknown(). An address
+  /// that several hosts share stays unknown.
   void locate(const std::string& clients);
 
  private:

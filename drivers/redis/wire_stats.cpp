@@ -42,7 +42,7 @@ struct ReplyFields {
   }
 };
 
-/// The largest values of "cpu_mcores vcpus mem_kib 0 0 0 0".
+/// The upper limits of the numbers in a VM's field: "cpu_mcores vcpus mem_kib 0 0 0 0" (wire.h).
 constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
     kMostMcores, kMostVcpus, kMostAmount, kMostAmount, kMostAmount, kMostAmount, kMostAmount};
 

@@ -166,7 +166,7 @@ void keep_short(VmNeeds& needs) {
   needs = VmNeeds{needs};  // a copy has no spare capacity
 }
 
-// Words between white space, for the operator's rules.
+// Reads the VM's labels, which the operator's rules use. White space separates them.
 std::vector<std::string> read_labels(const xml_node& metadata) {
   constexpr std::size_t kMostBytes = 4'096;
   const std::string_view text = metadata.child_value("nemuri:labels");

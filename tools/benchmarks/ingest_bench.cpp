@@ -47,7 +47,7 @@ void bulk(std::string& out, const std::string& text) {
   out += text + "\r\n";
 }
 
-/// One second of all hosts, as Redis sends it: a list of entries for each.
+/// The reply of Redis with one second of samples from all hosts: one list of entries per host.
 std::string resp_of(std::int64_t seq) {
   std::string out = "*" + std::to_string(kHosts) + "\r\n";
   for (int host = 0; host < kHosts; ++host) {

@@ -57,7 +57,7 @@ class EnergyKeeper {
   reactor::Timer timer_;
 };
 
-/// The last midnight of this machine's time zone, since 1970.
+/// The last midnight in this machine's time zone. Both `now` and the result count from 1970.
 reactor::Duration midnight_before(reactor::Duration now);
 
 }  // namespace commands

@@ -32,7 +32,8 @@ std::string clock_text(const Json& line) {
   return fmt::format("{:%H:%M:%S}.{:03}", local, ms % 1000);
 }
 
-/// What deserves an eye: green what works out, yellow what is refused or broken.
+/// The colour for the new state of a line. Yellow: a problem. Blue: asleep or suspending. Cyan: in
+/// progress. Green: complete or awake.
 const char* colour_of(const Json& line) {
   const std::string to = text(line, "to");
   for (const char* bad : {"faulty", "silent", "stranded", "lost", "blind", "stayed"})

@@ -1,4 +1,4 @@
-// nemuri power test: hosts show that they wake, while nobody needs them.
+// nemuri power test: puts hosts that no VM needs to sleep, and checks that they wake again.
 #include <cstdio>
 #include <memory>
 #include <set>
@@ -14,7 +14,8 @@ using actors::Json;
 
 namespace {
 
-/// The hosts whose drills were asked for. Errors: unreachable, refused.
+/// Asks the controller for drills (sleep and wake tests). Returns the hosts that it will test.
+/// Errors: unreachable, refused.
 reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options) {
   const auto answer =
       ask(command_socket(options.socket),
@@ -23,7 +24,8 @@ reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options
   return answer.value()["hosts"].get<std::set<std::string>>();
 }
 
-/// What a line says of a drill: it woke, it did not, or nothing yet.
+/// The result of a drill in a line of the tail. True: passed. False: failed or was not possible.
+/// None: the line has no result.
 std::optional<bool> outcome(const Json& line) {
   const std::string code = line["reason"].value("code", ""), to = line.value("to", "");
   if (code == "drill_passed") return true;

@@ -23,7 +23,7 @@ class PowerFit {
 
   /// None: too few minutes, or the load was always nearly the same.
   std::optional<PowerLine> line() const;
-  /// `assumed`, corrected by all that the minutes show, even if they are too few for a line.
+  /// Returns `assumed`, corrected by the measured minutes. Works even if line() has no result.
   actors::ports::PowerModel model(actors::ports::PowerModel assumed) const;
   std::int64_t minutes() const { return static_cast<std::int64_t>(awake_); }
 

@@ -1,4 +1,4 @@
-// nemuri replay: runs a journal again and says where, if anywhere, it comes out otherwise. With
+// nemuri replay: runs a journal again and reports the first difference, if there is one. With
 // --what-if it then simulates the recorded loads with other settings.
 #include <fmt/format.h>
 
@@ -72,7 +72,8 @@ int make_scenario(const RecordedLoads& loads, std::int64_t migrations, const std
   return 0;
 }
 
-// The first simulation shows how exact the second one is.
+// Simulates twice: with the recorded settings, then with the new ones. The first run shows how
+// close the simulation is to what really happened.
 int simulate(const RecordedLoads& loads, std::int64_t migrations, const ReplayOptions& options) {
   const auto folder = StateFolder::open("");
   if (!folder.ok()) return fail("replay", folder.error().detail);

@@ -1,4 +1,4 @@
-// Runs a scenario in one of the ways that a result compares: a migration mode or a baseline.
+// Runs a scenario once, with one migration mode or as a baseline without a controller.
 #pragma once
 
 #include "drivers/sim/sim_stream.h"

@@ -15,7 +15,7 @@ using experiments::RunSummary;
 
 namespace {
 
-// To the thousandth: more would be noise of the division.
+// Rounds to three decimals. Further digits would only be noise from the division.
 double rounded(double value) {
   return std::round(value * kMilli) / kMilli;
 }
