@@ -1,5 +1,5 @@
-// Pauses that double: after the first failure `first`, then twice as long each time, up to
-// `longest`.
+// Computes the pause before a retry. It is `first` after the first failure, and doubles with each
+// further failure, up to `longest`.
 #pragma once
 
 #include <algorithm>
@@ -11,7 +11,7 @@ namespace actors {
 /// `before`: number of earlier failures, 0 or more. More than 16 count as 16.
 constexpr reactor::Duration doubled(reactor::Duration first, std::int64_t before,
                                     reactor::Duration longest) {
-  constexpr std::int64_t kMost = 16;  // the longest setting of all is reached by then
+  constexpr std::int64_t kMost = 16;  // limits the shift, so that the product cannot overflow
   return std::min(first * (std::int64_t{1} << std::clamp(before, std::int64_t{0}, kMost)), longest);
 }
 

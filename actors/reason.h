@@ -1,5 +1,5 @@
-// Why something changed or was refused. The texts of tail, status and expected journals come from
-// this list. Actors write no other text for people.
+// The reasons why something changed or was refused. The tail, the status and the expected journals
+// of tests take their texts from this list.
 #pragma once
 
 #include <array>
@@ -193,16 +193,16 @@ struct ReasonText {
   std::string_view name, text;
 };
 const ReasonText& text_of(ReasonCode code);
-/// In the order of the codes.
+/// Returns the names of all codes, in the order of the enum.
 std::span<const std::string_view> names(ReasonCode);
 
 struct Reason {
   ReasonCode code = ReasonCode::started;
-  std::vector<std::int64_t> values{};  ///< in the units that the text gives them
+  std::vector<std::int64_t> values{};  ///< the numbers in the text; ReasonText explains the units
   std::string about{};                 ///< another host that the reason names
   std::string detail{};                ///< text from libvirt, an agent or a BMC
   std::optional<reactor::Instant>
-      clears_at{};  ///< when this ends by itself; none: only an event ends it
+      clears_at{};  ///< when the reason ends by itself; none: only an event ends it
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("code", self.code)("values", self.values)("about", self.about)("detail", self.detail);

@@ -16,7 +16,7 @@ constexpr auto names(Role) {
 
 /// How nemuri checks that a host sleeps, after its agent said goodbye (`suspend.verify`).
 enum class SuspendProof {
-  none,     ///< silence for `host.silent_after`
+  none,     ///< the host is silent for `host.silent_after`
   command,  ///< also, power_command prints asleep
   s3,       ///< also, the BMC or AMT reports that the host sleeps or is off
   watts,    ///< also, its watt meter shows less than `suspend.below`
@@ -29,7 +29,7 @@ struct HostPlan {
   HostId name;
   Role role = Role::server;
   bool may_sleep = true;
-  bool sleeps_on_duty = false;  ///< also if other machines need it (HostFacts::duties)
+  bool sleeps_on_duty = false;  ///< may sleep even if others need it (HostFacts::duties)
   SuspendProof verify = SuspendProof::none;
   std::string libvirt_uri;             ///< empty: made from Settings::libvirt_uri
   std::vector<std::string> labels;     ///< words for power.never_sleep, such as "nfs"
@@ -57,12 +57,12 @@ struct MigrationSettings {
   std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
   Duration precopy_limit_per_gib{800'000};    ///< limit of a precopy; postcopy has none
-  Duration look_again{1'000};                 ///< between looks at both ends while in doubt
+  Duration look_again{1'000};                 ///< interval for checking an unclear migration
   Duration doubt_limit{60'000};               ///< after this time in doubt, the VM is stranded
   std::int64_t resume_tries = 5;     ///< attempts to resume a postcopy; 0: an operator does it
   Duration resume_wait{5'000};       ///< pause after a failed attempt; doubles
   Duration resume_limit{300'000};    ///< a try that takes longer is stuck
-  Duration half_open_after{20'000};  ///< then the target has not noticed the break
+  Duration half_open_after{20'000};  ///< wait for the target to notice a broken link
   Duration preflight_wait{1'000};    ///< longest wait for a target's answer
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< after a failure; doubles up to cool_down_longest
@@ -96,20 +96,20 @@ struct PowerSettings {
   Duration after_hand{600'000};  ///< a host stays awake this long after a person used it; 0: off
   Duration silent_after{3'000};
   Duration suspend_deadline{30'000};
-  Duration wake_each{60'000};                                  ///< per way of waking
-  Duration wake_resend{10'000};                                ///< between requests of one way
-  Duration wake_deadline{180'000};                             ///< for all ways together
-  Duration backoff_first{60'000}, backoff_longest{1'800'000};  ///< of a faulty host
+  Duration wake_each{60'000};                                  ///< time limit for one way of waking
+  Duration wake_resend{10'000};                                ///< pause between wake requests
+  Duration wake_deadline{180'000};                             ///< time limit for all ways together
+  Duration backoff_first{60'000}, backoff_longest{1'800'000};  ///< retry pauses for a faulty host
   Duration order_ttl{10'000};
   Proof proof = Proof::required;
   Duration proof_max_age{30LL * 24 * 3'600'000};
-  Duration drill_sleep{10'000};            ///< asleep in a drill, before it is woken
+  Duration drill_sleep{10'000};            ///< how long a host sleeps in a wake test (drill)
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
   Duration reserve_window{3'600'000};      ///< auto: the peak demand in this time counts
   std::int64_t spare = 0;  ///< keep room on awake hosts for the VMs of this many failed hosts
   std::vector<std::string> never_sleep;  ///< host names or labels
   bool rotate = false;                   ///< hosts sleep about equally often
-  Duration dead_man{12LL * 3'600'000};   ///< its own clock wakes a host after this; 0: off
+  Duration dead_man{12LL * 3'600'000};   ///< a sleeping host wakes itself after this time; 0: off
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms", self.silent_after);
@@ -133,8 +133,8 @@ bool never_sleeps(const HostPlan& plan, const PowerSettings& settings);
 struct FlappingSettings {
   std::int64_t trips = 12;  ///< this many round trips within `window` are too many; 0: off
   Duration window{3'600'000};
-  Duration remember{86'400'000};    ///< how long earlier times count; each makes the pause longer
-  std::int64_t moves_per_hour = 0;  ///< in the pool; 0: no limit
+  Duration remember{86'400'000};    ///< earlier flapping within this time makes the pause longer
+  std::int64_t moves_per_hour = 0;  ///< limit for the whole pool; 0: no limit
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("trips", self.trips)("window_ms", self.window)("remember_ms", self.remember);
@@ -154,10 +154,9 @@ struct AlertSettings {
   }
 };
 
-/// Which samples are ignored (actors/host/sample_guard.h), and when too many hosts are
-/// silent.
+/// Limits for ignoring samples (actors/host/sample_guard.h), and for the share of silent hosts.
 struct GuardSettings {
-  std::int64_t frozen_samples = 10;    ///< identical samples in a row; 0: no check
+  std::int64_t frozen_samples = 10;    ///< limit of identical samples in a row; 0: no check
   std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -170,7 +169,7 @@ struct GuardSettings {
 struct VmRule {
   std::vector<std::string> vms;      ///< by name or label, with * and ?
   std::vector<std::string> hosts{};  ///< allowed hosts, by name or label; empty: all
-  std::int64_t at_most = 0;          ///< most of these VMs on one host; 0: no limit
+  std::int64_t at_most = 0;          ///< at most this many of these VMs on one host; 0: no limit
   bool together = false;             ///< all on one host
   bool postcopy = true;              ///< false: they move by precopy only
   template <class Archive, class Self>

@@ -114,8 +114,8 @@ void Controller::keep_for_later(ports::JournalFields fields) {
   backlog_ = {};
 }
 
-// Entries that fail again come back here. Lost entries are replaced by the full state after them,
-// where a replay can start again.
+// Writes the backlog. Entries that fail again return to it. If the backlog was dropped, writes the
+// full state instead, so that a replay can start again there.
 void Controller::write_backlog() {
   const std::vector<ports::JournalFields> backlog = std::exchange(backlog_, {});
   backlog_length_ = 0;
@@ -242,7 +242,7 @@ void Controller::carry_out(const effect::KeepRecord& effect) {
 void Controller::carry_out(const effect::ReadRecord& effect) {
   ports_.stream.read_record(effect.host, [this, host = effect.host](const auto& result) {
     const bool none = !result.ok() && result.error().code == Errc::refused;
-    // A record that cannot be read counts as none: the host is tested again.
+    // A record that does not parse counts as missing, so the host is tested again.
     put(input::RecordRead{
         host, result.ok() ? HostRecord::read(result.value(), since_1970()) : std::nullopt,
         none ? std::nullopt : failure_of(result)});

@@ -81,7 +81,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void keep_for_later(ports::JournalFields fields);
   void write_backlog();
 
-  // Every effect is either carried out or answered as not done, once.
+  // Each effect goes once to either carry() or refuse().
   void carry(const Effect& effect);
   void carry_out(const effect::ReadHello& effect);
   void carry_out(const effect::OpenLink& effect);
@@ -118,13 +118,13 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   std::vector<Input> inbox_;
   std::map<std::string, std::int64_t> reached_;
   std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
-  /// Looks that are running. True: another look must follow this one.
+  /// The looks that are running. The value is true if another look must follow.
   std::map<std::pair<HostId, VmId>, bool> looks_;
   bool leading_ = false;
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
   std::vector<ports::JournalFields> backlog_;  ///< turns not written while the pool was blind
-  std::size_t backlog_length_ = 0;             ///< in bytes; limited
+  std::size_t backlog_length_ = 0;             ///< in bytes; at most kLongestBacklog
   reactor::Instant next_state_{};
 };
 

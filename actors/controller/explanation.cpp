@@ -197,7 +197,7 @@ class Explanation {
 
 }  // namespace
 
-// A UUID is never taken for a name, so that no VM can take the place of another.
+// A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 Result<VmId> find_vm(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
   std::optional<VmId> found;

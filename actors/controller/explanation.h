@@ -1,11 +1,11 @@
-// What people ask about one host or VM: why a host does not sleep, and where a VM could go.
+// Answers questions about one host or VM: why a host does not sleep, and where a VM could go.
 #pragma once
 
 #include "actors/director/director.h"
 
 namespace actors {
 
-/// A running VM by its name or UUID. Errors: refused (no such VM, or several).
+/// Finds a running VM by its name or UUID. Errors: refused (no such VM, or several).
 reactor::Result<VmId> find_vm(const Pool& pool, const std::string& name);
 
 /// {"type":"explanation","name":..,"state":..,"for_ms":..,"lines":[{"about":..,"why":..},..]}
@@ -17,12 +17,13 @@ struct Destination {
   VmId vm;
   HostId to;
 };
-/// For `nemuri migrate`. `host` is empty: the best one. Errors: refused (why the VM cannot go
-/// there, or cannot move now).
+/// Returns the target for `nemuri migrate`. If `host` is empty, chooses the best host. Errors:
+/// refused (why the VM cannot go there, or cannot move now).
 reactor::Result<Destination> destination_of(reactor::Instant now, const Director& director,
                                             const std::string& vm, const HostId& host);
 
-/// For `nemuri create`: where a new VM has room. `host` is empty: the best one. Errors: refused.
+/// Returns the host for `nemuri create`. If `host` is empty, chooses the best host that has room.
+/// Errors: refused.
 reactor::Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId& host);
 
 }  // namespace actors

@@ -1,8 +1,8 @@
 // The journal: every turn's inputs, changes and effects, so that a run can be read, and run again.
 //
-// Makes entries and reads them back; a Stream stores them. A turn with a tick and no result gets no
-// entry of its own: the next entry lists its time. Turns are numbered, so the entries of a run can
-// be sorted. Source: design.md §5.
+// This file makes entries and reads them back; a Stream stores them. A turn with only a tick and no
+// result gets no entry of its own: the next entry lists its time. Turns are numbered, so the
+// entries of a run can be sorted. Source: design.md §5.
 #pragma once
 
 #include "actors/director/director.h"
@@ -10,10 +10,10 @@
 namespace actors {
 
 enum class EntryKind {
-  start,     ///< of a controller: version, settings and all else in the snapshot
+  start,     ///< a controller started; has its version and its full state
   turn,      ///< inputs, changes, effects
   snapshot,  ///< every `snapshot_every`; a replay may begin here
-  gap        ///< turns were not written; a replay continues at this state or the next
+  gap        ///< entries were lost; a replay continues at the first full state from here on
 };
 constexpr auto names(EntryKind) {
   return std::array{"start"sv, "turn"sv, "snapshot"sv, "gap"sv};
@@ -50,10 +50,11 @@ class Journal {
   Journal(std::string run, std::string version)
       : run_(std::move(run)), version_(std::move(version)) {}
 
-  /// An entry with the full state of the director; `start` before the first turn.
+  /// Returns an entry with the full state of the director. Before the first turn, use kind `start`.
   JournalEntry state(EntryKind kind, reactor::Instant now, Duration wall, const Director& director);
 
-  /// None: a turn without result; the next entry lists it.
+  /// Returns the entry of a turn. None: the turn had only a tick and no result, so the next entry
+  /// lists it.
   std::optional<JournalEntry> turn(reactor::Instant now, Duration wall, std::vector<Input> inputs,
                                    const Turn& turn);
 

@@ -8,7 +8,8 @@ using reactor::Instant;
 
 namespace {
 
-// [id, name, state, milli-cores, KiB, milli-cores that it waits for, the host to which it moves]
+// Returns [id, name, state, CPU use, maximum memory, CPU wait, target host]. CPU is in milli-cores,
+// memory in KiB.
 Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
   const Vm& vm = pool.vms.at(id);
   return {id.text(),

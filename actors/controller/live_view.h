@@ -1,7 +1,7 @@
 // What the live page shows: the whole pool in one short JSON, once a second.
 //
-// A pool of 200 hosts with 2 000 VMs is about 100 kB. Names are one letter or a few, because every
-// viewer gets all of it each second; drivers/web/page/page.js explains them.
+// A pool of 200 hosts with 2 000 VMs is about 100 kB. The JSON keys are short, because every viewer
+// gets the whole JSON each second. drivers/web/page/page.js explains the keys.
 #pragma once
 
 #include "actors/director/director.h"

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::int64_t kMilli = 1'000, kBytesPerKib = 1'024;
 
-// Integers only: thousandths as a decimal number.
+// Formats thousandths as a decimal number, without floating point: 1500 becomes "1.500".
 std::string thousandths(std::int64_t value) {
   return fmt::format("{}.{:03}", value / kMilli, value % kMilli);
 }

@@ -24,7 +24,7 @@ class Replay {
 
   /// Null: no full state yet, or the last entries were skipped.
   const Director* director() const { return director_.get(); }
-  std::int64_t turns() const { return turns_; }    ///< run so far, idle ones included
+  std::int64_t turns() const { return turns_; }    ///< turns replayed, including idle ones
   std::int64_t states() const { return states_; }  ///< states that were compared
   std::int64_t holes() const { return holes_; }    ///< gaps where entries or samples are missing
   std::int64_t passed_over() const { return passed_over_; }  ///< turn entries skipped in holes

@@ -10,7 +10,7 @@ namespace actors {
 /// ages in ms.
 Json status_of(reactor::Instant now, const Director& director);
 
-/// True if a person who typed this name or UUID means this VM or host in the status.
+/// True if `word` is the name or UUID of this entry (a VM or a host) of the status.
 bool is_called(const Json& entry, const std::string& word);
 
 /// {"why":..,"clears_in_ms":..}

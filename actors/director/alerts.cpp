@@ -92,7 +92,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }
 
-// The reason contains commands for an operator, so tell people at once.
+// If the reason contains commands for an operator, repeats the `stranded` alert at once.
 void Alerts::take_migration(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
   constexpr std::array kForPeople{needs_operator, resume_stuck, half_open, waits_for_nothing,
@@ -105,7 +105,8 @@ void Alerts::take_migration(Instant now, const Change& change) {
   }
 }
 
-// A faulty host in `asleep`, `waking` or `silent` is only tried again. Its alert continues.
+// If a faulty host becomes `asleep`, `waking` or `silent`, nemuri is only retrying it. So the alert
+// continues.
 void Alerts::take_host(Instant now, const Change& change) {
   if (change.from == change.to) return;
   const auto faulty = name_of(HostState::faulty);

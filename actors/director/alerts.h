@@ -1,8 +1,7 @@
-// Decides when people get an alert (`alert.command`), when it is repeated, and when it
-// ends.
+// Decides when an alert is sent (`alert.command`), when it is repeated, and when it ends.
 //
-// It gets the changes of each turn. Its alerts are effects of that turn, so the journal shows them.
-// docs/alerts.md says when each alert begins and ends.
+// Alerts reads the changes of each turn. Each alert is an effect of that turn, so the journal shows
+// it. docs/alerts.md says when each alert begins and ends.
 #pragma once
 
 #include "actors/director/change.h"
@@ -63,7 +62,7 @@ class Alerts {
     }
   };
 
-  /// False: the alert is not due.
+  /// Advances the alert to its next step. Returns true if the alert must be sent now.
   static bool take_step(reactor::Instant now, const AlertSettings& settings, Open& one);
   void take(reactor::Instant now, const AlertSettings& settings, const Change& change);
   void take_migration(reactor::Instant now, const Change& change);

@@ -10,7 +10,7 @@ constexpr auto names(ActorKind) {
   return std::array{"vm"sv, "host"sv, "migration"sv, "pool"sv};
 }
 
-/// News about the pool that do not change this state show `running` instead.
+/// Some tail lines about the pool, such as new settings, show `running` instead of one of these.
 enum class PoolState { leading, held, blind, paused };
 constexpr auto names(PoolState) {
   return std::array{"leading"sv, "held"sv, "blind"sv, "paused"sv};

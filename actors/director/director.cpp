@@ -80,7 +80,8 @@ void Director::tick(Host& host) {
   sightings_.look_again(host);
 }
 
-// The host's next deadline: of its actor, its desk, a pending question, or the dry run.
+// Puts the host on the agenda for its next deadline. Deadlines come from its actor, its desk, its
+// maintenance, a pending hello or look, and the dry run.
 void Director::note_due(Host& host) {
   const auto at = [&](std::optional<Instant> when) {
     if (when) stage_.agenda.look_again(host, *when);
@@ -107,7 +108,8 @@ void Director::take(const input::Leading& event) {
     links_.ask_hello(host);
 }
 
-// A hello can close the link. Migrations then miss the events of this host.
+// A hello can close the link. Migrations must be told, because they then miss the events of this
+// host.
 void Director::take(const input::Hello& event) {
   const Host* host = stage_.pool.find(event.host);
   const bool was_linked = host && host->linked;
@@ -126,7 +128,7 @@ void Director::tell_people() {
     stage_.ask(effect::SendAlert{std::move(alert)});
 }
 
-// The tail reports a failure once, until the command works again.
+// The tail reports only the first failure of alert.command, and when the command works again.
 void Director::take(const input::AlertDone& event) {
   const bool failing = event.failure.has_value();
   if (std::exchange(alert_failing_, failing) == failing) return;

@@ -30,7 +30,7 @@ class Director {
   const Alerts& alerts() const { return alerts_; }
 
   std::string snapshot() const;  ///< JSON
-  /// The director that snapshot() wrote. Errors: malformed.
+  /// Restores a director from the result of snapshot(). Errors: malformed.
   static reactor::Result<std::unique_ptr<Director>> restore(std::string_view snapshot);
 
  private:
@@ -101,7 +101,7 @@ class Director {
   void take(const input::AlertDone& event);
   void take(const input::Ticked&) { ticked_ = true; }
 
-  // Hosts, as conf.yaml names them.
+  // These add and remove hosts, so that the pool matches conf.yaml.
   void ensure_hosts();
   void meet(Host& host);
   void warn_of_vms_left();
@@ -133,7 +133,7 @@ class Director {
   Moves moves_{stage_, vms_, surveys_, migrations_, readiness_};
   Alerts alerts_;
   bool alert_failing_ = false;
-  bool ticked_ = false;  ///< in this turn
+  bool ticked_ = false;  ///< this turn has a tick among its inputs
 };
 
 }  // namespace actors

@@ -1,5 +1,5 @@
-// Actions that a turn requests. An effect with consequences starts only when the turn is in the
-// journal (design.md §5). An effect that only reads starts at once.
+// Actions that a turn requests. An effect with `kConsequences` starts only when the turn is in the
+// journal (design.md §5). All other effects start at once.
 #pragma once
 
 #include "actors/director/alerts.h"

@@ -62,7 +62,7 @@ void Hosts::tell(Host& host, const HostEvent& event) {
   if (outcome.change->reason.code == suspend_in_use) links_.list_again(host);
 }
 
-// If nemuri itself has closed the connection, libvirt is not at fault.
+// If nemuri has refused the connection, the tail gives that reason instead of blaming libvirt.
 void Hosts::put_on_record(const Host& host, const HostChanged& change) {
   const bool refused = change.reason.code == no_libvirt && host.refused;
   const std::string& id = host.plan.name.text;

@@ -1,6 +1,5 @@
-// All events to host actors go through here. This records each change, sends the orders and wakes
-// that the actor wants, and tells the other parts about the host's new
-// state.
+// Delivers all events to host actors. This class records each change, sends the orders and wake
+// requests that an actor wants, and tells the other parts about the host's new state.
 #pragma once
 
 #include "actors/director/links.h"
@@ -17,13 +16,13 @@ class Hosts {
   /// Tells the actor what nemuri knows about the host, and who needs it.
   void feed(Host& host);
 
-  /// Somebody else starts, stops or defines a VM there.
+  /// If somebody else starts, stops or defines a VM, records that a person uses the host.
   void take(const input::News& event);
   /// Records that a person uses the host. It then stays awake for power.after_hand.
   void used(const HostId& id, UsedByHand how);
-  /// Nobody uses the host any more.
+  /// Records that no person uses the host any more.
   void release(const HostId& id);
-  /// An earlier controller knew that a person uses the host.
+  /// Keeps the host awake if its saved record says that a person still uses it.
   void recall_use(const HostId& id);
   // Results of the actor's orders and wakes.
   void take(const input::AgentReply& event);

@@ -13,7 +13,7 @@ namespace actors::input {
 
 using namespace std::string_view_literals;
 
-/// The error of a port's call.
+/// The error that a call to a port returned.
 struct Failure {
   reactor::Errc code = reactor::Errc::unreachable;
   std::string detail;
@@ -126,7 +126,7 @@ struct HostAnswer {
   }
 };
 
-/// These hosts were asked for the VM of a migration.
+/// The answers of the hosts that effect::Search asked for the VM of a migration.
 struct Searched {
   static constexpr auto kKind = "searched"sv;
   MigrationId migration;

@@ -9,7 +9,8 @@ namespace actors {
 using ports::KeptMove;
 using ports::KeptStage;
 
-// Another controller may have handled them meanwhile. Lost VMs are reported only once.
+// Replaces our list of open migrations, because another controller may have handled them. Entries
+// that are over stay, so that a lost VM is reported only once.
 void KeptMoves::take(const input::MovesRead& event) {
   if (event.failure) return;  // read again when we lead the next time
   std::erase_if(pool_.kept, [](const auto& kept) { return !is_over(kept.second.move.stage); });
@@ -17,7 +18,8 @@ void KeptMoves::take(const input::MovesRead& event) {
     keep(move);
 }
 
-// Saves the mark for VMs that were lost while Redis was away.
+// Adds a migration that was read from Redis. If we know that it is over and Redis does not, saves
+// its stage again: the VM was lost while Redis was away.
 void KeptMoves::keep(const KeptMove& move) {
   if (const Migration* migration = pool_.migration_of(move.vm)) {
     const MigrationPlan& plan = migration->plan();
@@ -93,7 +95,7 @@ void KeptMoves::follow(Kept& kept) {
   sightings_.adopt(move, passes(pool_, move.vm) ? Found::under_way : Found::nowhere);
 }
 
-// The saved definition stays, because it may be the only one.
+// Marks the saved migration as over. Its definition stays, because it may be the only one.
 void KeptMoves::close(KeptMove& move) {
   move.stage = KeptStage::vanished;
   if (!pool_.settings.dry_run) stage_.ask(effect::MarkDefinition{{{}, move}});

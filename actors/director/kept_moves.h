@@ -1,11 +1,11 @@
-// Migrations that an earlier controller started and did not see end. Redis still has their saved
-// definitions. Only these tell about a VM whose host died meanwhile, or that is on no host any
-// more.
+// Handles migrations that an earlier controller started and did not see end. Redis still has their
+// saved definitions. These are the only trace of a VM whose host died meanwhile, or that is on no
+// host any more.
 //
-// This controller reads them each time it begins to lead. Once a VM runs completely on one host,
-// its saved definition can go. Otherwise nemuri follows the migration, with the source and target
-// that were saved. A VM that is gone everywhere is not started again,
-// because somebody may have shut it down.
+// This controller reads the saved migrations each time it begins to lead. Once a VM runs completely
+// on one host, its saved definition can go. Otherwise nemuri follows the migration, with the source
+// and target that were saved. A VM that is gone everywhere is not started again, because somebody
+// may have shut it down.
 #pragma once
 
 #include "actors/director/pool_guard.h"

@@ -12,8 +12,8 @@ constexpr Duration kRefusedAgain{60'000};
 constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
 constexpr Duration kAgentReports{10'000};  // an agent that runs sends a sample within this time
 
-/// The journal keeps each hello. So the longer a hello is, the later the next one is read: about
-/// 32 KB a second, or 1 000 VMs in 4 s.
+/// Returns the pause before the next hello is read. The journal stores each hello, so we read at
+/// most about 32 KB a second. That is a pause of 4 s for 1 000 VMs.
 Duration pause_after(const ports::HostHello& hello) {
   constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
   std::size_t length = kOfHost;
@@ -31,7 +31,7 @@ bool takes_a_name(const Stage& stage, const Host& host, const ports::HostHello& 
   return host.hello && !host.use.residents.empty() && hello.address != host.hello->address;
 }
 
-/// For a host whose URI does not lead to the machine of its agent.
+/// Returns the reason to refuse a host whose URI does not lead to the machine of its agent.
 Reason why_foreign(const Pool& pool, const Host& host, const std::string& machine) {
   for (const auto& [id, other] : pool.hosts)
     if (other.hello && other.hello->facts && other.hello->facts->machine == machine)
@@ -63,7 +63,7 @@ void Links::take(const input::Hello& event) {
     host->read_hello_again = stage_.now + kHelloAgain;
     return stage_.touch(*host);  // its deadline is earlier now
   }
-  // The right agent may say hello at any time.
+  // If we refuse this hello, we retry soon, because the right agent may write a new one.
   const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
   if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin, soon);
   if (takes_a_name(stage_, *host, *event.hello)) {
@@ -141,8 +141,8 @@ void Links::note_machine(Host& host, const std::string& machine) {
   stage_.keep_record(host.plan.name);
 }
 
-// The host's name leads to the machine of another host. If conf.yaml no longer has the other name,
-// this is the new name of that host.
+// Call this when the name of `host` leads to the machine of `twin`. If `twin` is no longer in
+// conf.yaml, the host was renamed, and it takes over the record of `twin`.
 void Links::refuse(Host& host, Host& twin, Duration retry) {
   const bool renamed = !twin.order && twin.use.moves == 0;
   if (renamed) {
@@ -171,7 +171,7 @@ void Links::try_later(Host& host, Duration pause) {
   host.read_hello_again = stage_.now + pause;
 }
 
-// The last hello of a sleeping host says `down`. Otherwise the agent of another machine may have
+// Drops the hello of a sleeping host if it says `up`, because the agent of another machine may have
 // written it. A host without a hello is woken, and then its own agent writes a new one.
 void Links::doubt_hello(Host& host) {
   const bool up = host.hello && host.hello->state == ports::AgentState::up;

@@ -42,7 +42,7 @@ std::string address_of(const Host& host) {
   return ports::in_uri(hello.migration_address.empty() ? hello.address : hello.migration_address);
 }
 
-/// The names of the migration's parts, for virsh and ss.
+/// Collects the URIs, addresses and ports that an operator needs for virsh and ss commands.
 Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   const Migration& migration = pool.migrations.at(plan.id);
   Trouble out{.vm = plan.vm,
@@ -62,7 +62,8 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   return out;
 }
 
-/// The order expires before the next step, so it cannot close the new connection of a resume.
+/// This order expires before the next step of the recovery. Otherwise it could close the new
+/// connection of a resumed migration.
 ports::Order end_incoming(const Stage& stage, const MigrationPlan& plan) {
   const Host& target = stage.pool.hosts.at(plan.target);
   return {.kind = ports::OrderKind::end_incoming,
@@ -82,9 +83,9 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// A third host whose part of the VM would complete the part on this end. The two may belong to
-/// another migration. A part that counts as left over is no exception, because a lie can cause
-/// that. `paused_migrating` can be either side of a migration.
+/// Returns a third host that may have the missing rest of the VM's part on `end`. These two parts
+/// may belong to another migration. Parts marked as left over count too, because a false report can
+/// cause that mark. `paused_migrating` can be either side of a migration.
 std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, End end) {
   using ports::DomainState;
   const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };
@@ -94,8 +95,8 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
-/// True if a third host receives the VM by a postcopy that works. The source may be sending to that
-/// host, and our target may lie.
+/// True if a third host receives the VM by a working postcopy. The source may be sending to that
+/// host, and the reports of our target may be false.
 bool goes_elsewhere(const Pool& pool, const MigrationPlan& plan) {
   const auto works = [](ports::DomainState state) {
     return state == ports::DomainState::running_postcopy;
@@ -316,9 +317,9 @@ void Migrations::finish(const Migration& migration, Reason why) {
   look_where_it_is(migration);
 }
 
-// Somebody may have moved the VM on and changed its disks while nemuri did not watch. So all hosts
-// on which it may have run last get the same HostRecord::last_end(). If several define it, `nemuri
-// start` asks the operator.
+// Somebody may have migrated the VM again and changed its disks while nemuri did not watch. So all
+// hosts on which it may have run last get the same HostRecord::last_end(). If several define it,
+// `nemuri start` asks the operator.
 void Migrations::vanish(const Migration& migration, Reason why) {
   const MigrationPlan& plan = migration.plan();
   const HostId& last = migration.ended_on_target() ? plan.target : plan.source;
@@ -371,7 +372,7 @@ void Migrations::came(const Migration& migration) {
   if (target) target->load.came(plan.vm, pool_.vms.at(plan.vm).usual);
   vms_.tell(plan.vm,
             CameTo{plan.target, target ? target->terms.stay : StayTerms{}, migration.arrival()});
-  vms_.tell(plan.vm, reactor::Tick{});  // the VM may flap now
+  vms_.tell(plan.vm, reactor::Tick{});  // lets the VM report that it is flapping
 }
 
 // No host sleeps while a part of the VM, or a new copy, may be there.

@@ -1,5 +1,5 @@
-// All events to records of migrations go through here. This carries out what a record wants. When a
-// migration ends, it tells the VM and both hosts.
+// Delivers all events to the records of migrations, and carries out the effects that they return.
+// When a migration ends, this class tells the VM and both hosts.
 #pragma once
 
 #include "actors/director/input.h"
@@ -10,7 +10,7 @@ namespace actors {
 
 class Migrations {
  public:
-  /// The migration of a VM in which a host is source or target.
+  /// A migration, and whether a given host is its source or its target.
   struct Side {
     MigrationId id;
     End end;
@@ -35,7 +35,7 @@ class Migrations {
   void take(const input::MigrateDone& event);
   void take(const input::ResumeDone& event);
   void take(const input::ActDone& event);
-  /// Only for orders that name a VM. Hosts handles the others.
+  /// These two take only orders that name a VM. The class Hosts handles all other orders.
   void take(const input::AgentReply& event);
   void take(const input::OrderDone& event);
 

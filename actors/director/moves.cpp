@@ -69,7 +69,8 @@ void Moves::plan() {
     forget_said(pool_.hosts.at(host->plan.name));
 }
 
-// Runs before the policy plans, so that the policy knows of these moves.
+// Moves VMs away for maintenance, for a VM that must start, or for a rule. Runs before the policy
+// plans, so that the policy knows of these moves.
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason =
@@ -79,7 +80,7 @@ void Moves::clear_out(std::vector<const Host*> hosts) {
   if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
 }
 
-// Right after a start, the labels of the VMs are not known yet.
+// Reports rules that match no VM. Waits one window after a start, until the labels are known.
 void Moves::check_rules() {
   if (stage_.now - stage_.leads_since < pool_.settings.window) return;
   const auto before = std::exchange(unused_rules_, unused_rules(pool_));
@@ -120,8 +121,8 @@ void Moves::follow(const Stay& stay) {
   vms_.tell(stay.vm, Refused{stay.why});
 }
 
-// The policy repeats its message each turn. The tail shows it once, and at most one for each host
-// in a plan.
+// The policy repeats its messages in each turn, but the tail shows each only once. Only the first
+// message about a host in a plan counts.
 void Moves::follow(const Say& say) {
   if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
   Host& host = pool_.hosts.at(say.host);
@@ -130,13 +131,13 @@ void Moves::follow(const Say& say) {
   host.said = say.why;
 }
 
-// If nothing is wrong with the host any more, the next problem is reported again.
+// Forgets the last message about a host that has no problem now, so the next one is reported.
 void Moves::forget_said(Host& host) const {
   const bool wrong = pool_.overloaded(host) || host.record.in_maintenance() || !host.linked;
   if (!wrong && !told_.contains(host.plan.name)) host.said.reset();
 }
 
-// The strongest reason first.
+// Starts the waiting migrations whose hosts are ready, those with the strongest motive first.
 void Moves::start_ready() {
   for (const Motive motive : {Motive::asked, Motive::overload, Motive::idle, Motive::drain}) {
     const std::set<VmId> waiting = pool_.waiting();
@@ -148,8 +149,8 @@ void Moves::start_ready() {
   }
 }
 
-// A host counts as awake for some seconds after its libvirt has stopped answering. A migration
-// would then miss events.
+// Checks `linked` too, because a host counts as awake for some seconds after its libvirt has
+// stopped answering. A migration would then miss events.
 bool Moves::ready(const VmActor& vm) const {
   const auto answers = [&](const HostId& id) {
     const Host* host = pool_.find(id);

@@ -61,7 +61,7 @@ class Moves {
   Readiness& readiness_;
   std::unique_ptr<Policy> policy_;
   MoveBudget budget_;
-  std::set<HostId> told_;        ///< hosts that the tail reported on in this plan
+  std::set<HostId> told_;        ///< hosts that already had a message (Say) in this plan
   reactor::Instant drain_at_{};  ///< when the policy may empty hosts again
   // What the tail has reported, so that it is not repeated.
   std::vector<std::string> unused_rules_;

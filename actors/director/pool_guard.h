@@ -1,5 +1,6 @@
 // Decides whether nemuri may start anything new. It may not while Redis is gone, another controller
-// leads, or too many hosts are silent, nor before all hosts were seen after a start.
+// leads, too many hosts are silent, or an operator has paused it. After a start, it also waits
+// until it has seen all hosts.
 #pragma once
 
 #include "actors/director/input.h"
@@ -31,7 +32,7 @@ class PoolGuard {
   /// Counts the silent hosts again if this host is known only from its hello in Redis.
   void said_hello(const HostId& host);
 
-  // Call this in each turn.
+  // Call these in each turn.
   void wait_for_hosts();
   void weigh_silence();
   void end_pause();

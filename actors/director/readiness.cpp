@@ -19,7 +19,8 @@ std::optional<int> reserve_rank(const Host& host) {
   return Pool::needed_by(host) > 0 ? std::nullopt : wait_for(host);
 }
 
-/// The slowest p95 of all hosts. Without any wakes yet: the time limit of one way.
+/// Returns the longest wake time (95th percentile) of any host. If no host has woken yet, returns
+/// the time limit for one way of waking.
 Duration longest_wake(const Pool& pool) {
   Duration longest{};
   for (const Host* host : pool.in_order())
@@ -68,7 +69,8 @@ void Readiness::take(const input::RecordRead& event) {
   stage_.touch(*host);
 }
 
-// Reads the record once. After that, ours is the newest, and Redis may have lost it.
+// Reads the record only once. Later calls write it, because our copy is the newest, and Redis may
+// have lost its copy.
 void Readiness::sync_record(const Host& host) {
   const HostId& id = host.plan.name;
   if (!host.record_read) {
@@ -107,7 +109,7 @@ void Readiness::find_old_definitions(Host& host) {
   }
 }
 
-// The next controller should not list a VM that somebody has removed.
+// Saves the record if the look changed it, so the next controller does not list a removed VM.
 void Readiness::take(const input::LookDone& event) {
   Host* host = pool_.find(event.host);
   if (!host || !event.look) return;
@@ -131,7 +133,7 @@ void Readiness::take(const input::MaintenanceAsked& event) {
   const HostRecord& known = host->record;
   if (known.in_maintenance() == event.on && known.maintenance_until() == event.until) return;
   host->record.maintain(event.on, event.until);
-  stage_.keep_record(event.host);  // for the next controller
+  stage_.keep_record(event.host);  // the next controller must know of the maintenance
   stage_.touch_use(*host);
   stage_.say_of(*host, {.code = event.on ? maintenance_begun : maintenance_over,
                         .about = event.host.text,
@@ -145,7 +147,7 @@ void Readiness::ask_drill(Host& host) {
   stage_.touch(host);
 }
 
-// What the host may do, and who needs it.
+// Returns how many VMs need the host, and whether it may sleep, is tested, or is in the reserve.
 Needed Readiness::needs_of(Host& host) {
   if (host.record.in_maintenance()) return {};  // its operator may have switched it off
   const bool act = guard_.may_act() && !pool_.settings.dry_run;
@@ -221,7 +223,8 @@ void Readiness::changed(Host& host, const HostChanged& change, reactor::Instant 
   stage_.touch_all();  // the next host can be tested
 }
 
-// If the host had been off or was reset, it is tested again after a long pause.
+// Reports the result of a drill. If the host did not resume from sleep (it was off or was reset),
+// it is tested again after a long pause.
 void Readiness::drill_ended(Host& host, Duration took, bool resumed) {
   if (!resumed) {
     host.drill_not_before = stage_.now + pool_.settings.power.backoff_longest;

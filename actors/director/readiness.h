@@ -1,5 +1,5 @@
-// Which hosts may sleep, and which empty ones stay awake: drills, the reserve, and the records of
-// wakes. The result for a host is the event `Needed`.
+// Decides which hosts may sleep, and which empty hosts stay awake. Handles wake tests (drills), the
+// reserve, and the records of wakes. The result for a host is the event `Needed`.
 #pragma once
 
 #include "actors/director/input.h"
@@ -20,7 +20,7 @@ class Readiness {
   void take(const input::RecordRead& event);
   void take(const input::DrillAsked& event);
   void take(const input::MaintenanceAsked& event);
-  // Which VMs are shut off on a host.
+  // These two record which VMs are shut off on a host.
   void take(const input::Linked& event);
   void take(const input::LookDone& event);
 
@@ -55,7 +55,7 @@ class Readiness {
   const PoolGuard& guard_;
   Drills drills_;
   Reserve reserve_;
-  bool reserved_ = false;  ///< at least one host is in the reserve
+  bool reserved_ = false;  ///< the last choice wanted at least one reserve host
 };
 
 }  // namespace actors

@@ -6,7 +6,8 @@ namespace {
 
 constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
 
-// A host that has said goodbye sends no samples. Perhaps the agent of another host said it.
+// False if the sample shows that our hello is outdated or wrong. A host that has said goodbye sends
+// no samples. If it still does, the agent of another host may have written the goodbye.
 bool fits_hello(const Host& host, const ports::HostSample& sample) {
   const auto& hello = host.hello;
   if (!hello || hello->boot != sample.boot || hello->revision < sample.revision) return false;
@@ -32,7 +33,8 @@ void Samples::take(const input::Deleted& event) {
     stage_.say_of(*host, {.code = ReasonCode::entries_deleted, .detail = event.why});
 }
 
-// A sample may seem wrong only because the hello is outdated. So it can ask for a new one, too.
+// Returns true if the sample was used. An ignored sample can also make us read the hello again,
+// because it may seem wrong only when the hello is outdated.
 bool Samples::take(Host& host, const ports::HostSample& sample) {
   if (sample.boot == host.record.boot()) host.own_sample_at = stage_.now;
   const bool taken = believed(host, sample) &&
@@ -64,7 +66,8 @@ void Samples::measure_vms(const Host& host) {
   }
 }
 
-// libvirt says that the VM is there. Without samples it never moves, and people have to know why.
+// Reports a VM that libvirt lists, but that is missing from the samples. Such a VM never moves, and
+// people have to know why.
 void Samples::note_missing(const Host& host, const VmId& id) {
   Vm& vm = pool_.vms.at(id);
   vm.unnamed = host.load.names(id) ? 0 : vm.unnamed + 1;

@@ -33,7 +33,7 @@ void Sightings::take(const input::Linked& event) {
   surveys_.ask(host, event.domains);
 }
 
-// A VM that is not in a complete list is not there.
+// Treats each VM that we expect on the host as absent if the full list of domains lacks it.
 void Sightings::unlisted(Host& host, const std::vector<ports::DomainLook>& domains) {
   std::set<VmId> missing = host.use.residents;
   for (const auto& [vm, part] : host.passing)
@@ -100,8 +100,8 @@ void Sightings::place(Host& host, ports::DomainLook look) {
   adopt(look);
 }
 
-// The third copy may show up after we began to follow somebody's migration. Source or target may
-// then be false, and our repairs or advice could destroy the real migration.
+// Tells somebody else's migration that a third host has a copy of the VM. Our idea of source and
+// target may then be wrong, and our repairs or advice could destroy the real migration.
 void Sightings::let_go(const VmId& vm) {
   const Migration* migration = pool_.migration_of(vm);
   if (!migration || migration->plan().ours) return;
@@ -111,7 +111,8 @@ void Sightings::let_go(const VmId& vm) {
   if (found.found_on) migrations_.tell(plan.id, found);
 }
 
-// If the complete VM is on another host, there is no migration to resume.
+// Marks the VM as being in somebody else's broken migration. If the complete VM is on another host,
+// there is no migration to resume.
 void Sightings::note_broken(const Host& host, const VmId& vm) {
   const auto known = pool_.vms.find(vm);
   if (known == pool_.vms.end() || known->second.actor.host() != host.plan.name) return;
@@ -133,12 +134,12 @@ void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
   if (left && !passes(pool_, look.vm)) seek(look.vm, pool_.hosts.at(here));
 }
 
-// A VM has left its host, and no other host has shown it. Perhaps nemuri mistook its arrival for a
-// part of its own migration. Or its new host fell asleep at the same moment: then the VM is frozen,
-// and nobody reports it. So wake that host.
+// Searches for a VM that has left its host and that no other host has shown. Perhaps nemuri mistook
+// its arrival for a part of its own migration. Or its new host fell asleep at the same moment: then
+// the VM is frozen, and nobody reports it. So hosts that just fell asleep are woken.
 //
-// A false host can invent such VMs without end. So we allow each host to wake about ten hosts at
-// once, and then one every two minutes. A search that wakes no host counts as one second.
+// A compromised host can report any number of such VMs. So each host may cause about ten wakes at
+// once, and then one every two minutes. Each search also uses one second of this budget.
 void Sightings::seek(const VmId& vm, Host& left) {
   constexpr Duration kJustNow{60'000}, kSearch{1'000}, kWake{120'000};
   if (left.sought_until > stage_.now + kWake * 10) return;
@@ -157,7 +158,7 @@ void Sightings::seek(const VmId& vm, Host& left) {
 // not enough to detect this: it forgets an arrival when somebody pauses the VM, and does not show a
 // failure.
 void Sightings::place_whole(const Host& host, const ports::DomainLook& look) {
-  if (!pool_.migration_of(look.vm)) describe(look);  // else this may be a false copy
+  if (!pool_.migration_of(look.vm)) describe(look);  // else it may be a wrong copy
   note_left_over(host, look.vm);
   const bool moved = look.state == DomainState::running_migrated || pool_.kept.contains(look.vm);
   vms_.tell(look.vm, Placed{host.plan.name, host.terms.stay, moved});
@@ -217,7 +218,7 @@ void Sightings::look_again(Host& host) {
   }
 }
 
-// If the complete VM rests on the host where we know it, this part is left over.
+// Checks the VM's known host. If the complete VM rests there, this part is left over.
 void Sightings::look_if_whole(const Host& host, const VmId& vm, const Part& part) {
   const auto known = pool_.vms.find(vm);
   if (known == pool_.vms.end() || !is_part(part.state) || part.left_over) return;
@@ -244,8 +245,8 @@ void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
   stage_.say({ActorKind::vm, vm.text(), name, state, state, why, {}, host.plan.name.text});
 }
 
-// Any host can claim to run the VM. So there is no command that destroys two parts that could still
-// be joined.
+// Any host can falsely claim to run the VM. So the reason never gives a command that destroys a
+// part if another host has the matching part.
 Reason Sightings::why_alone(const Host& host, const VmId& vm, const Part& part) const {
   using enum ReasonCode;
   const std::string& here = host.plan.name.text;
@@ -261,7 +262,8 @@ Reason Sightings::why_alone(const Host& host, const VmId& vm, const Part& part) 
   return {.code = part_left_over, .about = here, .detail = commands_for(part_left_over, trouble)};
 }
 
-// A loss that only an earlier controller reported is reported again, because its tail is gone.
+// True if no known migration explains this part. A loss that only an earlier controller reported is
+// reported again, because the tail of that controller is gone.
 bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   const auto kept = pool_.kept.find(vm);
   const bool explained =
@@ -283,8 +285,8 @@ void Sightings::adopt(const ports::DomainLook& look) {
   if (may_adopt(look.vm, *ends)) adopt(look, *ends, Found::under_way);
 }
 
-// If the complete VM is on another host, or may be on one that has not answered yet, these are
-// parts of an older migration.
+// False if the complete VM is on another host, or may be on a host that has not answered yet. The
+// parts on `ends` may then be from an older migration.
 bool Sightings::may_adopt(const VmId& vm, const Ends& ends) const {
   if (!guard_.seen_all()) return false;
   const auto known = pool_.vms.find(vm);

@@ -23,7 +23,7 @@ struct Stage {
   Stage(Stage&&) = delete;  // all parts refer to it
 
   Pool pool;
-  std::int64_t epoch = 0;          ///< of this controller
+  std::int64_t epoch = 0;          ///< the epoch of this controller
   reactor::Instant leads_since{};  ///< since when this controller can read Redis again
 
   // The state of the current turn.
@@ -33,18 +33,19 @@ struct Stage {
   std::set<HostId> changed_records;
 
   void begin(reactor::Instant at);
-  /// The epoch for orders to this host. Its agent refuses an epoch below the one it reports, which
-  /// can happen after Redis has lost its data. A false report affects no other host.
+  /// Returns the epoch for orders to this host. The agent refuses an epoch below the one it
+  /// reports. Ours can be lower after Redis has lost its data. A false report affects no other
+  /// host.
   std::int64_t epoch_for(const Host& host) const {
     return std::max(epoch, host.hello ? host.hello->epoch : 0);
   }
 
-  // Put a changed host on the agenda; touch_use() also if its room for VMs may change.
+  // These put a changed host on the agenda. Use touch_use() if its room for VMs may have changed.
   void touch(Host& host) { agenda.touch(host); }
   void touch_use(const HostId& host);
   void touch_use(Host& host);
   void touch_all();
-  /// The VM may run on this host. Until a look has shown whether it does, the host does not sleep.
+  /// Records that the VM may run on this host. The host stays awake until a look has checked this.
   void may_run(const VmId& vm, Host& host);
 
   void say(Change change) { out.changes.push_back(std::move(change)); }

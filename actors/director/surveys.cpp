@@ -15,7 +15,7 @@ bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
          (!settings.managed.empty() && !is_named(settings.managed, id, vm));
 }
 
-/// Finds the VM in the list of its host's agent.
+/// Copies from the hello of the host's agent whether the VM can move.
 void look_up(const Host* host, const VmId& id, Vm& vm) {
   if (!host || !host->hello) return;
   const auto found = std::ranges::find(host->hello->vms, id, &ports::InventoryVm::vm);
@@ -35,7 +35,7 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
   return Reason{.code = no_host_can_take, .detail = *std::move(nowhere)};
 }
 
-/// Other hosts may have an old or a false definition of the VM.
+/// True if we accept this host's definition of the VM. Other hosts may have an old or false one.
 bool is_on(const Vm& vm, const HostId& host) {
   return vm.actor.host() == host || (vm.actor.target() == host && !vm.needs);
 }

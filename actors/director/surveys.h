@@ -19,7 +19,8 @@ class Surveys {
   void ask(Host& host, const std::vector<ports::DomainLook>& domains);
   /// Asks about one VM that started or was redefined.
   void ask(const HostId& host, const VmId& vm);
-  /// Call this for each host on the agenda.
+  /// Repeats the survey if a saved or transient domain is there. Call it for each host on the
+  /// agenda.
   void ask_again(Host& host);
   void take(const input::Surveyed& event);
   /// True if the host has answered the survey, or the wait for its answer has timed out.

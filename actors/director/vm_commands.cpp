@@ -149,7 +149,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   stage_.touch_use(host);
 }
 
-// evacuate() moves other VMs away meanwhile.
+// Waits while evacuate() moves other VMs away. Refuses the start if no room appears in time.
 void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
   const bool first = std::exchange(start.step, StartStep::no_room) != StartStep::no_room;
   if (first || any_leaves(pool_, host))

@@ -8,8 +8,9 @@ namespace actors {
 
 namespace {
 
-/// The host's load by the averages of its VMs, while its own is not known: a VM has just left, or
-/// the host has just woken. None: a VM here was not measured for long enough.
+/// Estimates the host's load as the sum of its VMs' averages. Used while its own average is
+/// unknown: a VM has just left, or the host has just woken. None: a VM was not measured for long
+/// enough.
 std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
   Mcores sum;
   for (const VmId& vm : host.use.residents) {
@@ -27,7 +28,7 @@ Newcomer newcomer(const Pool& pool, const Host& host, const VmId& vm) {
   return {vm, share.cpu, share.full};
 }
 
-// A host that sleeps uses nothing.
+// Collects what the desk must know about its host. A host that is not awake has no CPU load.
 Measured measure(const Pool& pool, const Host& host) {
   const HostState state = host.actor.state();
   Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.passing),
@@ -60,7 +61,8 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   if (vm.host() != host || gone) changed_place(id, host);
   const bool arrived = vm.host() != host && vm.state() != VmState::moving;
   if (arrived) note_unseen_end(id, host);
-  // After the migration, a definition that is not marked as old is then a new one.
+  // Marks other definitions as old when a migration begins, too. Then any unmarked definition that
+  // we find after the migration must be new.
   const bool begins = std::holds_alternative<MigrationBegan>(event);
   if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;
@@ -94,7 +96,8 @@ void Vms::put_on_record(const VmId& id, const VmActor& vm, const VmChanged& chan
               vm.host().text});
 }
 
-// Puts the VM's old and new host on the agenda, and again when the VM may move.
+// Puts the VM's old and new hosts on the agenda. Its current host comes on the agenda again when
+// the VM is free to move.
 void Vms::moved(const Place& from, const VmActor& vm) {
   for (const HostId& host : {from.host, from.target, vm.host(), vm.target()})
     stage_.touch_use(host);
@@ -105,8 +108,8 @@ void Vms::look_when_free(const VmActor& vm) {
   if (Host* host = pool_.find(vm.host())) stage_.agenda.touch_at(vm.free_at(), *host);
 }
 
-// Tells the desk that the VM does not come. If a VM is about to leave a host, the host's load is
-// measured again, so that one overload does not move two VMs.
+// Tells the desk if the VM no longer comes. If a VM is about to leave an overloaded host, the
+// host's load is measured again, so that one overload does not move two VMs.
 void Vms::left_state(const VmId& id, VmState from, const HostId& desk) {
   const VmActor& vm = pool_.vms.at(id).actor;
   const VmState to = vm.state();
@@ -167,7 +170,8 @@ void Vms::tick() {
     tell(vm, reactor::Tick{});
 }
 
-// If one desk touches another, this loop also updates the other one if its name sorts later.
+// A desk's answer can put another host on the agenda. This loop then visits that host too, if its
+// name sorts later.
 void Vms::measure_desks() {
   stage_.agenda.begin_looks();
   for (Host* host : stage_.agenda.hosts())

@@ -152,7 +152,8 @@ void EnergyBooks::enter(Instant now, Book& book, const Power& power, const Doing
   power_.ideal += power.ideal;
 }
 
-// The model gives only the shape: a host that uses half as much when idle also does so when busy.
+// Scales the model to the learned idle power: if a host's idle power is half the model's, its
+// extra power under load is half, too.
 std::int64_t EnergyBooks::extra(const Book& book, std::int64_t used, std::int64_t capacity) const {
   const std::int64_t base = model(book).awake.front();
   const std::int64_t more = awake_power(model(book), used * 1'000 / capacity, 1'000) - base;
@@ -167,8 +168,9 @@ std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second
   return idle(book) + extra(book, second.used, second.capacity);
 }
 
-// An average over about a minute. Readings under load count little, because they depend on the
-// model. Just after a wake, the last reading may still be from the sleep.
+// Learns the host's idle power, as an average over about a minute. Readings under load count
+// little, because they depend on the model. Skips readings just after a wake: they may be from the
+// sleep.
 void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
   constexpr std::int64_t kIdleWeight = 1'000, kHalfWeightAt = 50;  // thousandths of the capacity
   const Duration every = meters_.at(second.host.plan.name.text).last.meter.every;

@@ -1,9 +1,9 @@
 // Counts the energy of each host and network switch, by cause.
 //
-// Once a second, each host's power is what its meter said last, or else an estimate from its state
-// and load. For comparison, this also computes two other pools under the same load: one with all
-// hosts awake, and one with as few hosts awake as the CPU load needs (the paper's ideal). For
-// these, it learns from the meter what each host uses without load. No decision depends on this.
+// Once a second, takes each host's power from its meter, or else estimates it from state and load.
+// For comparison, also computes two imagined pools under the same load: one with all hosts awake,
+// and one with as few hosts awake as the CPU load needs (the paper's ideal). Both use each host's
+// idle power, which is learned from its meter. No decision depends on these figures.
 #pragma once
 
 #include <map>
@@ -20,7 +20,7 @@ class EnergyBooks final : public ports::MeterListener {
  public:
   explicit EnergyBooks(ports::PowerModel model) : model_(std::move(model)) {}
 
-  /// Also forgets all meters, until they report again.
+  /// Sets the default power model. Also forgets all meters, until they report again.
   void configure(ports::PowerModel model);
   /// This host has a model of its own from now on.
   void calibrate(const HostId& host, ports::PowerModel model) {
@@ -31,7 +31,7 @@ class EnergyBooks final : public ports::MeterListener {
   /// Call it once a second.
   void book(reactor::Instant now, const Pool& pool);
 
-  /// Milliwatts of all hosts whose power is known, when book() was called last.
+  /// Milliwatts of all hosts and switches whose power was known at the last call of book().
   struct Power {
     std::int64_t now = 0, all_awake = 0, ideal = 0;
   };
@@ -44,13 +44,13 @@ class EnergyBooks final : public ports::MeterListener {
   /// The state of a meter at the last call of book().
   struct Gauge {
     ports::MeterReading last;
-    std::optional<reactor::Instant> heard_at{};  ///< none: since the last book()
+    std::optional<reactor::Instant> heard_at{};  ///< none: `last` arrived after the last book()
     std::string refused{};  ///< why the reading does not count; empty: it counts
   };
   /// By the name of the host or switch.
   const std::map<std::string, Gauge>& meters() const { return meters_; }
 
-  /// The energy of all hosts since the beginning.
+  /// The energy of all hosts and switches since the beginning.
   ports::Joules sum() const;
 
   /// Returns the energy booked since the last call. `at`: the beginning of the minute.
@@ -69,12 +69,12 @@ class EnergyBooks final : public ports::MeterListener {
     std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said
-    std::optional<std::int64_t> idle;  ///< learned from the meter
-    std::int64_t weight = 0;           ///< of the readings in `idle`
+    std::optional<std::int64_t> idle;  ///< idle power in milliwatts, learned from the meter
+    std::int64_t weight = 0;           ///< total weight of the readings in `idle`
 
     ports::Joules sum() const;
   };
-  /// A host in this second.
+  /// A host and its load in the second that is being booked.
   struct Second {
     const Host& host;
     std::int64_t capacity, used;  ///< thousandths of a core
@@ -84,7 +84,7 @@ class EnergyBooks final : public ports::MeterListener {
   void book(reactor::Instant now, const Second& second);
   void book_switch(reactor::Instant now, const std::string& name);
   void enter(reactor::Instant now, Book& book, const Power& power, const Doing& doing);
-  /// What the meter says, if that can be true. `runs`: the host or switch surely uses power.
+  /// The meter's milliwatts, if they are plausible. `runs`: the target is on, so 0 W is wrong.
   std::optional<std::int64_t> measured(reactor::Instant now, const std::string& target, bool runs);
   const ports::PowerModel& model(const Book& book) const {
     return book.model ? *book.model : model_;

@@ -14,7 +14,7 @@ constexpr std::int64_t kMostMilliwatts = 1'000'000'000;
 constexpr Duration kLongestGap{600'000};
 constexpr std::int64_t kHalfMicrojoulesPerMillijoule = 2'000;
 constexpr std::int64_t kMicrojoulesPerMillijoule = 1'000;
-// The energy of 10 min at 1 MW in millijoules, times this, is below 2^63.
+// Prevents overflow: the millijoules of 10 min at 1 MW, times this weight, stay below 2^63.
 constexpr std::int64_t kMostWeight = 10'000'000;
 
 std::int64_t part_of(std::int64_t mj, std::int64_t milliwatts, Duration time) {
@@ -52,7 +52,7 @@ bool Account::book(reactor::Instant t, std::int64_t milliwatts, const Doing& doi
   return true;
 }
 
-// Books whole millijoules. The remainder goes into the next reading.
+// Returns the whole millijoules since the last reading. Keeps the remainder for the next one.
 std::int64_t Account::integrate(Duration time, std::int64_t milliwatts) {
   const std::int64_t twice_uj = (milliwatts_ + milliwatts) * time.count() + rest_;
   rest_ = twice_uj % kHalfMicrojoulesPerMillijoule;
@@ -69,8 +69,8 @@ void Account::split(std::int64_t mj, Duration time, const Doing& doing) {
   share_out(mj - idle - migration, doing);
 }
 
-// Each VM gets the difference between two rounded running sums, so that rounding loses and doubles
-// nothing.
+// Divides the energy by CPU use. Each VM gets the difference between two rounded running sums, so
+// that the shares add up exactly.
 void Account::share_out(std::int64_t mj, const Doing& doing) {
   std::int64_t sum = doing.own.count;
   for (const VmShare& share : doing.vms)

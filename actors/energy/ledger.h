@@ -1,4 +1,4 @@
-// The ledger: what each meter's readings add up to, and what the energy was spent on.
+// The ledger: adds up power readings to energy, and records what the energy was spent on.
 //
 // Power is assumed to change linearly between two readings (trapezoid). If two readings are more
 // than `longest_gap` apart, the time between them counts as not covered, and no energy is booked
@@ -17,7 +17,7 @@ namespace actors {
 
 using reactor::Duration;
 
-/// Millijoules and the time they were measured in. A pool of 1 MW fits for 100 000 years.
+/// Millijoules and the time they were measured in. At 1 MW, the sums overflow after 290 years.
 struct Energy {
   std::array<std::int64_t, kCauses> mj{};  ///< by Cause
   Duration covered{};                      ///< time between readings, without long gaps
@@ -35,14 +35,14 @@ struct VmShare {
 
 /// What the host or switch did since the last reading.
 struct Doing {
-  Cause state = Cause::idle;       ///< idle: awake, split by cause; else the only cause
+  Cause state = Cause::idle;       ///< idle: awake, split the energy; else book all to this cause
   std::int64_t idle_mw = 0;        ///< its power when awake without load
   std::int64_t migration_mw = 0;   ///< the part of its power that migrations use
   Mcores own{};                    ///< CPU used by the host itself
   std::span<const VmShare> vms{};  ///< its VMs, in any order
 };
 
-/// The account of one target: a host or a switch.
+/// The energy of one host or switch.
 class Account {
  public:
   /// `longest_gap`: 1 ms to 10 min.

@@ -26,14 +26,14 @@ constexpr Duration kBetweenSilentReads{10'000};
 constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
     {silent, silent},      // it may be asleep, so a wake is tried
     {silent, awake},       // agent and libvirt answer
-    {silent, asleep},      // its agent's last report: it goes to sleep
+    {silent, asleep},      // its agent last reported that the host goes to sleep
     {awake, silent},       // no samples, or no libvirt
     {awake, suspending},   // no VM on it, coming or leaving
-    {suspending, asleep},  // goodbye acknowledged, silence, proof
+    {suspending, asleep},  // its agent said goodbye, samples stopped, verify passed
     {suspending, awake},   // in use, order lost, or awake again at once
     {suspending, faulty},  // refused, or not asleep in time
     {asleep, waking},      // needed
-    {asleep, awake},       // switched on by hand
+    {asleep, awake},       // woken by a person or by its own alarm
     {waking, awake},
     {waking, faulty},  // not awake in time
     {faulty, awake},   // pause over: it answers
@@ -53,7 +53,8 @@ bool sleeps(ports::Power power, SuspendProof verify) {
          (power == ports::Power::off && verify == SuspendProof::s3);
 }
 
-// The host's own alarm (`power.dead_man`) was set shortly before nemuri counted it as asleep.
+// True if the host slept so long that its own alarm (`power.dead_man`) may have woken it. The alarm
+// was set up to `suspend_deadline` before nemuri counted the host as asleep.
 bool woke_by_clock(Duration slept, const PowerSettings& settings) {
   return settings.dead_man > Duration{} && slept + settings.suspend_deadline >= settings.dead_man;
 }
@@ -180,7 +181,7 @@ HostActor::Next HostActor::wake_unseen(Turn& turn) {
 
 HostActor::Next HostActor::on_awake(Turn& turn) {
   if (Next gone = missing(turn)) return gone;
-  if (!turn.get<Needed>()) return {};  // the list of its VMs may be out of date
+  if (!turn.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
   auto why = idle(turn.now, turn.plan, turn.settings);
   if (!why || !may_suspend_) return {};
   why->clears_at = until_ = turn.now + turn.settings.suspend_deadline;
@@ -229,7 +230,7 @@ HostActor::Next HostActor::missing(const Turn& turn) const {
 }
 
 // If a VM needs the host now, the host is woken as soon as it sleeps. After the deadline we cannot
-// tell whether it sleeps: nemuri cancels the order, and a wake after the pause finds out.
+// tell whether it sleeps. So nemuri cancels the order, and finds out after the pause in `faulty`.
 HostActor::Next HostActor::on_suspending(Turn& turn) {
   if (const auto* lost = turn.get<OrderLost>())
     return Step{awake, {.code = order_lost, .detail = lost->detail}};

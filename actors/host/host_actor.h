@@ -1,4 +1,4 @@
-// One host: when it sleeps and wakes, and what to do if it does not.
+// Decides when one host sleeps and wakes, and what happens if a suspend or a wake fails.
 //
 // Pure: on() takes an event and the time and gives back a change and effects. Source: design.md §7.
 #pragma once
@@ -15,14 +15,14 @@ namespace actors {
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
-  bool stranger = false;     ///< no agent ever reported; the host may be woken to change that
+  bool stranger = false;     ///< no hello from its agent yet; nemuri may wake it to get one
   bool drill = false;        ///< the host is being tested: it sleeps, then nemuri wakes it
   bool reserve = false;      ///< the host stays awake for the next busy VM
 };
 struct Linked {
   bool up = false;  ///< libvirt answers
 };
-struct Sampled {                         ///< fresh, after the agent's hello for this boot or resume
+struct Sampled {                         ///< a fresh sample; the agent has said hello before it
   std::optional<reactor::Instant> at{};  ///< when it was taken; none: now
 };
 struct Doubted {  ///< why its samples are ignored (sample_guard.h)
@@ -43,9 +43,9 @@ struct WakeFailed {  ///< the request could not be sent
 struct UsedByHand {   ///< a person or another tool uses the host
   std::string how;    ///< for people: "somebody woke it"
   bool wake = false;  ///< wants the host awake, also if it sleeps or falls asleep
-  std::optional<reactor::Instant> until{};  ///< none: power.after_hand counts from now on
+  std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.after_hand
 };
-struct Released {};  ///< nobody uses it any more
+struct Released {};  ///< no person uses the host any more
 struct PowerSaid {
   std::optional<ports::Power> power;  ///< none: not known
 };
@@ -63,7 +63,7 @@ struct HostChanged {
   friend bool operator==(const HostChanged&, const HostChanged&) = default;
 };
 
-// Effects. Only TellAgent waits until its turn is in the journal.
+// Effects. TellAgent is sent only after the journal has the turn. The others do not wait.
 struct TellAgent {
   ports::OrderKind kind;
   friend bool operator==(const TellAgent&, const TellAgent&) = default;
@@ -92,8 +92,7 @@ class HostActor {
   /// Why the host stays awake although no VM needs it: a person used it recently.
   std::optional<Reason> left_awake(reactor::Instant now, const HostPlan& plan,
                                    const PowerSettings& settings) const;
-  /// When idle() will have a reason if nothing changes; `max()`: never. Only for an awake
-  /// host.
+  /// When the host should go to sleep if nothing changes; `max()`: never. Only for an awake host.
   reactor::Instant idle_at(const HostPlan& plan, const PowerSettings& settings) const;
   /// When the actor wants to be called again if nothing happens; may be too early.
   /// None: only after an event.
@@ -104,7 +103,7 @@ class HostActor {
   bool said_goodbye() const { return goodbye_at_.has_value(); }
   /// The host stays awake until this time, because a person uses it.
   reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
-  /// The host did not follow its last order to sleep.
+  /// True if the agent refused an order to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
@@ -126,7 +125,7 @@ class HostActor {
     HostState to;
     Reason reason;
   };
-  using Next = std::optional<Step>;  ///< none: it stays in its state
+  using Next = std::optional<Step>;  ///< none: the state does not change
   struct Turn;                       ///< the data of one call of on()
 
   void note(const Turn& turn);
@@ -158,20 +157,20 @@ class HostActor {
   std::optional<reactor::Instant> sampled_;  ///< last fresh sample
   std::optional<reactor::Instant> unlinked_at_;  ///< when libvirt stopped answering
   bool linked_ = false;
-  reactor::Instant empty_since_{};  ///< while vms_ is 0
+  reactor::Instant empty_since_{};  ///< when vms_ last became 0
   std::int64_t vms_ = 1;            ///< until Needed arrives, a VM may be here
   bool may_suspend_ = false;
   bool stranger_ = false, drill_ = false, reserve_ = false;
   std::optional<Reason> doubt_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;    ///< failures in a row
   Waking waking_;
-  bool refused_ = false;                        ///< the host did not follow its last order to sleep
-  bool down_ = false;                           ///< confirmed asleep, and no samples since
+  bool refused_ = false;                        ///< see refused_sleep()
+  bool down_ = false;                           ///< was `asleep`, and has not been `awake` since
   std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
   reactor::Instant not_before_{};  ///< earliest time of the next suspend
-  std::optional<Reason> hand_;     ///< how a person used it last, and until when it counts
-  bool wanted_ = false;            ///< wake it: `nemuri wake`, or a VM arrived late
+  std::optional<Reason> hand_;     ///< a person's last use of the host, and when it expires
+  bool wanted_ = false;            ///< a wake is due: `nemuri wake`, or a VM arrived late
 };
 
 }  // namespace actors

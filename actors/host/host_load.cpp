@@ -58,8 +58,8 @@ void HostLoad::take_vms(const ports::HostSample& sample, const Settings& setting
   sum_up();
 }
 
-// Forgets VMs that left. If one comes back, its average starts again. A host may send other VMs
-// each time, so this must be fast for thousands of them.
+// Puts vms_ into the sample's order, and forgets VMs that left. If one comes back, its average
+// starts again. Each sample may list different VMs, so this must be fast for thousands of them.
 void HostLoad::line_up(const std::vector<ports::VmSample>& vms) {
   std::vector<VmLoad> before = std::exchange(vms_, {});
   std::ranges::sort(before, {}, &VmLoad::vm);
@@ -113,7 +113,7 @@ void HostLoad::VmLoad::learn(Duration dt) {
     usual_ucores += (now - usual_ucores) * std::min(dt, learnt).count() / learnt.count();
 }
 
-// Like an average over the window, but without a second list of samples.
+// A moving average over about the window's length. It needs no second list of samples.
 void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
   if (window.covered() > Duration{})
     wait_ucores +=

@@ -1,6 +1,6 @@
 // Load of one host and its VMs: their averages, and how fresh they are.
 //
-// VMs are stored in the order of the samples, so that the next sample finds each at once.
+// VMs are stored in the order in which a sample lists them, so the next sample needs no search.
 // Source: design.md §1, §5 "Time"; bench.md (predicted slot).
 #pragma once
 
@@ -36,15 +36,14 @@ class HostLoad {
   /// The VM's load in the last sample; 0 if it is not in it.
   Mcores latest(const VmId& vm) const;
   Mcores latest() const { return latest_; }
-  /// What the VM needs now or usually needs, whichever is more.
+  /// The VM's average over the window, or usual(), whichever is more.
   Mcores needed(const VmId& vm) const;
   /// The sum of needed() for all VMs here, plus the host's own use.
   Mcores needed() const { return needed_; }
-  /// What the VM used in the last hour or so. Times in which it used over half of the host's
-  /// capacity do not count: no other host would keep so much free, so the VM has to move then
-  /// anyway.
+  /// The VM's average load over about the last hour. Ignores samples in which it used over half of
+  /// the host's capacity: no host would keep that much free, so such a load moves the VM anyway.
   Mcores usual(const VmId& vm) const;
-  /// The most extra CPU that the VM could use, averaged over about the last window. Only for
+  /// CPU that the VM wanted but had to wait for, averaged over about the last window. Only for
   /// people: no decision uses it, and snapshots do not contain it.
   Mcores cpu_wait(const VmId& vm) const;
   /// The sum of cpu_wait() for all VMs here.
@@ -98,7 +97,7 @@ class HostLoad {
 
   BootId boot_;
   std::int64_t revision_ = 0;
-  reactor::Duration t_{};                    ///< of the newest sample
+  reactor::Duration t_{};                    ///< time of the newest sample, on the host's clock
   std::optional<reactor::Duration> offset_;  ///< loop clock minus host clock
   Window window_;
   Mcores latest_, needed_;

@@ -19,7 +19,7 @@ constexpr std::array kSteps{Duration{15'000}, Duration{30'000}, Duration{60'000}
                             Duration{120'000}};
 
 // A managedsave image is fresh only while libvirt says that the VM ended by a save. Otherwise
-// somebody may have run the VM without the image, even if libvirtd has only forgotten the reason.
+// somebody may have run the VM without the image. We also assume so if libvirtd forgot the reason.
 std::optional<SavedMemory> mark_after(std::optional<SavedMemory> known, Ending ending,
                                       std::optional<bool> has_memory) {
   using enum SavedMemory;

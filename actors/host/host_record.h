@@ -1,5 +1,5 @@
-// What nemuri remembers of a host after a restart: how well each way of waking works, which VMs are
-// shut off there, which machine it is, and whether it is in maintenance.
+// What nemuri remembers of a host across its own restarts: how well each way of waking works, which
+// VMs are shut off there, which machine it is, and whether it is in maintenance.
 //
 // A wake begins with the first request. It ends when the agent says hello, or when nemuri gives up.
 // Redis keeps the record (actors/ports/stream.h). Pure.
@@ -15,7 +15,7 @@
 
 namespace actors {
 
-/// Values of HostRecord::last_end() if nobody saw the VM end: with saved memory, and without.
+/// Values of HostRecord::last_end() if nemuri did not see the VM end: it was saved, or it was not.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;
@@ -61,24 +61,25 @@ struct WayRecord {
 class HostRecord {
  public:
   void slept() { ++sleeps_; }
-  /// `way`: index in wake_ways of the way that helped; those before it failed. `resumed`: the host
-  /// continued its old boot. If it booted again, this proves nothing.
+  /// Records a successful wake. `way`: index in wake_ways of the way that worked; earlier ways
+  /// failed. `resumed`: the host did not reboot. Only then does the wake count for proven().
   void woke(reactor::Instant now, const HostPlan& plan, std::int64_t way, Duration took,
             Duration by_way, bool resumed);
-  /// nemuri gave up; the ways up to `way` were tried.
+  /// Records a failed wake. The ways up to `way` count as tried.
   void failed(const HostPlan& plan, std::int64_t way);
 
   /// Updates the record from a look at one domain.
   void looked(const ports::DomainLook& domain);
-  /// The same for all domains. True if this corrected what the record said about saved memory, or
-  /// about where a VM ran last.
+  /// Updates the record from the list of all domains. True if this changed what the record says
+  /// about saved memory, or about where a VM ran last.
   bool listed(const std::vector<ports::DomainLook>& domains);
   void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
   /// VMs that are defined there and do not run, with their names.
   const std::map<VmId, std::string>& shut_off() const;
 
-  /// Compares hosts on which a VM is shut off: it ran last on the host with the highest number.
+  /// A number for comparing the hosts on which a VM is shut off: the VM ran last on the host with
+  /// the highest number. -1: nothing is recorded.
   std::int64_t last_end(const VmId& vm) const;
   void ended(const VmId& vm, std::int64_t number);
   /// The VM runs on another host, or ended there. True if the record changed.
@@ -103,7 +104,7 @@ class HostRecord {
   /// None: until an operator ends it.
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
-  /// The machine that the host's name led to last; empty: not known.
+  /// The machine that nemuri last reached under this host's name; empty: not known.
   void link_to(std::string machine) { machine_ = std::move(machine); }
   std::string machine() const { return machine_.value_or(std::string{}); }
   /// The boot in the last hello of the host's agent; none: not known.
@@ -123,8 +124,8 @@ class HostRecord {
   /// in coarse steps (15 s, 30 s, 1 min, 2 min), so that small differences do not matter. A host
   /// without wakes counts as one of the best.
   std::int64_t grade() const;
-  /// Returns the record as text for Redis. Its times count from 1970; that clock is `ahead` of
-  /// ours.
+  /// Returns the record as text for Redis, with times counted from 1970. `ahead`: the wall clock
+  /// minus the loop's clock.
   std::string kept(Duration ahead) const;
   /// Parses the result of kept(). None: the text is malformed.
   static std::optional<HostRecord> read(std::string_view text, Duration ahead);

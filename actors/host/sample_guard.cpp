@@ -13,8 +13,8 @@ namespace {
 
 constexpr Duration kClosest{50};  // agents send at most ten samples a second
 constexpr Duration kClockSlack{5'000};
-// No sample is delayed longer than this. If samples seem outdated for longer, the last accepted
-// sample had a time in the future.
+// No sample is delayed longer than this. If only older samples arrive for this long, the last
+// accepted sample must have had a time in the future.
 constexpr Duration kLatest{60'000};
 constexpr std::int64_t kSteadySamples = 5;
 constexpr std::int64_t kMostCpuPct = 150;  // of all cores: samples are not exactly one second apart
@@ -73,7 +73,8 @@ SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sa
   return anew || earlier ? Verdict::anew : Verdict::good;
 }
 
-// A restarted agent counts from 1 again. How many samples it missed is unknown, so do not judge.
+// A restarted agent counts from 1 again. We cannot tell how many samples it missed, so we do not
+// check its clock then.
 std::optional<Reason> SampleGuard::clock_fault(Instant now, const Mark& mark) const {
   if (mark.seq <= last_.seq) return std::nullopt;
   if (mark.t <= last_.t) return Reason{.code = clock_back, .values = {(last_.t - mark.t).count()}};

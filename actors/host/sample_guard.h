@@ -8,7 +8,7 @@
 //   samples_frozen    `frozen_samples` samples in a row have the same CPU and memory figures, with
 //                     at least 0.1 cores in use. The figures of a busy host change each second.
 //                     Identical samples with less CPU may come from an idle host, so they are good.
-//   samples_too_much  more CPU time than all cores can give, by 50 %.
+//   samples_too_much  more than 150 % of the CPU time that all cores can give.
 //   clock_back        a later sample (seq) of the same boot has an earlier time (t).
 //   clock_ahead       the host's clock ran ahead of ours by more than five seconds since the last
 //                     sample, and lost or late samples do not explain it.
@@ -66,7 +66,7 @@ class SampleGuard {
   std::int64_t figures_ = 0;     ///< hash of the last sample's figures
   std::int64_t same_ = 0;        ///< identical samples in a row, up to `frozen_samples`
   Mark elsewhere_;               ///< the last sample with a wrong time
-  std::int64_t steady_ = 0;      ///< such samples in a row that agree in time
+  std::int64_t steady_ = 0;      ///< such samples in a row whose times fit each other
   std::optional<Reason> wrong_;  ///< kept until a good sample arrives
 };
 

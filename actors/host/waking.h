@@ -2,9 +2,9 @@
 // follows.
 //
 // A request is repeated each `power.wake_resend`: a packet may be lost, and some BMCs drop an On
-// while the host is still on its way down. After `power.wake_each` the next way is tried, at once
-// if the request failed. After the last way the first one follows again. The host's actor decides
-// when the wake has succeeded or takes too long (actors/host/host_actor.h).
+// while the host is still on its way down. The next way is tried after `power.wake_each`, or at
+// once if the request failed. When the last way's time is over, the first way follows again. The
+// host's actor decides when the wake has succeeded or takes too long (actors/host/host_actor.h).
 // Pure. Source: design.md §7; Intel's AMT guide (10 s between two requests).
 #pragma once
 
@@ -33,7 +33,7 @@ class Waking {
   /// When go_on() will return a request.
   reactor::Instant due(const PowerSettings& settings) const;
 
-  std::int64_t way() const { return last_.way; }  ///< of the last request
+  std::int64_t way() const { return last_.way; }  ///< the way of the last request
   std::int64_t requests() const { return last_.attempt + 1; }
   reactor::Instant turn_since() const { return turn_since_; }  ///< when that way began
 

@@ -26,8 +26,8 @@ class Window {
     return covered_ms_ > 0 ? std::optional{Mcores{mcore_ms_ / covered_ms_}} : std::nullopt;
   }
   reactor::Duration covered() const { return reactor::Duration{covered_ms_}; }
-  /// This window's share in the average of another window that covers `time`. It is at most this
-  /// window's own average.
+  /// The average CPU if this window's CPU time is spread over `time`. Never more than mean(). Gives
+  /// a VM's share in the average of its host.
   Mcores share_of(reactor::Duration time) const;
 
   template <class Archive, class Self>

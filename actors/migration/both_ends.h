@@ -1,7 +1,7 @@
 // What the states of source and target mean together. They are not read at the same moment. So
 // before nemuri undoes anything, a second reading has to confirm the first.
 //
-// Source: libvirt.md §1 (what each end says on the way), §2 (and when it breaks).
+// Source: libvirt.md §1 (states of a normal migration), §2 (states of a broken one).
 #pragma once
 
 #include "actors/ports/facts.h"
@@ -43,7 +43,7 @@ constexpr bool at_both(ports::DomainState source, ports::DomainState target) {
   return runs_here(source) && runs_here(target);
 }
 
-/// Both hosts report that the postcopy broke. It can be resumed.
+/// Both hosts report that the postcopy broke. Only then can libvirt resume it.
 constexpr bool both_failed(ports::DomainState source, ports::DomainState target) {
   using enum ports::DomainState;
   return source == paused_postcopy_failed && target == running_postcopy_failed;
@@ -61,7 +61,8 @@ constexpr bool is_broken(ports::DomainState source, ports::DomainState target) {
          (source == paused_postcopy_failed || target == running_postcopy_failed);
 }
 
-/// The source has failed, but the target still waits. It only receives, so it may never notice.
+/// The source has failed, but the target still waits. The target only receives data, so it may
+/// never notice the failure.
 constexpr bool is_half_open(ports::DomainState source, ports::DomainState target) {
   using enum ports::DomainState;
   return source == paused_postcopy_failed &&

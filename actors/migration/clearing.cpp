@@ -46,7 +46,7 @@ void Clearing::unheard(End end) {
   if (start_ == Start::sent) start_ = Start::due;
 }
 
-// Without a definition, a domain is also absent when nemuri has destroyed it.
+// A transient domain is also absent after nemuri has destroyed it. That case does not count.
 bool Clearing::may_be_meant(End end, DomainState state, ports::Ending how) const {
   if (state == DomainState::absent) return end == End::source && !destroyed_;
   return state == DomainState::shut_off && at(end).unheard && how == ports::Ending::destroyed;

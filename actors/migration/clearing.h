@@ -1,7 +1,7 @@
 // Starts a lost VM again on its source: checks that Redis has its definition, destroys the
-// remains on both hosts, and starts the VM. Only the state of both hosts counts: whatever a call
-// returned, the next look shows what is still to be done. No step is saved for the next controller,
-// because it cannot know what people did meanwhile.
+// remains on both hosts, and starts the VM. The states of both hosts decide the next step, not the
+// result of a call. No step is saved for the next controller, because that controller cannot know
+// what people did meanwhile.
 //
 // Pure. Source: design.md §7 (`on_lost: restart`); libvirt.md §2 C1.
 #pragma once
@@ -23,7 +23,7 @@ enum class ClearingStep {
 
 class Clearing {
  public:
-  /// More attempts do not help, for example if the definition is missing.
+  /// Limit of attempts, because some failures are permanent, such as a missing definition.
   static constexpr std::int64_t kTries = 5;
 
   void found_definition() { has_definition_ = true; }
@@ -32,16 +32,16 @@ class Clearing {
   /// Waits for a host that does not answer, because it may have remains. Never destroys a complete
   /// VM, or one that has just been started.
   std::vector<ClearingStep> looked(ports::DomainState source, ports::DomainState target);
-  /// A call failed. If it was never sent (`busy`), the attempt does not count. A start is repeated
-  /// only if libvirt did not answer: else a second start could undo the owner's `virsh destroy`.
+  /// Records a failed call. If it was never sent (`busy`), the attempt does not count. A start that
+  /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
   void failed(ports::DomainAct act, reactor::Errc why);
   /// The VM may have run on this host without nemuri's knowledge.
   void unheard(End end);
 
   /// True if the host once had no remains. Whatever appears there later belongs to somebody else.
   bool was_empty(End end) const { return at(end).was_empty; }
-  /// Somebody removed the VM's definition from its source, or may have destroyed the VM on this
-  /// host unnoticed. `how`: the end that the host shows.
+  /// True if somebody removed the VM's definition from its source, or may have destroyed the VM on
+  /// this host unnoticed. `how`: why the domain is shut off there.
   bool may_be_meant(End end, ports::DomainState state, ports::Ending how) const;
 
   template <class Archive, class Self>
@@ -69,7 +69,7 @@ class Clearing {
   bool has_definition_ = false;
   Start start_ = Start::due;  ///< `due` again if libvirt did not answer
   std::int64_t tries_ = 0;    ///< attempts to remove the remains and start the VM
-  bool counts_ = false;       ///< the last attempt counts
+  bool counts_ = false;       ///< the last attempt is included in `tries_`
   bool destroyed_ = false;    ///< the source's remains were destroyed; nothing seen there since
 };
 

@@ -1,5 +1,5 @@
-// Finds out whether somebody ended the VM while it migrated. Then it is not lost, and must not be
-// started again.
+// Finds out whether somebody ended the VM on purpose while it migrated. Such a VM is not lost, and
+// must not be started again.
 //
 // A guest shuts down only on purpose, and only people save a VM. But "destroyed" can also be the
 // work of libvirt: it destroys the incoming VM on the target when it loses the source's libvirt.
@@ -21,9 +21,9 @@ class Endings {
   /// The VM runs on no host: its migration broke, or nemuri removes the remains.
   void stands_still() { runs_on_.reset(); }
 
-  /// The VM ended on this host. `whole`: it was complete there.
+  /// Records that the VM ended on this host. `whole`: the host had the complete VM.
   void heard(End end, ports::Ending how, bool whole);
-  /// What a look at one host found. It may show the end of an earlier domain of this name.
+  /// Records a look at one host. The look may show how an earlier domain of this name ended.
   void looked(const Looked& look, bool whole);
 
   /// The domain that ended on the target was this VM, because the VM had left its source.
@@ -45,9 +45,9 @@ class Endings {
   /// Events of this host may have been missed.
   void unheard(End end) { target_unheard_ = target_unheard_ || end == End::target; }
   bool target_unheard() const { return target_unheard_; }
-  /// Perhaps a person ended the VM, so it must not be started again.
+  /// True if a person may have ended the VM. Then nemuri must not start it again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
-  /// From the last look.
+  /// How the domain on this host ended, as far as is known.
   ports::Ending at(End end) const { return end == End::source ? source_ : target_; }
 
   template <class Archive, class Self>

@@ -36,13 +36,13 @@ struct NotCleared {
   std::string why;
   reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
 };
-/// The answer to the order that the target's agent closes the connection.
+/// The target's agent was ordered to close the migration's connection. This is the result.
 struct IncomingEnded {
   std::optional<std::string> why_not;
-  bool answered = true;  ///< false: no answer, so it may still be carried out
+  bool answered = true;  ///< false: no answer; the agent may still follow the order
   OrderId order{};       ///< the order that was answered
 };
-/// The order was sent, with this id.
+/// The order to close the connection was sent, with this id.
 struct IncomingOrdered {
   OrderId order;
 };
@@ -54,15 +54,15 @@ struct Looked {
   End end;
   std::optional<ports::DomainState> state;        ///< none: that host did not answer
   bool job = false;                               ///< a migration job is active on that side
-  ports::Ending ending = ports::Ending::unknown;  ///< of a domain that is shut off
+  ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
   std::int64_t run = 0;                           ///< as in ports::DomainLook
 };
-/// All other hosts of the pool were asked for the VM. Nothing is set: it is on none of them.
+/// Result of asking all other hosts for the VM. If no field is set, none of them has the VM.
 struct Searched {
   std::optional<HostId> found_on;  ///< this host has the VM, or a part of it
   std::optional<HostId> ended_on;  ///< somebody moved the VM there and ended it
   ports::Ending ending = ports::Ending::unknown;
-  std::optional<HostId> silent;  ///< did not answer, so it may run the VM
+  std::optional<HostId> silent;  ///< this host did not answer, so it may run the VM
   bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
 struct Counted {

@@ -21,8 +21,8 @@ constexpr auto kEndedAtSource =
 
 }  // namespace
 
-// Ask all hosts before a VM counts as lost or is started again, because somebody may have moved it.
-// A host that does not answer may run it.
+// True if the last search found the VM on no other host. Otherwise starts a search. Somebody may
+// have moved the VM, so search before it counts as lost or is started again.
 bool Migration::searched(Turn& turn) {
   if (std::exchange(nowhere_else_, false)) return true;
   turn.out.effects.push_back(MigrationEffect::search);
@@ -40,7 +40,7 @@ void Migration::take(const Searched& event, Turn& turn) {
   if (phase_ != waits || reason_ != why) move_to(waits, why, turn);
 }
 
-/// Somebody else runs the VM on this host now.
+/// Ends the migration, because somebody else started or migrated the VM. `host`: where it is now.
 void Migration::taken(const HostId& host, Turn& turn) {
   taken_to_ = host;
   ended_at_ = turn.now;
@@ -53,7 +53,7 @@ void Migration::lose(Turn& turn) {
   if (phase_ != clearing && !searched(turn)) return;
   if (ended_on_target()) endings_.target_was_the_vm();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
-  // The target may lose the next VM, too. The word of the source alone is no reason to think so.
+  // Avoid a target that lost the VM, but only if the target itself showed that the VM was there.
   const bool was_at_target = target_spoke_ || target_run_ != 0;
   if (has_switched(*source_) && is_gone(*target_) && was_at_target && phase_ != clearing)
     turn.out.effects.push_back(MigrationEffect::shun_target);
@@ -70,14 +70,14 @@ void Migration::lose(Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = detail_}, turn);
 }
 
-// What the source reports does not count. It could lie, so that nemuri chooses an old definition on
-// the target.
+// Ignores what the source reports. A lying source could make nemuri choose an old definition on the
+// target.
 bool Migration::may_have_arrived() const {
   return resumed_at_ || endings_.target_unheard();
 }
 
-// libvirt removes the source's definition, and saves a VM, only when the target has all of it. Our
-// own migration defines the VM on the target before it runs there.
+// libvirt removes the source's definition only when the target has the complete VM. It also saves
+// only a complete VM. Our own migration defines the VM on the target before the VM runs there.
 bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
   const bool there =
@@ -98,7 +98,7 @@ bool Migration::may_have_ended_on_target() const {
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;
-  // libvirt reports the owner's pause like the stop before the switch.
+  // The VM stopped on the source, but did not switch. That stop may have been its owner's pause.
   if (!left_ && !resumed_at_ && !source_gone_ && phase_ != clearing) return kMayBeMeant;
   if (has_all_) return "not started again, as it ended after it had arrived";
   if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
@@ -143,8 +143,8 @@ void Migration::checked(const DefinitionKept& event, Turn& turn) {
   doubt(turn.now);
 }
 
-// True if somebody migrates the VM, or another one with its UUID. Its parts look like remains.
-// But remains are on one host only, never change their side, and never come back.
+// True if somebody migrates the VM again, or another VM with its UUID. Those parts look like
+// remains. But remains are on one host only, never swap source and target, and never reappear.
 bool Migration::migrates_anew(DomainState source, DomainState target) const {
   const auto is_new = [&](End end) { return clearing_.was_empty(end) || anew_ == end; };
   const bool leaves = (runs_here(source) && source_job_) || (runs_here(target) && target_job_);
@@ -153,8 +153,9 @@ bool Migration::migrates_anew(DomainState source, DomainState target) const {
          (has_switched(source) && is_new(End::source)) || (is_part(target) && is_new(End::target));
 }
 
-// If the VM was started again and then shut down, somebody wanted that. The same holds if its
-// definition is gone from the target on which it ran, because nemuri removes only the remains.
+// Continues the restart of a lost VM, unless a person has intervened. That is so if the VM was
+// started and then shut down. It is also so if the VM ran on the target and its definition is gone
+// there, because nemuri removes no definition.
 void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   if (at_both(source, target) || migrates_anew(source, target))
     return taken(is_gone(target) ? plan_.source : plan_.target, turn);
@@ -179,7 +180,7 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
   const auto ask = [&](MigrationEffect effect) { turn.out.effects.push_back(effect); };
   switch (step) {
     case ClearingStep::check_definition:
-      // Somebody may have changed a disk just after we saved the definition. The remains know it.
+      // Prefer the definition in the source's remains: a disk may have changed after we saved ours.
       return ask(has_switched(*source_) ? MigrationEffect::keep_definition
                                         : MigrationEffect::check_definition);
     case ClearingStep::destroy_at_source: return ask(MigrationEffect::destroy_at_source);

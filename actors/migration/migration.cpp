@@ -108,7 +108,7 @@ void Migration::take(const ResumeEnded& event, Turn& turn) {
   doubt(turn.now);
 }
 
-// Check both hosts at once, because the target now reports the failure.
+// Check both hosts at once: if the connection was closed, the target now reports the failure.
 void Migration::take(const IncomingEnded& event, Turn& turn) {
   if (phase_ != stranded || (event.answered && recovery_.is_old(event.order))) return;
   if (event.why_not && recovery_.orders() > 0 && !recovery_.operator_told())
@@ -147,9 +147,9 @@ void Migration::source_says(News news, Turn& turn) {
   if (news == News::postcopy_failed_source || ending || anew) doubt(turn.now);
 }
 
-// If somebody pauses a VM during its migration, libvirt lets it run again at the end. So stop the
-// migration, and pause the VM again on the host where it is then. libvirt first reports this pause
-// as a part of the migration.
+// If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
+// migration, and later pause the VM again wherever it is. At first, libvirt reports the owner's
+// pause as if the migration had caused it.
 void Migration::note_pause(News news, Turn& turn) {
   if (news == News::resumed || news == News::started) owner_paused_ = false;
   if (news != News::suspended || left_ || phase_ == clearing) return;
@@ -191,12 +191,13 @@ bool Migration::not_yet_switched() const {
   return !left_ && !stopped_at_ && phase_ != clearing;
 }
 
-// Nothing that the source reports can turn a VM that was started on the target into an arrival.
+// A start on the target is never overwritten, so that the source cannot make it look like an
+// arrival.
 void Migration::note_start(End end) {
   if (anew_ != End::target) anew_ = end;
 }
 
-// A new run number means a new domain: somebody destroyed the old one and started the VM again.
+// A new domain id means that the old domain ended, and somebody started the VM again.
 void Migration::note_run(const Looked& event) {
   std::int64_t& run = event.end == End::source ? source_run_ : target_run_;
   if (event.run != 0 && run != 0 && event.run != run) note_start(event.end);
@@ -217,9 +218,9 @@ void Migration::take(const Looked& event, Turn& turn) {
   if (source_ && target_) judge(turn);
 }
 
-// Our migration has ended if the complete VM rests on its source. A later postcopy from there is
-// somebody else's, even if our target has not answered since, or lies. One look may miss the job,
-// so two in a row must show the rest.
+// True if somebody else began a new postcopy from the source. Our own migration is over once the
+// complete VM is on the source without a job, whatever the target reports. One look may miss the
+// job, so two looks in a row must show this.
 bool Migration::leaves_anew(const Looked& source) {
   if (!source.state) return false;
   if (rests_ < 2) rests_ = call_ended_ && runs_here(*source.state) && !source.job ? rests_ + 1 : 0;
@@ -243,7 +244,8 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }
 
-// We do not know the mode of an adopted migration, so the current setting applies.
+// Aborts or switches a precopy that exceeds its time limit. We do not know the mode of an adopted
+// migration, so the current setting applies.
 void Migration::keep_to_limit(Turn& turn) {
   if (phase_ != copying || left_ || is_switched(plan_.mode) || !plan_.ours) return;
   const Duration limit = turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
@@ -262,7 +264,7 @@ void Migration::give_up(Duration limit, Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::abort);
 }
 
-// Check both hosts again, so that judge() never mixes old and new states.
+// Always asks both hosts, so that judge() never mixes old and new states.
 void Migration::look(Turn& turn) {
   const bool rarely = (phase_ == stranded && !recovery_.at_work()) || phase_ == clearing;
   look_at_ = turn.now + turn.settings.look_again * (rarely ? kStrandedLooks : 1);
@@ -278,8 +280,8 @@ void Migration::look(Turn& turn) {
       turn);
 }
 
-// If the VM runs only on its source while our call or libvirt's job still runs, it has not moved
-// yet. In phase `clearing` it runs there because it was started again.
+// Decides from the states of both hosts. If the VM runs only on its source while our call or
+// libvirt's job is active, it has not moved yet. In phase `clearing`, it was started there again.
 void Migration::judge(Turn& turn) {
   const DomainState source = *source_, target = state_at_target();
   const bool under_way = phase_ != clearing && (!call_ended_ || source_job_);
@@ -329,12 +331,12 @@ void Migration::switch_adopted(Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::switch_over);
 }
 
-// The hosts did not answer for a long time, but the migration is still copying.
+// True if the migration counts as stranded, but the source now shows that it is still copying.
 bool Migration::goes_on_copying() const {
   return phase_ == stranded && runs_here(*source_) && source_job_;
 }
 
-// Makes up for phases whose events were missed.
+// Advances the phase to match the hosts' states, in case events were missed.
 void Migration::catch_up(DomainState source, DomainState target, Turn& turn) {
   if (has_switched(source) && phase_ == copying)
     move_to(switched, {.code = Code::looked, .about = plan_.source.text, .detail = "switched"},
@@ -387,9 +389,9 @@ void Migration::resume(Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::resume);
 }
 
-// Two running copies can destroy the VM's disk, so suspend one. libvirt continues with the copy on
-// the source, so suspend the one on the target. If somebody resumes it later, leave it alone. Only
-// a precopy can cause this: after a switch or a start, the second copy is somebody else's work.
+// Two running copies can destroy the VM's disk. libvirt continues with the copy on the source, so
+// suspend the one on the target. If somebody resumes that copy later, leave it alone. Only a
+// precopy can leave two copies. After a switch or a start, somebody else made the second copy.
 void Migration::part(DomainState target, Turn& turn) {
   if (!twice_ && (left_ || anew_ || !plan_.ours)) return taken(plan_.target, turn);
   if (!std::exchange(twice_, true))
@@ -408,8 +410,8 @@ void Migration::doubt(Instant now) {
   look_at_ = std::min(look_at_, now);
 }
 
-// An answer may come before earlier events of the same host. One of them has the statistics, so
-// wait for it.
+// The answer to a look may overtake the event with the statistics. If they are missing, look once
+// more before finishing.
 void Migration::arrive(Turn& turn) {
   const bool was_there = std::exchange(there_once_, true);
   return stats_ || adopted_ || was_there ? finish(turn) : look_anew(turn.now);
@@ -442,8 +444,8 @@ void Migration::move_to(Phase to, Reason reason, Turn& turn) {
   left_ = left_ || to == switched || to == resumed;
 }
 
-// The time between the events of the source's stop and the target's start. QEMU's own figure is
-// wrong for postcopy (libvirt.md §1). 0: one of the events was missed.
+// The time from the source's stop event to the target's start event. QEMU's own figure is wrong
+// for postcopy (libvirt.md §1). 0: one of the events was missed.
 Duration Migration::downtime() const {
   if (!stopped_at_ || !resumed_at_) return Duration{0};
   return std::max(*resumed_at_ - *stopped_at_, Duration{0});

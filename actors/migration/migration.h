@@ -22,7 +22,7 @@ struct MigrationPlan {
   HostId source, target;
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
   Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
-  /// False: somebody else began it. nemuri repairs it if it breaks, but never stops it.
+  /// False: somebody else began the migration. nemuri repairs it if it breaks, but never stops it.
   bool ours = true;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -31,7 +31,7 @@ struct MigrationPlan {
   }
 };
 
-struct PhaseChanged {  ///< `from` == `to`: news without a change of phase
+struct PhaseChanged {  ///< `from` == `to`: only reports a new reason
   Phase from, to;
   Reason reason;
   friend bool operator==(const PhaseChanged&, const PhaseChanged&) = default;
@@ -47,14 +47,14 @@ enum class MigrationEffect {
   pause_source,
   end_incoming,  ///< the target's agent closes the connection
   resume,
-  check_definition,  ///< asks whether Redis still has it
+  check_definition,  ///< asks whether Redis still has the VM's definition
   destroy_at_source,
   destroy_at_target,
   start_at_source,
   switch_over,
   suspend_source,
   suspend_target,
-  shun_target  ///< no other VM moves there for a while
+  shun_target  ///< no other VM moves to the target for a while
 };
 
 struct MigrationOutcome {
@@ -65,43 +65,42 @@ struct MigrationOutcome {
 /// What is known about a migration that this controller did not start.
 enum class Found {
   under_way,  ///< a host showed a part of the VM
-  nowhere,    ///< no host shows it: the VM is lost, or was shut down
-  ended       ///< it had left its source, and is gone from its target: lost, or somebody ended it
+  nowhere,    ///< no host shows the VM: it is lost, or was shut down
+  ended       ///< the VM left its source and is gone from its target: lost, or somebody ended it
 };
 
 class Migration {
  public:
   Migration() = default;
   explicit Migration(MigrationPlan plan) : plan_(std::move(plan)) {}
-  /// Follows a running migration that this controller did not start.
-  /// Before its switch it may be a precopy or a postcopy. So it has the time limit of a precopy,
-  /// but with `mode: postcopy` nemuri tries to switch it. nemuri restarts a lost VM only if this
-  /// controller saw an incomplete copy of it. `ended`: the VM had already stopped on the
-  /// target.
+  /// Follows a running migration that this controller did not start. Its mode is unknown before
+  /// the switch. So the time limit of a precopy applies, but with `mode: postcopy` nemuri tries to
+  /// switch it. nemuri restarts a lost VM only if this controller saw an incomplete copy of it.
+  /// `ended`: the VM had already stopped on the target.
   static Migration adopted(MigrationPlan plan, Found how, reactor::Instant now, bool ended = false);
 
   MigrationOutcome on(reactor::Instant now, const MigrationSettings& settings,
                       const MigrationEvent& event);
 
   const MigrationPlan& plan() const { return plan_; }
-  /// Call this when a record shows that an earlier controller began it.
+  /// Call this when a saved record shows that an earlier controller began the migration.
   void claim() { plan_.ours = true; }
   Phase phase() const { return phase_; }
   bool over() const {
     return phase_ == Phase::complete || phase_ == Phase::stayed || phase_ == Phase::lost ||
            phase_ == Phase::ended;
   }
-  /// For a lost VM: perhaps its owner ended or paused it.
+  /// For a lost VM: true if its owner may have ended or paused it on purpose.
   bool may_be_meant() const { return may_be_meant_; }
-  /// For a VM that runs nowhere: it had arrived.
+  /// For a VM that runs nowhere: true if it had arrived on the target before it ended.
   bool ended_on_target() const;
-  /// For a VM that runs nowhere: it may have arrived, and have a newer definition there.
+  /// For a VM that runs nowhere: true if it may have arrived, and so have a newer definition there.
   bool may_have_ended_on_target() const;
   /// The VM was started on its source or target during the migration.
   bool started_again() const { return anew_.has_value(); }
-  /// Somebody else moved the VM there meanwhile.
+  /// The host on which somebody else started the VM, or to or from which they migrated it.
   const std::optional<HostId>& taken_to() const { return taken_to_; }
-  /// libvirt's number of the last domain of the VM that a look showed there. 0: none was seen.
+  /// libvirt's id of the VM's domain, as last seen on this host. 0: no domain was seen.
   std::int64_t run_at(End end) const { return end == End::source ? source_run_ : target_run_; }
   /// Why the migration ended, or the last news about it.
   const Reason& reason() const { return reason_; }
@@ -199,7 +198,7 @@ class Migration {
   void finish(Turn& turn);
   void stay(Turn& turn);
   void move_to(Phase to, Reason reason, Turn& turn);
-  Reason summary() const;  ///< only with statistics
+  Reason summary() const;  ///< requires `stats_`
 
   MigrationPlan plan_;
   Phase phase_ = Phase::preparing;
@@ -211,7 +210,7 @@ class Migration {
   reactor::Instant look_at_{};  ///< while in doubt: the next look at both ends
   std::optional<ports::DomainState> source_, target_;  ///< states at the last look, while in doubt
   std::int64_t source_run_ = 0, target_run_ = 0;
-  bool source_job_ = false, target_job_ = false;  ///< it had a job at the last look
+  bool source_job_ = false, target_job_ = false;  ///< the domain had a job at the last look
   bool lost_once_ = false;   ///< the last look found no complete copy; the next one decides
   bool twice_once_ = false;  ///< the last look found two complete copies; the next one decides
   bool there_once_ = false;  ///< the last look found the VM only on the target
@@ -222,15 +221,15 @@ class Migration {
   bool has_all_ = false;                      ///< the target has all memory
   bool source_gone_ = false;                  ///< the source has removed its copy
   bool left_ = false;                         ///< the VM has switched, as far as we know
-  bool call_ended_ = false;                   ///< also true if we made no call
-  bool aborted_ = false;                      ///< we stopped it
+  bool call_ended_ = false;                   ///< the migration call returned, or we made none
+  bool aborted_ = false;                      ///< we aborted the migration
   std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again
-  std::int64_t rests_ = 0;  ///< looks in a row at which the VM rested on its source, up to two
+  std::int64_t rests_ = 0;  ///< looks in a row with the VM on its source and no job; at most 2
   Endings endings_;
   std::optional<HostId> taken_to_;
   bool nowhere_else_ = false;  ///< no other host had the VM at the last search
   bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
-  bool paused_there_ = false;  ///< somebody paused it on the target
+  bool paused_there_ = false;  ///< somebody paused the VM on the target
   bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
   std::int64_t switches_ = 0;  ///< how often we tried to switch an adopted migration

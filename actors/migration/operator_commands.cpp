@@ -21,9 +21,9 @@ std::string is_part(const std::string& uri, const VmId& vm) {
          virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source')";
 }
 
-// Before somebody pastes the command, the VM may run there again, or migrate again. So the command
-// checks first that the domain is still in this state, and names it by its number, which no later
-// domain gets.
+// Returns a command that destroys the domain only if `test` still holds: the VM may run or migrate
+// again before somebody pastes it. The command names the domain by its id, which no later domain
+// gets.
 std::string destroy_if(const std::string& test, const std::string& uri, const VmId& vm,
                        std::int64_t run) {
   if (run == 0) return {};

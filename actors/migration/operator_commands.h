@@ -13,17 +13,17 @@ namespace actors {
 struct Trouble {
   VmId vm;
   std::string source_uri{}, target_uri{};
-  /// What each host has of the VM (ports::DomainLook::run). 0: nothing.
+  /// libvirt's id of the VM's domain on each host (ports::DomainLook::run). 0: no domain.
   std::int64_t source_run = 0, target_run = 0;
-  /// In the form that `ss` accepts. Empty: not known.
+  /// The source's address, in the form that `ss` accepts. Empty: not known.
   std::string source_address{};
-  std::int64_t first_port = ports::kFirstPort, last_port = ports::kLastPort;  ///< at its target
+  std::int64_t first_port = ports::kFirstPort, last_port = ports::kLastPort;  ///< on the target
 };
 
-/// Text before commands to use if the earlier ones did not help.
+/// Introduces the commands that give up the VM, in case the earlier commands did not help.
 inline constexpr std::string_view kGiveUp = "  # if that does not help, it is lost: ";
 
-/// Commands, separated by "; ". Empty: this reason needs no operator.
+/// Returns shell commands for an operator, separated by "; ". Empty: this reason has none.
 std::string commands_for(ReasonCode code, const Trouble& trouble);
 
 }  // namespace actors

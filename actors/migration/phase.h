@@ -11,15 +11,15 @@ using namespace std::string_view_literals;
 enum class Phase {
   preparing,   ///< the VM's definition is being saved
   copying,     ///< stopping the migration is safe
-  switched,    ///< the VM left the source: never stop it, never touch the source's copy
+  switched,    ///< the VM left the source; never abort now, or touch the source's copy
   resumed,     ///< runs on the target; memory is still missing
   complete,    ///< runs on the target and has everything
-  stayed,      ///< failed; the VM runs on the source as before
-  stranded,    ///< broke after the switch; nemuri keeps checking it
-  recovering,  ///< nemuri resumes it
+  stayed,      ///< failed; the VM is on the source as before, or was restarted there
+  stranded,    ///< broken, or its state is unclear; nemuri keeps checking both hosts
+  recovering,  ///< nemuri resumes the broken postcopy
   clearing,    ///< the VM is lost; nemuri removes the remains and starts it again
   lost,        ///< no host has a complete copy
-  ended        ///< the VM was shut down or ended during the migration
+  ended        ///< the VM ended, or somebody else moved or started it meanwhile
 };
 constexpr auto names(Phase) {
   return std::array{"preparing"sv, "copying"sv, "switched"sv, "resumed"sv,
@@ -27,10 +27,10 @@ constexpr auto names(Phase) {
                     "clearing"sv,  "lost"sv,    "ended"sv};
 }
 
-/// Some phases may follow themselves, to report news.
+/// True if this change of phase is allowed. Some phases may repeat, to report a new reason.
 bool may_follow(Phase from, Phase to);
 
-/// The migration broke: the VM, or what remains of it, is on two hosts.
+/// True if the migration is in trouble: the VM, or its remains, may be on two hosts.
 constexpr bool is_apart(Phase phase) {
   return phase == Phase::stranded || phase == Phase::recovering || phase == Phase::clearing;
 }

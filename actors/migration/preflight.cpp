@@ -270,7 +270,8 @@ void half_started(const Move& move, Report& report) {
                 "libvirt of {} still waits for an earlier start of it", move.target.host.text);
 }
 
-// libvirt would load this old memory at the VM's next start there, but the disks are newer by then.
+// libvirt would load an old managedsave image at the VM's next start on the target. That memory
+// would not match the disks any more.
 void saved_before(const Move& move, Report& report) {
   if (!move.target.offers) return;
   for (const ports::DefinedDomain& left : move.target.offers->defined)

@@ -1,8 +1,8 @@
 // Checks whether a host can run a VM, before the VM first moves.
 //
 // `no` means that libvirt or QEMU would refuse the migration, or that a failure could not be
-// repaired. With a warning the migration can still succeed. Unknown facts are warnings. Each
-// finding says how to fix it. Source: design.md §7; libvirt.md §1; libvirt 9.0, QEMU 7.2.
+// repaired. With a warning the migration can still succeed. An unknown fact never causes a `no`.
+// Each finding says how to fix it. Source: design.md §7; libvirt.md §1; libvirt 9.0, QEMU 7.2.
 #pragma once
 
 #include <optional>
@@ -31,7 +31,7 @@ enum class Check {
   machine,
   cpu,
   userfaultfd,
-  memory,  ///< size
+  memory,  ///< the target has too little memory
   name,    ///< name or UUID is used by another domain
   same_host,
   address,  ///< address and ports for incoming migrations
@@ -47,7 +47,7 @@ constexpr auto names(Check) {
 struct Finding {
   Check check = Check::device;
   Severity severity = Severity::warning;
-  std::string what, mend;  ///< for people
+  std::string what, mend;  ///< the problem and its fix, as text for people
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("check", self.check)("severity", self.severity)("what", self.what);
@@ -76,7 +76,7 @@ struct Move {
 /// All findings, with each `no` before the warnings.
 std::vector<Finding> examine(const Move& move);
 
-/// The first `no`; none: the host can run the VM. Fast, for policies.
+/// Returns the first `no`; none: the host can run the VM. Skips warnings, to be fast for policies.
 std::optional<Finding> obstacle(const Move& move);
 
 }  // namespace actors::preflight

@@ -43,7 +43,7 @@ RecoveryStep Recovery::step(Instant now, const MigrationSettings& settings, cons
 }
 
 // If neither host reports a failure, the migration may still complete by itself. Wait longer if
-// libvirt works on it, because stopping the source without need costs a resume.
+// libvirt has an active job, because a needless pause of the source uses up one resume attempt.
 RecoveryStep Recovery::not_broken(Instant now, const MigrationSettings& settings,
                                   const BothEnds& ends) {
   if (!waits_since_) waits_since_ = now;
@@ -83,7 +83,7 @@ RecoveryStep Recovery::resume(Instant now) {
 }
 
 // After libvirt has failed to resume, closes the old connection once before the next attempt. If
-// there is none, the agent says so and nothing happens.
+// no connection is open, the agent says so and nothing happens.
 RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
   note_order(now, settings);
   return RecoveryStep::end_incoming;
@@ -98,8 +98,8 @@ RecoveryStep Recovery::make_both_fail(Instant now, const MigrationSettings& sett
   return RecoveryStep::pause_source;
 }
 
-// Repeats the order, because the agent may have been away. An operator is told after the first
-// time.
+// Orders the target's agent to close the connection. Repeats the order, because the agent may have
+// been down. Tells an operator if the first order did not help.
 RecoveryStep Recovery::end_half_open(Instant now, const MigrationSettings& settings, Duration waits,
                                      RecoveryStep how) {
   waits_since_.reset();

@@ -2,8 +2,8 @@
 // failed, too, and resumes the migration over a new connection. After a failure it tries again,
 // with growing pauses, up to `resume_tries` times. Then an operator has to help.
 //
-// A target may not notice that its source is gone. Then the agent on its host closes the
-// connection. It also does so after a refused resume, because QEMU may not have noticed the break.
+// A target may not notice that its source is gone. Then the target's agent closes the connection.
+// The agent also closes it after a refused resume, because QEMU may not have noticed the break.
 //
 // looked() takes the states of both hosts and returns the next step. Source: libvirt.md §2, C2 to
 // C6; design.md §7.
@@ -17,7 +17,7 @@ namespace actors {
 enum class RecoveryStep {
   wait,
   pause_source,    ///< so that both hosts report the failure
-  pause_and_end,   ///< and the target's agent closes the connection
+  pause_and_end,   ///< pause_source and end_incoming together
   end_incoming,    ///< only the target's agent closes the connection
   tell_half_open,  ///< closing the connection did not help; reported once
   resume,
@@ -27,7 +27,7 @@ enum class RecoveryStep {
   tell_waits   ///< nothing could be tried for a long time; reported once
 };
 
-/// The states of both hosts. `job`: libvirt works on the migration on the source.
+/// The VM's state on both hosts. `job`: libvirt on the source has an active migration job.
 struct BothEnds {
   ports::DomainState source, target;
   bool job = false;
@@ -44,19 +44,19 @@ class Recovery {
     return settings.half_open_after / 2;
   }
 
-  /// Both hosts answered, and neither has a complete copy. Returns the next step, which may be late
-  /// by one look.
+  /// Call this when both hosts have answered a look. Returns the next step. A step that becomes
+  /// due between two looks waits for the next one.
   RecoveryStep looked(reactor::Instant now, const MigrationSettings& settings,
                       const BothEnds& ends);
-  /// Time passed without an answer of both hosts.
+  /// Call this on each tick. Returns `wait`, or a step that reports a wait that takes too long.
   RecoveryStep waited(reactor::Instant now, const MigrationSettings& settings);
   /// Resuming failed. `begun`: the call reached libvirt, so this attempt counts.
   void failed(reactor::Instant now, const MigrationSettings& settings, bool begun);
-  /// The id of the order to close the connection.
+  /// Remembers the id of the order to close the connection.
   void ordered(const OrderId& order) { order_ = order; }
   /// True if this is an older order, whose answer does not matter.
   bool is_old(const OrderId& order) const { return order_ && *order_ != order; }
-  /// The agent answered the order.
+  /// The agent answered the order. `ended`: it closed the connection.
   void answered(bool ended);
   /// The order may not have reached the agent.
   void order_lost() { half_open_.refused = true; }
@@ -70,7 +70,7 @@ class Recovery {
   Duration half_open_for(reactor::Instant now) const {
     return now - half_open_.since.value_or(now);
   }
-  /// How often its agent was told to close the connection.
+  /// How often the target's agent was told to close the connection.
   std::int64_t orders() const { return half_open_.orders; }
   bool operator_told() const { return half_open_.told; }
 
@@ -87,11 +87,11 @@ class Recovery {
  private:
   /// A target that waits for a source that is gone.
   struct HalfOpen {
-    std::optional<reactor::Instant> since;       ///< none: it does not wait
-    std::optional<reactor::Instant> ordered_at;  ///< its agent was told to close the connection
+    std::optional<reactor::Instant> since;       ///< none: the target does not wait
+    std::optional<reactor::Instant> ordered_at;  ///< when its agent got the last order
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
-    bool told = false;     ///< the tail reported it
+    bool told = false;     ///< the tail asked an operator for help
     template <class Archive, class Self>
     static void fields(Archive& archive, Self& self) {
       archive("since", self.since)("ordered_at", self.ordered_at)("orders", self.orders);
@@ -116,12 +116,12 @@ class Recovery {
   bool gave_up_ = false;
   bool at_work_ = false;
   reactor::Instant not_before_{};                    ///< earliest time of the next attempt
-  std::optional<reactor::Instant> order_out_until_;  ///< until when the agent may still close it
+  std::optional<reactor::Instant> order_out_until_;  ///< the agent may follow its order until then
   std::optional<OrderId> order_;                     ///< id of that order; none: not known yet
-  std::optional<reactor::Instant> paused_at_;        ///< the source was stopped, in this attempt
+  std::optional<reactor::Instant> paused_at_;        ///< when this attempt paused the source
   std::optional<reactor::Instant> resuming_since_;   ///< a resume is running since then
   bool goes_on_ = false;                             ///< postcopy ran again at the last look
-  bool late_told_ = false;                           ///< the tail reported that it takes too long
+  bool late_told_ = false;                           ///< the tail reported a late resume
   HalfOpen half_open_;
   std::optional<reactor::Instant> waits_since_;  ///< nothing could be tried since then
   bool waits_told_ = false;

@@ -25,8 +25,8 @@ Agenda::Hosts Agenda::take_hosts() {
   return std::exchange(hosts_, std::exchange(again_, {}));
 }
 
-// A deadline that moves later, as with each sample, needs no new entry. The old entry comes too
-// early, and the host gives its new deadline then.
+// If the deadline moves later, as it does with each sample, we add no entry. The old entry then
+// puts the host on the agenda too early, and that turn sets the new deadline.
 void Agenda::look_again(Host& host, reactor::Instant when) {
   if (when >= host.look_at) return;
   host.look_at = when;

@@ -29,7 +29,7 @@ class Agenda {
   void touch_at(reactor::Instant when, Host& host);
   /// Like touch_at(), for a deadline that is computed again each time the host is touched.
   void look_again(Host& host, reactor::Instant when);
-  /// Some host may have more or less room for VMs now than at the last plan.
+  /// Records that some host may have more or less room for VMs than at the last plan.
   void room_changed() { room_changed_ = true; }
   bool any_room_changed() const { return room_changed_; }
   void planned() { room_changed_ = false; }
@@ -48,7 +48,7 @@ class Agenda {
 
   Hosts hosts_, again_;
   bool looking_ = false;
-  std::vector<Later> later_;  ///< a heap, the next one first; a host may be in it several times
+  std::vector<Later> later_;  ///< a heap, earliest first; a host may be in it several times
   bool room_changed_ = false;
 };
 

@@ -6,8 +6,8 @@
 
 namespace actors {
 
-/// The reason if the host is source or target of a broken migration (stranded, recovering,
-/// clearing); then nothing may move from or to it. None: it is not.
+/// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
+/// clearing). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
 
 }  // namespace actors

@@ -22,9 +22,9 @@ bool leaves_for_nowhere(const Pool& pool, const Host& host) {
   });
 }
 
-// If the target runs the VM with memory missing, the source must have switched. If another host has
-// the complete VM, somebody started it there again, and this part is left over. Before the switch,
-// the source may not have reported yet. Then the VM's last known host counts as the source.
+// If the target runs the VM in postcopy, only a host that has switched can be the source. A host
+// with the complete VM cannot: somebody has started the VM there again. Before the switch, the
+// source may not have reported yet. Then the VM's last known host counts as the source.
 std::optional<Ends> ends_of(const Pool& pool, const VmId& vm) {
   HostId switched, copying, arrived;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())

@@ -1,7 +1,7 @@
 // All hosts, VMs and migrations. The director changes them, and a policy reads them.
 //
-// It makes no decisions. Snapshots do not contain the indexes (which VM is where, and in which
-// state). After a restore, they are built again.
+// The pool makes no decisions. Snapshots do not contain the indexes (which VM is where, and in
+// which state). They are built again after a restore.
 #pragma once
 
 #include <map>
@@ -68,7 +68,8 @@ struct Start {
   }
 };
 
-/// A part of a VM on a host, left by a migration that nemuri does not follow.
+/// A domain that nemuri must check again. Usually it is an incomplete copy of a VM, from a
+/// migration that nemuri does not follow. Host::passing lists the other cases.
 struct Part {
   ports::DomainState state = ports::DomainState::absent;  ///< at the last look
   std::int64_t run = 0;                                   ///< as in ports::DomainLook
@@ -76,7 +77,7 @@ struct Part {
   /// This part is from an old migration: the complete VM has since run on another host.
   bool left_over = false;
   std::string name{};  ///< name of the VM; may be empty
-  /// When this part was first seen without a migration that explains it. None: it is not alone.
+  /// When this part was first seen without a migration that explains it. None: it is explained.
   std::optional<reactor::Instant> alone_since{};
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
   bool told = false;                 ///< the tail reported that the VM runs twice
@@ -88,7 +89,8 @@ struct Part {
   }
 };
 
-/// A migration of an earlier controller that is still saved in Redis and not followed yet.
+/// A migration that is saved in Redis and that nemuri does not follow now. Either an earlier
+/// controller started it, or its VM was lost or ended.
 struct Kept {
   ports::KeptMove move;
   bool told = false;  ///< this controller reported that it is over, or cannot be followed
@@ -106,7 +108,7 @@ struct Host {
   Terms terms;
   AdmissionDesk desk;
   std::optional<ports::HostHello> hello;
-  reactor::Instant own_sample_at{};  ///< the last sample from the boot that its record names
+  reactor::Instant own_sample_at{};  ///< when the last sample of record.boot() arrived
   bool reading_hello = false;
   reactor::Instant read_hello_again{};
   std::string link_uri;  ///< URI of the connection to its libvirt; empty: not connected
@@ -115,8 +117,8 @@ struct Host {
   std::string machine;            ///< the machine at the other end of the link; empty: not known
   bool known = false;             ///< libvirt has listed its domains on the current link
   bool met = false;  ///< libvirt listed them at least once, or the agent said that the host sleeps
-  /// Parts of VMs here that no record follows: from a migration that nemuri did not start, or
-  /// remains of a lost VM.
+  /// Domains here that need more looks: parts of migrations that nemuri does not follow, remains of
+  /// lost VMs, second copies, VMs with a running job, and VMs that may run here (state `absent`).
   std::map<VmId, Part> passing;
   reactor::Instant look_again{};    ///< when to check these parts again
   reactor::Instant sought_until{};  ///< limits the rate of Sightings::seek()
@@ -124,10 +126,10 @@ struct Host {
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
   reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
-  reactor::Instant survey_again{};     ///< if it has saved memory of a VM: when to ask again
+  reactor::Instant survey_again{};     ///< when to check saved or transient domains again
   std::optional<OrderId> suspend_order;
   HostRecord record;
-  reactor::Instant keep_record_at{};  ///< it is not written before this time
+  reactor::Instant keep_record_at{};  ///< `record` is not written before this time
   std::map<VmId, Start> to_start;     ///< VMs that an operator wants to start here
   /// A VM was lost on its way to this host. The host gets no other VMs until this time.
   std::optional<reactor::Instant> shunned_until{};
@@ -136,7 +138,7 @@ struct Host {
   bool record_read = false;             ///< the saved record was read from Redis
   bool record_changed = false;          ///< the record changed since it was written to Redis
   bool reserve = false;                 ///< stays awake for the next busy VM
-  std::optional<Reason> said;           ///< what the policy last said about it
+  std::optional<Reason> said;           ///< the policy's last message about this host
   std::optional<ReasonCode> said_idle;  ///< the last reason for staying awake while empty
 
   // The fields below are derived from other data.
@@ -168,7 +170,7 @@ struct Host {
 /// Services on the host that other machines need: "ceph-osd, corosync". Empty: none.
 std::string duties_of(const Host& host);
 
-/// The finding of the preflight as a reason why a VM cannot move to that host.
+/// Converts a finding of the preflight into the reason why a VM cannot move to `target`.
 Reason cannot_take(const HostId& target, const preflight::Finding& no);
 
 /// A VM's entry in the indexes.
@@ -188,14 +190,14 @@ struct Vm {
   std::int64_t vcpus = 1;
   Kib max_memory;
   std::int64_t run = 0;                  ///< as in DomainLook; during a migration, on the source
-  std::optional<std::string> unmovable;  ///< why it cannot move, by the agent of its host
+  std::optional<std::string> unmovable;  ///< why it cannot move, as its host's agent reports
   bool listed = false;                   ///< an agent has listed it, so `unmovable` is known
-  /// What a person or a tool does with it now. nemuri does not move it until this ends.
+  /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
   std::optional<ReasonCode> in_hands;
   std::optional<ports::VmNeeds> needs;  ///< what its definition needs from a host
-  bool migrated_away = false;           ///< somebody else moved it, by its host's last news
+  bool migrated_away = false;           ///< libvirt last reported that it migrated away
   std::int64_t unnamed = 0;             ///< number of samples in a row without this VM
-  Mcores usual;                         ///< what it usually needed when its last move began
+  Mcores usual;                         ///< its usual CPU load, when its last migration began
   Place place;                          ///< derived
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -214,7 +216,7 @@ struct Pool {
   Pool() = default;
   Pool(Pool&&) = default;
   Pool& operator=(Pool&&) = default;
-  Pool(const Pool&) = delete;  // indexes point into it
+  Pool(const Pool&) = delete;  // the indexes point into the pool
   Pool& operator=(const Pool&) = delete;
   ~Pool() = default;
 
@@ -222,7 +224,7 @@ struct Pool {
   std::map<HostId, Host> hosts;
   std::map<VmId, Vm> vms;
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
-  std::map<MigrationId, Migration> migrations;  ///< not ended; use add() and end()
+  std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
   RuleGroups rules;  ///< see use() and regroup()
@@ -257,11 +259,12 @@ struct Pool {
   Kib memory_of(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.
   Kib least_memory(Kib maximum) const;
-  /// The sum for all VMs that run or start on the host. At least what the host uses now.
+  /// The memory of all VMs that run or start on the host. With overcommit, it is at least what the
+  /// host uses now.
   Kib memory_of(const Host& host) const;
   /// True if the host's VMs use more memory than expected, so the host may soon have to swap.
   bool short_of_memory(const Host& host) const;
-  /// What a host must have for the VM.
+  /// The CPU and memory that the VM needs on a host.
   Load need_of(const VmId& id) const;
   /// The migration mode for this VM.
   ports::MigrationMode mode_of(const VmId& id) const;
@@ -313,7 +316,7 @@ struct Pool {
 
   std::array<std::set<VmId>, names(VmState{}).size()> by_state_;
   std::set<VmId> flapping_;
-  std::set<std::pair<reactor::Instant, VmId>> asking_;  ///< when the VM asks again
+  std::set<std::pair<reactor::Instant, VmId>> asking_;  ///< sorted by when each VM asks again
   std::vector<const Host*> in_order_;
 };
 

@@ -6,7 +6,8 @@ namespace actors {
 
 namespace {
 
-// A host can invent any number of labels, and each plan reads all rules.
+// These limits are needed because a host can report any number of labels, and each plan reads all
+// rules.
 constexpr std::ptrdiff_t kMostRules = 256;
 constexpr std::size_t kMostOfOneVm = 4, kLongestLabel = 80;
 constexpr const char* kLetters =

@@ -8,17 +8,18 @@
 
 namespace actors {
 
-/// Labels about one VM alone. They need no list of other VMs.
+/// Labels that affect only the VM that has them, so they need no group.
 inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
 
-/// The rule of an `apart=`, `together=` or `hosts=` label. None: another or a malformed label.
+/// Returns the rule of an `apart=`, `together=` or `hosts=` label. None: the label is of another
+/// kind, or malformed.
 std::optional<VmRule> rule_of(const std::string& label);
 
 class RuleGroups {
  public:
   struct Group {
     VmRule rule;
-    bool from_label = false;  ///< then the group ends with its last VM
+    bool from_label = false;  ///< true: the group is removed when its last VM leaves
     std::vector<VmId> vms{};  ///< sorted
 
     bool has(const VmId& vm) const;

@@ -14,13 +14,13 @@ using ports::DomainState;
 
 namespace {
 
-/// The host's agent had the VM in its last report.
+/// True if the last report of the host's agent lists the VM.
 bool lists(const Host& host, const VmId& vm) {
   return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
-// For a host whose libvirt does not answer. A host that a person has woken counts as asleep until
-// then, but its agent already lists its VMs.
+// True if the VM may run on a host whose libvirt does not answer. A host that a person has woken
+// counts as asleep until libvirt answers, but its agent already lists its VMs.
 bool may_run_unseen(const Host& host, const VmId& vm) {
   using enum HostState;
   const HostState state = host.actor.state();
@@ -29,8 +29,9 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
   return state == faulty && host.record.is_shut_off(vm);
 }
 
-// On another host, `in_file` may also mean that somebody removed the memory, as nemuri advised. And
-// nobody can remove it from a host that is broken.
+// True if saved memory on `host` forbids the start. On other hosts, `in_file` does not: somebody
+// may have removed the memory, as nemuri advised. `outdated` does not on an unreachable host in
+// maintenance, because nobody can remove the memory there.
 bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there) {
   using enum SavedMemory;
   if (starts_there) return saved != old_file;
@@ -48,7 +49,8 @@ const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
   return nullptr;
 }
 
-// Names both reasons if there are two, because `virsh start` would load the saved memory.
+// If saved memory also forbids the start, the text names both reasons. Otherwise its advice to type
+// `virsh start` would load that memory.
 std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
   std::string why;

@@ -8,8 +8,8 @@ namespace actors {
 /// The hosts that define a VM that is shut off.
 struct Defined {
   const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
-  const Host* perhaps = nullptr;  ///< it may have run last there instead
-  bool named = false;             ///< its name is enough for `nemuri start`
+  const Host* perhaps = nullptr;  ///< another host where the VM may have run last
+  bool named = false;             ///< `nemuri start` can identify the VM by its name
 };
 
 /// All VMs that a host defines, and that run nowhere.
@@ -24,9 +24,10 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
 /// A host that does not answer, and had a VM with this name at its agent's last report.
 std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);
-/// For people: the VM cannot be started because of this host.
+/// Returns the message that the VM cannot be started, because it may run on the host `on`.
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
-/// For people: this host cannot start the VM because of saved memory on some host. Empty: it can.
+/// Returns a message if saved memory on some host forbids starting the VM on `starts`. Empty: no
+/// saved memory forbids it.
 std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm);
 /// True if we do not know yet whether the VM is on this host, but will soon know.
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);

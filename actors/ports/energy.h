@@ -10,8 +10,8 @@
 namespace actors {
 
 enum class Cause {
-  vms,         ///< running VMs: what a host draws above its idle power, by their CPU
-  idle,        ///< awake hosts: their idle power, and what they use themselves
+  vms,         ///< running VMs: their share of the power above idle, split by CPU use
+  idle,        ///< awake hosts: idle power, and the CPU use outside of VMs
   sleep,       ///< hosts in S3 or off
   transition,  ///< hosts that fall asleep or wake
   migration,   ///< what migrations draw at both ends
@@ -25,7 +25,7 @@ inline constexpr std::size_t kCauses = names(Cause{}).size();
 
 namespace ports {
 
-/// Energy in joules, and what it would have been under the same load.
+/// The energy used, in joules, and two estimates for the same load to compare it with.
 struct Joules {
   std::array<std::int64_t, kCauses> used{};  ///< by Cause
   std::int64_t all_awake = 0;                ///< if no host ever slept
@@ -33,7 +33,7 @@ struct Joules {
   std::int64_t covered_ms = 0;  ///< the time for which the energy is known
   std::int64_t metered_ms = 0;  ///< the part that a meter measured; the rest is estimated
   std::int64_t busy_ms = 0;     ///< CPU use, as time with all cores of the host busy
-  std::int64_t waited_ms = 0;   ///< time that its VMs waited for CPU, summed over their vCPUs
+  std::int64_t waited_ms = 0;   ///< time that VMs waited for CPU, summed over their vCPUs
 
   std::int64_t total() const {
     std::int64_t sum = 0;
@@ -58,9 +58,9 @@ struct Joules {
   }
 };
 
-/// One host in one minute, or one VM in one hour.
+/// The energy of one host in one minute, or of one VM in one hour.
 struct EnergyEntry {
-  reactor::Duration at{};  ///< its beginning, since 1970
+  reactor::Duration at{};  ///< start of the minute or hour, since 1970
   std::string name;
   Joules joules;
 };

@@ -1,7 +1,7 @@
 // Data from outside: samples, hellos and replies of agents, events and states of domains.
 //
-// Drivers and models make these structs. The director takes them as inputs of a turn, and the
-// journal records them (fields). Source: design.md §5, §7; libvirt.md on domain events.
+// Drivers and simulations make these structs. The director takes them as inputs of a turn, and the
+// journal records them with fields(). Source: design.md §5, §7; libvirt.md on domain events.
 #pragma once
 
 #include <optional>
@@ -33,7 +33,7 @@ struct HostSample {
   HostId host;
   BootId boot;
   std::int64_t seq = 0;       ///< counts from 1 at the agent's start
-  std::int64_t revision = 0;  ///< inventory revision in the host's hash; grows at each hello
+  std::int64_t revision = 0;  ///< HostHello::revision of the agent's latest hello
   reactor::Duration t{};      ///< BOOTTIME of `boot` at the sample's end
   reactor::Duration wall{};   ///< since 1970; for people only
   reactor::Duration dt{};     ///< duration of the sample, 1 s
@@ -70,17 +70,17 @@ inline std::string in_uri(const std::string& address) {
   return address.find(':') == address.npos ? address : '[' + address + ']';
 }
 
-/// An agent repeats its hello after this number of samples, because an agent that was started with
-/// the wrong name may have replaced it.
+/// An agent repeats its hello after this number of samples, because another agent that was started
+/// with the wrong host name may have overwritten the hello.
 inline constexpr std::int64_t kHelloEvery = 30;
 
-/// The hash `host:H`. An agent writes it at its start, after each resume, and whenever the
-/// inventory changes.
+/// What an agent reports about its host, in the Redis hash `host:H`. The agent writes it at its
+/// start, after each resume, whenever its list of VMs changes, and every kHelloEvery samples.
 struct HostHello {
   HostId host;
   BootId boot;
   AgentState state = AgentState::up;
-  std::int64_t revision = 0;  ///< BOOTTIME in ms when it was written: grows within a boot
+  std::int64_t revision = 0;  ///< BOOTTIME in ms; grows with each new hello, not with a repeat
   reactor::Duration hello{};  ///< BOOTTIME of the last start or resume
   Mcores capacity;
   std::optional<std::int64_t> cores;  ///< online cores; none: the agent does not report them
@@ -104,7 +104,7 @@ struct HostHello {
   }
 };
 
-/// True if the libvirt with this UUID is surely not the one on the agent's host.
+/// True if `machine` (a host UUID from libvirt) is surely not the host that sent this hello.
 inline bool is_other_machine(const HostHello& hello, const std::string& machine) {
   const std::string own = hello.facts ? hello.facts->machine.value_or("") : "";
   return !own.empty() && !machine.empty() && own != machine;
@@ -214,18 +214,18 @@ constexpr auto names(DomainState) {
                     "paused"sv,           "shutting_down"sv,    "shut_off"sv};
 }
 
-/// The complete VM is here, running or paused.
+/// True if the complete VM is on this host, running or paused.
 constexpr bool runs_here(DomainState state) {
   using enum DomainState;
   return state == running || state == running_canceled || state == running_migrated ||
          state == paused;
 }
-/// The VM uses CPU here.
+/// True if the VM uses CPU on this host.
 constexpr bool executes(DomainState state) {
   return state == DomainState::running_postcopy ||
          (runs_here(state) && state != DomainState::paused);
 }
-/// A state that only a migration causes.
+/// True if the domain is one end of an unfinished migration. For an exception, see is_restored().
 constexpr bool is_part(DomainState state) {
   using enum DomainState;
   return state == paused_migrating || state == paused_postcopy || state == paused_postcopy_failed ||
@@ -247,7 +247,7 @@ constexpr bool is_meant(Ending how) {
   return how != Ending::unknown && how != Ending::migrated;
 }
 
-/// For people.
+/// Describes the ending in words, for messages.
 constexpr std::string_view words_of(Ending ending) {
   switch (ending) {
     case Ending::shut_down: return "shut down"sv;
@@ -280,7 +280,7 @@ struct DomainLook {
   /// None: not known.
   std::optional<bool> has_memory{};
   Job job = Job::none;
-  std::string name{};  ///< empty or 0 if absent, like the fields below
+  std::string name{};  ///< this field and those below are empty or 0 if the domain is absent
   std::int32_t vcpus = 0;
   Kib max_memory{};
   template <class Archive, class Self>
@@ -291,8 +291,8 @@ struct DomainLook {
   }
 };
 
-/// libvirtd forgets how a VM ended when it restarts. If it has saved memory of the VM, somebody may
-/// have saved it. This is no proof that the memory is fresh.
+/// Guesses `saved` if the ending is unknown and libvirt has saved memory of the VM. libvirtd
+/// forgets the ending when it restarts. The guess is no proof that the memory is up to date.
 inline Ending likely_ending(const DomainLook& look) {
   return look.ending == Ending::unknown && look.has_memory == true ? Ending::saved : look.ending;
 }
@@ -303,7 +303,7 @@ constexpr bool is_restored(const DomainLook& look) {
   return look.state == DomainState::paused_migrating && look.job == Job::none;
 }
 
-/// All domains of one host, in one consistent look.
+/// A consistent list of all domains of one host.
 struct HostLook {
   std::string machine;  ///< the UUID by which libvirt tells hosts apart; empty: it has none
   std::vector<DomainLook> domains;

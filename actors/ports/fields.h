@@ -4,8 +4,8 @@
 //   template <class Archive, class Self>
 //   static void fields(Archive& archive, Self& self) { archive("host", self.host)("cpu", self.cpu);
 //   }
-// and an enum its enumerators: `constexpr auto names(Power) { return std::array{"on"sv, ...}; }`.
-// What makes JSON of it, and reads it, is in actors/ports/json_text.h and json.h.
+// An enum names its values: `constexpr auto names(Power) { return std::array{"on"sv, ...}; }`.
+// json_text.h writes such structs and enums as JSON, and json.h reads them.
 #pragma once
 
 #include <array>

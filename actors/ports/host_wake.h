@@ -21,9 +21,9 @@ class HostWake {
  public:
   virtual ~HostWake() = default;
 
-  /// Asks a host to wake. `way` is an index into its list of ways; if it is too large, the last way
-  /// is used. This is harmless if the host is awake. Success means that the request was sent, not
-  /// that the host is awake: WOL has no reply. Errors: refused, unreachable, outcome_unknown.
+  /// Asks a host to wake; harmless if it is awake. `way` is an index into the host's `wake` list.
+  /// A too large index selects the last way. Success means that the request was sent, not that the
+  /// host is awake: WOL has no reply. Errors: refused, unreachable, outcome_unknown.
   virtual void wake(const HostId& host, int way, Done<reactor::Unit> done) = 0;
 
   /// Reads the power state. Only the agent's hello proves that a host is awake; `on` does not.

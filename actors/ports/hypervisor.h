@@ -1,4 +1,4 @@
-// Access to libvirt on the pool's hosts: connections (links), looks at domains, and migrations.
+// Access to libvirt on the pool's hosts: connections (links), domain states, and migrations.
 //
 // A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call,
 // and within the call's time limit. The listener gets the events of domains. Never trust a
@@ -16,7 +16,7 @@ enum class MigrationMode {
   /// Switches to postcopy at once. Until the switch it copies slowly, so that it never ends as a
   /// precopy. After a precopy, libvirt may let the VM run on both hosts (docs/libvirt.md).
   postcopy,
-  postcopy_after_precopy,  ///< switched after one pass
+  postcopy_after_precopy,  ///< switches to postcopy after one pass over the memory
   precopy,                 ///< the VM moves when little memory is left to copy, perhaps never
   precopy_then_postcopy    ///< as precopy, but switches to postcopy at its time limit
 };
@@ -47,7 +47,7 @@ struct MigrateCall {
 enum class DomainAct {
   suspend,         ///< pauses the domain; nothing is lost
   start,           ///< starts it as it is defined there
-  destroy,         ///< ends what a migration left of a VM; refused if the complete VM is there
+  destroy,         ///< destroys an incomplete copy of a VM; refused for a complete VM
   abort,           ///< stops a migration that has not switched; on the source
   switch_over,     ///< switches a running migration to postcopy, if migrate() does not do that
   pause_postcopy,  ///< stops the source's side of a broken postcopy, so that it can be resumed
@@ -71,7 +71,7 @@ enum class Definition {
 class HypervisorListener {
  public:
   virtual ~HypervisorListener() = default;
-  /// libvirt of this host is connected. `look` lists its domains, and replaces all earlier events.
+  /// The host's libvirt is now connected. `look` lists its domains and replaces all earlier events.
   virtual void linked(const HostId& host, HostLook look) = 0;
   /// The connection was lost. The driver tries again by itself until close().
   virtual void unlinked(const HostId& host, std::string why) = 0;
@@ -100,11 +100,11 @@ class Hypervisor {
   /// nothing. Errors: unreachable.
   virtual void survey(const SurveyCall& call, Done<Survey> done) = 0;
 
-  /// Moves a VM, peer-to-peer; answers when the call has ended, which may take for ever: no time
-  /// limit. Errors: busy (nothing was begun: too many calls run, or somebody else works on the VM),
+  /// Migrates a VM, peer-to-peer. `done` runs when libvirt's call returns; there is no time limit.
+  /// Errors: busy (nothing was begun: too many calls run, or somebody else works on the VM),
   /// refused (libvirt said no before anything moved), unreachable, vanished (the target has no copy
-  /// of the VM any more), outcome_unknown (all other errors). After the last two, look at both
-  /// ends.
+  /// of the VM any more), outcome_unknown (all other errors). After the last two, check the domain
+  /// on both hosts.
   virtual void migrate(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
   /// Resumes a postcopy over a new connection, after both hosts have reported the failure. The

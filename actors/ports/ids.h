@@ -20,7 +20,7 @@ using HostId = Id<struct HostTag>;            ///< host name as in conf.yaml
 using BootId = Id<struct BootTag>;            ///< the kernel's boot_id
 using OrderId = Id<struct OrderTag>;          ///< entry id in the host's orders stream
 using MeteredId = Id<struct MeteredTag>;      ///< name of the metered host or switch
-using MigrationId = Id<struct MigrationTag>;  ///< "m17": the 17th of this controller's run
+using MigrationId = Id<struct MigrationTag>;  ///< "m17": migration 17 of this controller's run
 using StreamId = Id<struct StreamTag>;        ///< entry id of a Redis stream, "1700000000000-0"
 using CpuId = Id<struct CpuTag>;              ///< hash of a guest's CPU model
 
@@ -31,7 +31,7 @@ class VmId {
   constexpr VmId() = default;  ///< the nil UUID, which no domain has
   constexpr VmId(std::uint64_t high, std::uint64_t low) : high_(high), low_(low) {}
 
-  /// None: not 36 characters of 8-4-4-4-12 hexadecimal digits, lower case, as libvirt prints it.
+  /// Returns none unless `text` is a UUID as libvirt prints it: 8-4-4-4-12 lower-case hex digits.
   static std::optional<VmId> parse(std::string_view text);
   std::string text() const;
   constexpr std::uint64_t low() const { return low_; }

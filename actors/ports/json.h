@@ -13,8 +13,8 @@
 
 namespace actors {
 
-/// For text that is no JSON, the result `is_discarded()`. Use this instead of Json::parse(), which
-/// takes seconds to compile in each file.
+/// Parses JSON. If the text is invalid, `is_discarded()` of the result is true. Use this instead of
+/// Json::parse(), which takes seconds to compile in each file.
 Json parse_json(std::string_view text);
 
 /// Returns the value as a JSON tree, for callers that read or change it.

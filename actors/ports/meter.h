@@ -1,5 +1,5 @@
-// Watt meters on hosts and network switches, as seen from outside (BMC, PDU, plug): a sleeping host
-// is measured too (paper §III-B.2: one reading a second, ±2 %).
+// Watt meters for hosts and network switches. They measure from outside (BMC, PDU, plug), so they
+// also measure a sleeping host (paper §III-B.2: one reading a second, ±2 %).
 //
 // Readings arrive on the loop, never from inside watch(). Readings of one target arrive in time
 // order. A meter may stop sending without any error.

@@ -14,8 +14,8 @@ using namespace std::string_view_literals;
 enum class OrderKind {
   suspend,
   cancel,
-  ack,
-  identify,
+  ack,          ///< the controller has received the reply `going_down`
+  identify,     ///< write a new hello
   end_incoming  ///< close the connection of a VM that waits for a source that is gone
 };
 constexpr auto names(OrderKind) {
@@ -27,13 +27,13 @@ struct Order {
   BootId boot;                ///< an agent refuses an order meant for another boot of its host,
   std::int64_t epoch = 0;     ///< or an order of an earlier controller,
   reactor::Duration ttl{};    ///< or an order older than this, by Redis's clock (its entry id)
-  std::optional<OrderId> of;  ///< cancel, ack: the suspend that is meant
+  std::optional<OrderId> of;  ///< cancel, ack: the suspend order that they refer to
   /// suspend: the host's own clock wakes it after this time, even if the controller and the network
   /// are gone
   std::optional<reactor::Duration> wake_after{};
   /// suspend: refuse it if somebody typed in a terminal of the host within this time
   std::optional<reactor::Duration> after_hand{};
-  std::optional<VmId> vm{};  ///< end_incoming: whose connection
+  std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
     archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);

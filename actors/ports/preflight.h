@@ -59,16 +59,15 @@ struct GuestCpu {
   }
 };
 
-/// From a domain's definition.
+/// What a VM needs from a host, according to its domain XML.
 struct VmNeeds {
   VmId vm;
   std::string name;
   Kib memory;  ///< maximum
   std::string virt, arch, machine;
-  std::optional<CpuId> cpu;     ///< none: whatever QEMU has by default
-  std::vector<Kib> page_sizes;  ///< huge pages; 0: the host's usual size
-  std::vector<std::string>
-      files;  ///< disk files that only this VM writes; they must be on shared storage
+  std::optional<CpuId> cpu;        ///< none: QEMU's default, or the model is not known
+  std::vector<Kib> page_sizes;     ///< huge pages; 0: the host's usual size
+  std::vector<std::string> files;  ///< the VM's writable disk files; they must be on shared storage
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   template <class Archive, class Self>
@@ -104,7 +103,7 @@ struct FreePages {
 struct DefinedDomain {
   VmId vm;
   std::string name;
-  bool persistent = true;  ///< false: only the remains of a start that never ended
+  bool persistent = true;  ///< false: not defined; left over from a start that never finished
   bool saved = false;      ///< the next start there loads the memory of an earlier run
   friend bool operator==(const DefinedDomain&, const DefinedDomain&) = default;
   template <class Archive, class Self>
@@ -117,11 +116,11 @@ struct DefinedDomain {
 /// What libvirt reports about a host. Version 9.0.0 is 9'000'000.
 struct HostOffers {
   std::int64_t libvirt_version = 0, qemu_version = 0;
-  std::string uuid;  ///< by which libvirt tells hosts apart
+  std::string uuid;  ///< libvirt's UUID of the host
   Kib memory, free;  ///< total and unused RAM; caches do not count as free
   std::vector<GuestKind> guests;
   std::vector<FreePages> huge_pages;   ///< by size
-  std::vector<DefinedDomain> defined;  ///< only defined there, not running
+  std::vector<DefinedDomain> defined;  ///< domains on the host that do not run
   friend bool operator==(const HostOffers&, const HostOffers&) = default;
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {
@@ -131,7 +130,7 @@ struct HostOffers {
   }
 };
 
-/// Whether a host can run a VM's CPU model, by its libvirt.
+/// Whether a host can run a VM's CPU model, according to the host's libvirt.
 enum class CpuFit { identical, superset, incompatible, unknown };
 constexpr auto names(CpuFit) {
   return std::array{"identical"sv, "superset"sv, "incompatible"sv, "unknown"sv};

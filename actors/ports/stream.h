@@ -21,8 +21,8 @@ using JournalFields = std::vector<std::pair<std::string, std::string>>;
 /// (drivers/redis/server.cpp).
 inline constexpr std::size_t kLongestEntry = 48 << 20;
 
-/// Samples of one host in stream order; `first` and `last` name the range of its stream `stats:H`
-/// that they were read from.
+/// Samples of one host, in order. They come from the entries `first` to `last` of its stream
+/// `stats:H`.
 struct StatsBatch {
   HostId host;
   StreamId first, last;
@@ -43,7 +43,7 @@ constexpr bool is_over(KeptStage stage) {
   return stage != KeptStage::moving;
 }
 
-/// A migration, as the next controller needs to know it if this one is killed.
+/// What the next controller must know about a migration if this controller is killed.
 struct KeptMove {
   VmId vm;
   std::string name;  ///< for people
@@ -51,9 +51,9 @@ struct KeptMove {
   Kib max_memory;
   HostId source, target;
   KeptStage stage = KeptStage::moving;
-  std::optional<std::string> target_boot{};  ///< when the VM left; none: not known
+  std::optional<std::string> target_boot{};  ///< boot id when the migration began; none: unknown
   std::optional<std::int64_t> source_run{};  ///< as in DomainLook; none or 0: not known
-  /// True if this domain on the source is surely a later one than the one that left.
+  /// True if `run` (a domain ID on the source) is surely newer than the domain that migrated.
   bool is_later(std::int64_t run) const {
     return run != 0 && source_run.value_or(0) != 0 && run != source_run;
   }
@@ -89,10 +89,10 @@ class Stream {
   /// is in Redis.
   virtual void keep_definition(const KeptMove& move, const std::string& xml,
                                Done<reactor::Unit> done) = 0;
-  /// Updates a saved migration. Errors also: refused (nothing is saved).
+  /// Updates a saved migration. Errors also: refused (no migration of this VM is saved).
   virtual void mark_definition(const KeptMove& move, Done<reactor::Unit> done) = 0;
   virtual void drop_definition(const VmId& vm) = 0;
-  /// Errors also: refused (none is kept).
+  /// Reads the saved XML. Errors also: refused (none is saved).
   virtual void read_definition(const VmId& vm, Done<std::string> done) = 0;
   /// Reads all saved migrations, sorted by VM. Skips entries of other versions that cannot be
   /// parsed.
@@ -104,7 +104,7 @@ class Stream {
   /// Errors also: refused (none is kept).
   virtual void read_record(const HostId& host, Done<std::string> done) = 0;
 
-  /// The hash host:H. Errors also: malformed, refused (the host has never said hello).
+  /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis).
   virtual void read_hello(const HostId& host, Done<HostHello> done) = 0;
 };
 

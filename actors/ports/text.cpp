@@ -20,7 +20,7 @@ unsigned code_of(std::string_view sequence) {
   return (first & 0x0FU) << 12U | second << 6U | (byte_of(sequence, 2) & 0x3FU);
 }
 
-// C1 controls; marks of direction; separators of lines; a mark that has no width.
+// True for C1 controls, direction marks, line separators and zero-width characters.
 bool is_mark(unsigned code) {
   return (code >= 0x80 && code < 0xA0) || code == 0x061C || (code >= 0x200B && code <= 0x200F) ||
          (code >= 0x2028 && code <= 0x202E) || (code >= 0x2060 && code <= 0x206F) || code == 0xFEFF;
@@ -103,7 +103,8 @@ std::string vm_word(std::string_view name, const VmId& vm) {
   return shell_word(name) == name && !name.starts_with('-') ? std::string{name} : vm.text();
 }
 
-// Outside of strings, each key has one colon. A backslash is valid only in strings.
+// Counts keys by the colons outside of strings. A backslash always skips the next character,
+// because valid JSON has backslashes only in strings.
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;
   std::array<std::size_t, kDeepest + 1> keys{};
