@@ -1,4 +1,4 @@
-// The part of the loop's time that a server may spend on its clients: 10 %, and at most 100 ms
+// Limits the time that a server spends on its clients: 10 % of the loop's time, and about 100 ms
 // without a pause.
 #pragma once
 

@@ -9,7 +9,7 @@ namespace reactor {
 
 class Fd {
  public:
-  /// Negative: none.
+  /// A negative `fd` means that there is no file.
   explicit Fd(int fd = -1) : fd_(fd) {}
   ~Fd() {
     if (fd_ >= 0) close(fd_);

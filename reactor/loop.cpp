@@ -53,7 +53,7 @@ void Loop::post(Work work) {
   uv_async_send(&wake_);
 }
 
-// Swapped out first: what this work posts belongs to a later turn.
+// Takes the whole list first, so that work posted in the meantime runs in a later turn.
 void Loop::run_posted() {
   std::vector<Work> batch;
   {
@@ -80,7 +80,7 @@ void Loop::arm() {
       0);
 }
 
-// Taken out first: what this work sets, even to no delay, belongs to a later turn.
+// Collects all due work first, so that new alarms run in a later turn, even those without delay.
 void Loop::run_due() {
   std::vector<Work> due;
   while (auto work = alarms_.take_due(now()))
@@ -119,7 +119,7 @@ void Loop::run() {
 
 void Loop::stop() {
   ending_ = true;
-  uv_async_send(&wake_);  // so that a turn comes
+  uv_async_send(&wake_);  // wakes the loop, so that end_turn() runs
 }
 
 void Loop::end_turn() {

@@ -41,7 +41,7 @@ void Pool::serve() {
     ++at_work_;
     lock.unlock();
     Work finish = call();
-    call = nullptr;  // what it held is let go of outside the lock, too
+    call = nullptr;  // destroys the call's captures outside the lock
     lock.lock();
     --at_work_;
     loop_.post(std::move(finish));

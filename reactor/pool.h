@@ -25,7 +25,8 @@ class Pool {
   Pool(const Pool&) = delete;
   Pool& operator=(const Pool&) = delete;
 
-  /// Runs `call` on a thread, then `done(result)` on the loop. False: full, and nothing will run.
+  /// Runs `call` on a thread, then `done(result)` on the loop. Returns false if the pool is
+  /// full; then neither runs.
   template <class Blocking, class Done>
   [[nodiscard]] bool submit(Blocking call, Done done) {
     return enqueue([call = std::move(call), done = std::move(done)]() mutable -> Work {

@@ -22,7 +22,7 @@ constexpr std::int64_t kLn2 = 45'426;  // ln 2, times 2^16
 // gives one bit of the fraction.
 std::int64_t minus_log2(std::uint64_t bits) {
   const int zeros = std::countl_zero(bits);
-  std::uint64_t x = (bits << static_cast<unsigned>(zeros)) >> 32U;  // 1 is 2^31, below 2
+  std::uint64_t x = (bits << static_cast<unsigned>(zeros)) >> 32U;  // in [1, 2), times 2^31
   std::int64_t fraction = 0;
   for (unsigned i = 0; i < kFraction; ++i) {
     x = (x * x) >> 31U;

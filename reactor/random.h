@@ -1,8 +1,8 @@
 // Random numbers from a seed. They are the same with every compiler and on every machine, which the
 // distributions of std do not promise. Integers only.
 //
-// Use a branch() for each purpose. If one of them then draws more numbers, the others still get the
-// same ones. Generator: xoshiro256**, seeded by splitmix64 (Blackman, Vigna,
+// Use one branch() for each purpose. Then drawing more numbers from one branch does not change the
+// others. Generator: xoshiro256**, seeded by splitmix64 (Blackman, Vigna,
 // "Scrambled linear pseudorandom number generators", 2018).
 #pragma once
 

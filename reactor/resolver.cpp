@@ -7,7 +7,7 @@ namespace reactor {
 
 struct Resolver::Request {
   uv_getaddrinfo_t handle{};
-  Resolver* owner = nullptr;  ///< nullptr once it has gone
+  Resolver* owner = nullptr;  ///< nullptr after the Resolver was destroyed
   std::string name;
   Done done;
 };

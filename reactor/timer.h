@@ -8,7 +8,7 @@ namespace reactor {
 class Timer {
  public:
   Timer(Loop& loop, Work work);
-  /// Cancels: `work` does not run any more. May be called from inside `work`.
+  /// Cancels the timer. `work` may destroy its own Timer.
   ~Timer();
   Timer(const Timer&) = delete;
   Timer& operator=(const Timer&) = delete;
@@ -19,7 +19,7 @@ class Timer {
 
  private:
   struct Held;
-  Held* held_;  ///< lives until libuv has closed its handle, after the Timer
+  Held* held_;  ///< outlives the Timer, until libuv has closed the handle
 };
 
 }  // namespace reactor

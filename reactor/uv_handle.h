@@ -1,7 +1,7 @@
-// A libuv handle that is closed when its owner lets go of it.
+// A libuv handle that is closed when its owner is destroyed or reset.
 //
 // libuv still writes to a handle until its close callback has run. The memory is freed only then.
-// Callbacks that libuv makes before that find `data` null.
+// In callbacks that run in the meantime, the handle's `data` is null.
 #pragma once
 
 #include <uv.h>
