@@ -24,7 +24,7 @@ using reactor::Duration;
 using reactor::Result;
 
 constexpr Duration kInventoryLimit{5'000}, kInventoryAgain{1'000};
-constexpr Duration kForeignSleep{1'000};  ///< without a sleep, the clocks never differ so much
+constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
 constexpr Duration kLookAtEnd{20};
 constexpr Duration kLookUntilAsleep{100};
 
@@ -241,8 +241,8 @@ void Agent::act(const Sleep& action) {
   look_until_asleep();
 }
 
-// Somebody can start a VM until the kernel stops all processes. Then the controller must wake this
-// host.
+// Keeps looking for domains, because somebody can start a VM until the kernel freezes all
+// processes. If one appears, the agent tells the controller, which must wake this host.
 void Agent::look_until_asleep() {
   libvirt_.residents(settings_.look_limit, [this](const auto& residents) {
     if (!keeper_.falls_asleep()) return;
@@ -281,7 +281,7 @@ void Agent::notice_foreign_sleep() {
   reply({{}, {}, ReplyKind::resumed, {}, {}, slept});
 }
 
-// ---- the end
+// ---- shutdown
 
 void Agent::end(std::function<void()> ended) {
   ending_ = true;

@@ -1,5 +1,5 @@
-// The agent runs on each host. It writes a sample a second and the host's hash into Redis, and
-// follows the controller's orders.
+// The agent runs on each host. It writes one sample each second and the host's hello (a Redis hash)
+// into Redis, and follows the controller's orders.
 //
 // It listens on no port. At its start and after each sleep, it first finds the end of the stream of
 // orders, then writes its hello, then replies and samples. So it never misses an order that the
@@ -68,7 +68,7 @@ class Agent {
   actors::ports::HostHello hello_;
   std::string machine_;
   bool orders_heard_ = false, ending_ = false;
-  std::optional<reactor::Duration> after_hand_;  ///< from the last order to sleep
+  std::optional<reactor::Duration> after_hand_;  ///< the last suspend order's after_hand
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 
   OrderGate gate_;

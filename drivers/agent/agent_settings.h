@@ -35,10 +35,10 @@ struct AgentSettings {
   std::string wake_device;  ///< network interface that must have Wake-on-LAN on; empty: no check
   std::string bus;          ///< D-Bus address of logind; empty: the system bus
   reactor::Duration interval{1'000};
-  reactor::Duration ack_limit{10'000};     ///< for the controller to acknowledge that we go down
-  reactor::Duration look_limit{5'000};     ///< for libvirt to list the domains
-  reactor::Duration carrier_limit{5'000};  ///< for the link of wake_device after a sleep
-  reactor::Duration exit_limit{1'000};     ///< to write the last data into Redis at the end
+  reactor::Duration ack_limit{10'000};     ///< time for the controller's ack of going_down
+  reactor::Duration look_limit{5'000};     ///< time for libvirt to list the domains
+  reactor::Duration carrier_limit{5'000};  ///< time for wake_device's link after a sleep
+  reactor::Duration exit_limit{1'000};     ///< time to write the last data before the exit
 
   std::string proc = "/proc";
   std::string sys = "/sys";

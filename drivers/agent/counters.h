@@ -1,4 +1,4 @@
-// The counters of a host and its domains at one moment. All of them only grow, except memory.
+// The counters of a host and its domains at one moment. CPU times are totals, not rates.
 #pragma once
 
 #include <cstdint>

@@ -20,7 +20,7 @@ std::string first_word(const std::string& path);
 /// as "max".
 std::optional<std::int64_t> read_number(const std::string& path);
 
-using Failure = std::optional<std::string>;  ///< for people; none: it went well
+using Failure = std::optional<std::string>;  ///< an error message; none: success
 
 /// Writes the text with one write(), because files of /sys need that.
 Failure write_file(const std::string& path, std::string_view text);

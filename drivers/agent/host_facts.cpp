@@ -31,7 +31,7 @@ namespace {
 
 using namespace std::string_view_literals;
 
-// Names of processes. Hosts that only use such storage have other processes.
+// Process names of storage and cluster servers. Hosts that are only storage clients run others.
 constexpr std::array kServices{"ceph-mds"sv,   "ceph-mon"sv,    "ceph-osd"sv,        "corosync"sv,
                                "glusterfsd"sv, "iscsi-scstd"sv, "linstor-satelli"sv, "tgtd"sv};
 
@@ -100,8 +100,8 @@ const void* bytes_of(const sockaddr* address) {
   return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
 }
 
-// Whether the address belongs to this host. None: no address is set, or it is a name. Other hosts
-// resolve names.
+// True if the IP address belongs to this host. None: the address is empty, or is a host name. We do
+// not check names, because other hosts may resolve them differently.
 std::optional<bool> is_here(const std::string& address) {
   in6_addr bytes{};
   const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
@@ -139,7 +139,7 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
     struct stat terminal {};
     const bool found = to_number(entry.path().filename().string()) &&  // skips ptmx
                        stat(entry.path().c_str(), &terminal) == 0;
-    // Not time(): it is coarse, and can be behind the time of a file.
+    // time() is too coarse here: it can be behind the time of a file.
     const auto ago = std::chrono::system_clock::now() -
                      std::chrono::system_clock::from_time_t(terminal.st_atime);
     if (found && ago >= reactor::Duration{} && ago < within)
@@ -148,8 +148,8 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
   return std::nullopt;
 }
 
-// Reads lines of the form `key = value` or `key = "value"`. Lists can have several lines, but we
-// need no list.
+// Reads lines of the form `key = value` or `key = "value"`. Does not parse lists, which can span
+// several lines: none of our keys is a list.
 void read_qemu_conf(std::string_view text, HostFacts& facts) {
   while (!text.empty()) {
     const std::string_view whole = next_line(text);

@@ -22,7 +22,7 @@ std::vector<std::string> other_duties(const AgentSettings& settings);
 /// this time.
 std::optional<std::string> person_at_work(const std::string& folder, reactor::Duration within);
 
-/// The facts for the hello. Reads only small files, but one for each process of the host.
+/// Reads the facts for the hello. The files are small, but it reads one for each process.
 actors::ports::HostFacts read_host_facts(const AgentSettings& settings);
 
 /// Takes the user and the ports from the text of a qemu.conf.

@@ -126,7 +126,7 @@ std::map<actors::VmId, ProcessCpu> ProcessReader::read(const DomainList& domains
 }
 
 // Tries the known PID first, because the pid file may be gone while libvirtd is down. If the start
-// time differs, another process now has this PID. If the pid file still names it, the file is old.
+// time differs, another process has reused the PID. A pid file that still has that PID is outdated.
 std::optional<ProcessReader::Process> ProcessReader::read_one(const std::string& name,
                                                               const Process* known) const {
   if (known != nullptr) {

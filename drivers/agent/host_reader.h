@@ -13,8 +13,8 @@
 
 namespace drivers::agent {
 
-/// With --cgroup, CPU and memory come from that cgroup. Fast enough for the loop. Errors: refused,
-/// with the name of the file.
+/// Reads the host's CPU time and memory use, from the cgroup if --cgroup is set. Fast enough to
+/// call on the loop. Errors: refused (the text names the unreadable file).
 reactor::Result<HostCounters> read_host(const AgentSettings& settings);
 
 struct HostSize {
@@ -50,7 +50,7 @@ class ProcessReader {
   std::map<actors::VmId, Process> known_;
 };
 
-// ---- the texts of files in /proc; pure
+// ---- parsers for files in /proc; pure
 
 /// /proc/stat: the busy time of all CPUs in microseconds. The time of guests is part of `user`.
 /// Stolen time and waiting for disks do not count.
@@ -61,7 +61,7 @@ struct Memory {
 };
 std::optional<Memory> memory_use(std::string_view meminfo);
 
-/// /proc/PID/stat.
+/// Parses /proc/PID/stat. None: the text is malformed, or the process is a zombie or dead.
 std::optional<ProcessCpu> process_cpu(std::string_view stat, std::int64_t ticks_per_second);
 
 // ---- cgroups

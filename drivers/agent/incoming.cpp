@@ -30,7 +30,7 @@ using Connections = std::vector<TcpConnection>;
 
 constexpr std::uint32_t kEstablished = 1U << 1;  // TCP_ESTABLISHED of the kernel's tcp_states.h
 constexpr std::size_t kBuffer = 32'768;          // the kernel sends at most this much at a time
-constexpr timeval kPatience{1, 0};               // the kernel answers at once, or never
+constexpr timeval kPatience{1, 0};               // timeout; the kernel normally answers at once
 
 struct Request {
   nlmsghdr header;
@@ -83,7 +83,8 @@ std::optional<T> content(const char* data, std::size_t size) {
   return out;
 }
 
-/// Finds the kernel's tcp_info in the attributes. An older kernel has a shorter one than ours.
+/// Returns the time since data last arrived, from the tcp_info attribute; 0 if it is missing. The
+/// tcp_info of an older kernel is shorter than ours.
 Duration quiet_for(const char* data, std::size_t size) {
   while (const auto attribute = content<rtattr>(data, size)) {
     const std::size_t length = attribute->rta_len;
@@ -112,8 +113,8 @@ int error_in(const char* data, std::size_t size) {
   return error ? -error->error : EBADMSG;
 }
 
-/// Adds the connections of one buffer to `out`. Returns none if more buffers follow. Otherwise 0 or
-/// the error.
+/// Adds the connections of one buffer to `out`. Returns none if more buffers follow, 0 at the end
+/// of the list, or an error number.
 std::optional<int> take(const std::vector<char>& buffer, Connections& out) {
   const char* data = buffer.data();
   std::size_t left = buffer.size();

@@ -61,8 +61,8 @@ reactor::Result<std::vector<TcpConnection>> quiet_incoming(
     const std::vector<TcpConnection>& connections, const std::set<std::uint64_t>& sockets,
     PortRange ports);
 
-/// Does all this for a VM. The caller has checked with libvirt that the VM waits for its source.
-/// Failure: why not all connections were closed.
+/// Closes the quiet incoming connections of a VM. The caller has checked with libvirt that the VM
+/// waits for its source. Failure: why not all connections were closed.
 Failure end_incoming(const AgentSettings& settings, const std::string& name, const actors::VmId& vm,
                      PortRange ports);
 

@@ -103,7 +103,7 @@ bool on_network_file_system(const std::string& path) {
       0x01021997,  // 9P
   };
   struct statfs found {};
-  // NFS with root_squash may keep root out of the folders of the disk.
+  // With root_squash, NFS may deny root access to the disk's folder. Then try the parent folders.
   for (std::filesystem::path place = path; statfs(place.c_str(), &found) != 0;
        place = place.parent_path())
     if (errno != EACCES || !place.has_relative_path()) return false;

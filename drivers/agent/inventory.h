@@ -1,5 +1,5 @@
-// What libvirt says about the host's VMs: their counters, and the inventory. The inventory has
-// their properties, and why a VM cannot migrate. The agent sends it with its hello.
+// Reads the counters and the inventory of the host's VMs from libvirt. The inventory lists each
+// VM's properties and, if it cannot migrate, the reason. The agent sends it with its hello.
 #pragma once
 
 #include <libvirt/libvirt.h>
@@ -24,14 +24,14 @@ reactor::Result<DomainList> read_counters(virConnectPtr connection);
 /// Returns true if a path is on shared storage.
 using IsShared = std::function<bool(const std::string& path)>;
 
-/// Reads an entry from a domain's XML. This checks only what this host can know. The controller
-/// checks whether another host can run the VM (actors/migration/preflight.h). None: the text is no
-/// domain XML with a name and a UUID.
+/// Builds a VM's inventory entry from its domain XML. Checks only what this host can know. The
+/// controller checks whether another host can run the VM (actors/migration/preflight.h). None: the
+/// text is not a domain XML with a name and a UUID.
 std::optional<actors::ports::InventoryVm> read_inventory(std::string_view xml,
                                                          const IsShared& is_shared);
 
-/// Checks the type of the file system: NFS, CIFS, Ceph, GFS2, OCFS2, GPFS, Lustre, 9P, FUSE
-/// (GlusterFS). Can block as long as the file system blocks.
+/// True if the path is on NFS, CIFS, Ceph, GFS2, OCFS2, GPFS, Lustre, 9P or FUSE (GlusterFS).
+/// Blocks while the file system hangs.
 bool on_network_file_system(const std::string& path);
 
 /// Decides when to read the inventory again.

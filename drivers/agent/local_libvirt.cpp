@@ -49,9 +49,9 @@ class Domains {
   int count_;
 };
 
-// On the target, an incoming precopy looks like a postcopy before it runs. Only the source shows
-// the difference, and the controller has checked the source. A domain that libvirt reports as
-// failed is included, because its QEMU may not have noticed the failure.
+// On the target, an incoming precopy looks like a postcopy that has not switched yet. Only the
+// source shows the difference, and the controller has checked the source. A postcopy that libvirt
+// reports as failed also counts, because its QEMU may not have noticed the failure.
 bool waits_for_source(virDomainPtr domain) {
   int state = 0, reason = 0;
   if (virDomainGetState(domain, &state, &reason, 0) < 0) return false;
@@ -73,7 +73,8 @@ std::string resident(virDomainPtr domain) {
   return name + " is paused here";
 }
 
-// Without a UUID in the firmware or in libvirtd.conf, libvirt makes a new one at each start.
+// Returns the host's UUID. If neither the firmware nor libvirtd.conf sets one, libvirt makes a new
+// one at each start.
 std::string read_machine(virConnectPtr connection) {
   const std::unique_ptr<char, void (*)(void*)> text{virConnectGetCapabilities(connection),
                                                     std::free};
@@ -86,7 +87,8 @@ std::optional<InventoryVm> read_definition(virDomainPtr domain, unsigned flags) 
   return xml ? read_inventory(xml.get(), on_network_file_system) : std::nullopt;
 }
 
-// A migration also moves the definition for the next start, and libvirt does not check that one.
+// Finds reasons against a migration that the live XML does not show. A migration also moves the
+// definition for the next start, and libvirt does not check that definition.
 std::optional<std::string> why_else_unmovable(virDomainPtr domain) {
   if (virDomainSnapshotNum(domain, 0) > 0) return std::string{actors::ports::kHasSnapshots};
   if (virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
@@ -196,8 +198,8 @@ Result<T> LocalLibvirt::answer(const Call<T>& call) {
   return failed(result.error().detail);
 }
 
-// Each call gets its own reference. So a call that hangs keeps its connection when another call
-// closes it.
+// Returns a new reference to the connection, and opens it if needed. So a call that hangs keeps its
+// connection when another call drops it.
 Result<LocalLibvirt::Connection> LocalLibvirt::connection() {
   const std::lock_guard lock{mutex_};
   if (!connection_) {

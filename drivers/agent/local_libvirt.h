@@ -50,12 +50,13 @@ class LocalLibvirt {
   /// are only defined.
   void inventory(reactor::Duration limit, Done<Inventory> done);
 
-  /// Why the host must not sleep: "vm1 runs here", "vm2 is arriving". Empty: no domain is active.
+  /// Returns one text for each active domain, such as "vm1 runs here". Each is a reason not to
+  /// sleep.
   void residents(reactor::Duration limit, Done<std::vector<std::string>> done);
 
-  /// The name of a domain that waits for data of an incoming migration. This needs no job lock, so
-  /// it also works while the domain's monitor hangs. Errors: also refused (the domain is not here,
-  /// or does not wait).
+  /// Returns the domain's name if it waits for data of an incoming migration. This needs no job
+  /// lock, so it also works while the domain's monitor hangs. Errors: also refused (the domain is
+  /// not here, or does not wait).
   void waiting(const actors::VmId& vm, reactor::Duration limit, Done<std::string> done);
 
  private:

@@ -106,7 +106,7 @@ void OrderReader::ask_time(Value entries) {
   });
 }
 
-// An order can call begin_anew(). Then the rest of the batch no longer counts.
+// The handler of an order may call begin_anew(). Then the rest of the batch is dropped.
 void OrderReader::deliver(const Value& entries, std::int64_t now_ms) {
   const int run = run_;
   for (const Value& entry : entries.items) {

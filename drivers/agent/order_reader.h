@@ -21,8 +21,8 @@ struct HeardOrder {
 };
 
 struct OrderEvents {
-  /// The end of the stream is known. No order that is given from now on will be missed. `epoch`
-  /// is the highest of the last orders, so that an agent does not forget it in a restart.
+  /// Called when the end of the stream is known; no later order will be missed. `epoch` is the
+  /// highest epoch of the last orders in the stream, so a restarted agent still knows it.
   std::function<void(std::int64_t epoch)> listening;
   std::function<void(HeardOrder)> order;
 };

@@ -65,8 +65,8 @@ void Outbox::send_next() {
   if (out_) send_(out_->words, [this](const auto& result) { answered(result); });
 }
 
-// After an error, nothing is sent before up() or the next put, which comes within a second. So
-// there is no busy loop if Redis refuses all writes (out of memory, read-only).
+// After an error, nothing is sent until up() or the next put, usually the next sample. So there is
+// no busy loop if Redis refuses all writes (out of memory, read-only).
 void Outbox::answered(const reactor::Result<redis::Value>& result) {
   Sent sent = std::move(*std::exchange(out_, std::nullopt));
   if (result.ok()) {

@@ -52,8 +52,8 @@ PowerActions PowerKeeper::begin(const SuspendAsked& event) {
   return {look()};
 }
 
-// If a controller does not know whether its order arrived, it gives the order again. Then it
-// expects only answers to the second order.
+// Replaces the current order with the new one. A controller repeats an order if it does not know
+// whether the order arrived, and then expects only answers to the second order.
 PowerActions PowerKeeper::take_over(Instant now, const SuspendAsked& event) {
   PowerActions actions{refuse(under_way_.order, RefusalKind::stale_order,
                               "order " + event.order.text + " took its place")};

@@ -1,4 +1,4 @@
-// How an agent answers orders. The simulated agents use this code, too. Pure. Source: design.md §5.
+// Decides how an agent answers orders. Simulated agents use it, too. Pure. Source: design.md §5.
 #pragma once
 
 #include <algorithm>
@@ -63,14 +63,14 @@ struct Looked {
   Presence presence = Presence::unknown;
   std::string detail;
 };
-struct CameLate {  ///< a domain is here, although the host falls asleep
+struct CameLate {  ///< a domain appeared while the host is falling asleep
   std::string domain;
 };
 struct SleepEnded {
   std::optional<std::string> failure;  ///< none: the host slept and is awake again
   reactor::Duration slept{};
 };
-struct TimePassed {};  ///< must come when deadline() is reached
+struct TimePassed {};  ///< send this when deadline() is reached
 struct Ending {};      ///< the agent was told to end
 using PowerEvent = std::variant<SuspendAsked, CancelAsked, AckHeard, Looked, CameLate, SleepEnded,
                                 TimePassed, Ending>;

@@ -40,7 +40,7 @@ int run_agent(const AgentSettings& settings) {
   process::report_ready(loop);
   loop.run();
   // A thread that waits for libvirt or for the host to sleep cannot be stopped, and the destructors
-  // would wait for it. All data is already written, so just exit.
+  // would wait for it. So exit without them; end() has written what it could.
   std::_Exit(0);
 }
 

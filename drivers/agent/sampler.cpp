@@ -101,7 +101,8 @@ void Sampler::forget() {
   known_.clear();
 }
 
-// Uses the CPU time of libvirt if both readings have it, otherwise that of the process.
+// Returns the VM's CPU time since the last reading. Uses libvirt's counter if both readings have
+// it, otherwise the counter of the process.
 std::optional<std::int64_t> Sampler::spent(const Known& was, const DomainCounters& now,
                                            const std::optional<ProcessCpu>& process) {
   if (!was.fresh || !was.counters.cpu_us || !now.cpu_us) return agent::spent(was.process, process);
@@ -191,7 +192,7 @@ void Sampling::read() {
   });
 }
 
-// With hundreds of VMs, each answer may be late. It still tells which VMs there are.
+// With hundreds of VMs, every answer may be late. A late answer still tells which VMs there are.
 void Sampling::take_late(const DomainList& domains) {
   domains_ = domains;
   sampler_.meet(domains_);

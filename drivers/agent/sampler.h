@@ -35,7 +35,7 @@ class Sampler {
   /// The caller sets host, boot and revision of the sample. None: there is no earlier reading.
   std::optional<actors::ports::HostSample> take(const Reading& reading);
 
-  /// libvirt has answered too late for its reading. The next samples have these VMs.
+  /// Takes a domain list that came too late for its reading. The next samples use these VMs.
   void meet(const DomainList& domains);
 
   /// Call this after a sleep. The next reading is then not compared with earlier ones. `seq`
@@ -80,7 +80,7 @@ class Sampling {
            SamplingEvents events);
 
   void start();  ///< the first sample comes after one interval
-  void stop();   ///< no event follows
+  void stop();   ///< no event is reported after this
 
  private:
   void schedule(reactor::Instant deadline);

@@ -17,9 +17,9 @@ namespace {
 
 using reactor::Duration;
 
-constexpr std::size_t kMostWaiting = 8;  ///< checks
+constexpr std::size_t kMostWaiting = 8;  ///< checks that wait for the thread
 constexpr Duration kCarrierAgain{50};
-constexpr Duration kShortestSleep{500};  ///< a shorter difference of the clocks is no sleep
+constexpr Duration kShortestSleep{500};  ///< a shorter sleep counts as failed
 
 constexpr const char* kWayOut = " (fix it, or set power.dead_man: 0s)";
 
@@ -27,7 +27,8 @@ std::string folder_of(const std::string& sys, const std::string& name) {
   return sys + "/class/net/" + name;
 }
 
-// None: the driver does not tell (like many virtual ones), or there is no such device.
+// Reads the device's Wake-on-LAN settings. None: the driver does not report them (many virtual
+// devices do not), or there is no such device.
 std::optional<ethtool_wolinfo> wake_on_lan(const std::string& name) {
   const int file = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
   if (file < 0) return std::nullopt;
@@ -185,7 +186,8 @@ Failure Sleeper::check_now(WakeAfter wake_after) {
   return failure ? failure : suspend(settings_, true);
 }
 
-// The proof decides. If the host slept, an error of logind or of the write does not matter.
+// Without a suspend command, SleepProof decides whether the host slept. If it slept, an error of
+// logind or of /sys/power/state is ignored.
 SleepOutcome Sleeper::sleep_now(WakeAfter wake_after) {
   const Duration began = clocks_.boottime();
   const SleepProof proof{settings_.sys, clocks_};

@@ -1,8 +1,8 @@
 // Puts this host to sleep and reports when it is awake again.
 //
-// Call check() before the agent says goodbye, to find problems early. It checks the way to sleep,
-// the network device that must wake the host, and the alarm of the host's clock. After a sleep,
-// this checks that the host really slept, if the way to sleep allows it.
+// Call check() before the agent announces the sleep, to find problems early. It checks the suspend
+// method, the network device that must wake the host, and the alarm of the host's clock. sleep()
+// verifies that the host really slept, unless a suspend command is used.
 //
 // All this blocks, so it runs on a thread. Nothing can stop that thread, and the destructor waits
 // for it.
@@ -22,9 +22,9 @@ namespace drivers::agent {
 /// or /sys/power/state.
 ///
 /// Blocks until the host is awake again, or did not fall asleep. The kernel can accept a suspend
-/// that then does not happen, so success is no proof of a sleep. With `only_check`, this only
-/// checks whether the host could sleep now. A command passes this check, because only running it
-/// would show whether it works.
+/// that then does not happen, so success is no proof of a sleep. With `only_check`, the host stays
+/// awake, but `deep` is still selected in mem_sleep. A command always passes the check, because
+/// only running it would show whether it works.
 Failure suspend(const AgentSettings& settings, bool only_check);
 
 struct SleepOutcome {

@@ -19,7 +19,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The selected word is in brackets: "s2idle [deep]".
+// True if the text has the word, also in brackets, which mark the selected one: "s2idle [deep]".
 bool has_word(std::string_view text, std::string_view word) {
   for (auto next = next_word(text); !next.empty(); next = next_word(text))
     if (next == word || next == "[" + std::string{word} + "]") return true;
@@ -64,8 +64,8 @@ int spawn(const std::vector<std::string>& argv, pid_t& pid) {
   return error;
 }
 
-// The limit counts the pauses instead of reading a clock: a sleep can last for days, and in the
-// lab, which freezes its hosts, the clocks continue during the sleep.
+// Runs the command, and kills it after 60 s of awake time. We count pauses instead of reading a
+// clock, because a sleep can last for days, and the lab's clocks continue while a host is frozen.
 Failure run_command(const std::vector<std::string>& argv) {
   constexpr auto kPause = 20ms;
   constexpr int kMostPauses = 60s / kPause;
@@ -146,7 +146,7 @@ Failure Logind::open(const std::string& address) {
   return std::nullopt;
 }
 
-// Absent: logind does not run, and D-Bus cannot start it.
+// Describes the last call's error. `absent` is set if logind does not run and cannot be started.
 LogindAnswer Logind::failure(const std::string& member) const {
   const std::string name = error_.name != nullptr ? error_.name : "no answer that could be read";
   const bool absent = name == SD_BUS_ERROR_SERVICE_UNKNOWN ||
@@ -168,8 +168,8 @@ int Logind::prepare(sd_bus_message* signal, void* host, sd_bus_error* /*error*/)
   return 0;
 }
 
-// A positive answer to Suspend only means that logind has begun. The limit counts waits of a second
-// instead of reading a clock, so a sleep of any length counts as one second at most.
+// Suspend returns as soon as logind has begun, so wait for its signal that the host is up again. We
+// count waits of one second instead of reading a clock, so a sleep counts as one second at most.
 Failure Logind::suspend() {
   sd_bus_match_signal(bus_, nullptr, kService, kPath, kManager, "PrepareForSleep", prepare, &host_);
   if (!call("Suspend", "b", 0)) return failure("Suspend").failure;
@@ -196,11 +196,11 @@ Failure blocked_by(sd_bus_message* inhibitors) {
   return std::nullopt;
 }
 
-// Asks logind whether this host may sleep, and with `suspend` puts it to sleep. So the hooks and
-// inhibitors of other programs work. `systemctl suspend` would not do: it does not wait for the
-// sleep, and with --check-inhibitors=yes it refuses while any other user is logged in. For root,
-// logind itself ignores `block` inhibitors of other programs (systemd issue 29818), so this checks
-// them first. `bus`: D-Bus address; empty: the system bus. Source: org.freedesktop.login1(5).
+// Asks logind whether this host may sleep, and with `suspend` puts it to sleep. With logind, the
+// hooks and inhibitors of other programs work. We do not use `systemctl suspend`: it does not wait
+// for the sleep, and with --check-inhibitors=yes it refuses while any other user is logged in. For
+// root, logind ignores `block` inhibitors of other programs (systemd issue 29818), so we check them
+// first. `bus`: D-Bus address; empty: the system bus. Source: org.freedesktop.login1(5).
 LogindAnswer ask_logind(const std::string& bus, bool suspend) {
   Logind logind;
   if (auto failure = logind.open(bus)) return {true, std::move(failure)};

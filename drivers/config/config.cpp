@@ -25,7 +25,7 @@ Faults whole_file(std::string message) {
   return {Fault{1, 1, "", std::move(message)}};
 }
 
-// yaml-cpp may never end with characters that are not text.
+// Finds control characters and invalid UTF-8, which can make yaml-cpp loop forever.
 std::optional<Fault> strange_character(std::string_view text) {
   std::istringstream lines{std::string{text}};
   int number = 0;
@@ -48,7 +48,7 @@ void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
   check_together(reader, into);
 }
 
-// Where a second document begins, after a line with `---`. YAML::LoadAll would tell, too, but it
+// Finds the `---` line that begins a second document. YAML::LoadAll is not used, because it
 // never returns if a document begins with a comma.
 std::optional<YAML::Mark> second_document(std::string_view text) {
   bool begun = false;
@@ -62,7 +62,7 @@ std::optional<YAML::Mark> second_document(std::string_view text) {
   return std::nullopt;
 }
 
-// yaml-cpp throws; nobody above this does.
+// Turns the exceptions of yaml-cpp into faults, so that callers need not catch them.
 std::variant<YAML::Node, Faults> parsed(std::string_view text) {
   try {
     return YAML::Load(std::string{text});

@@ -42,7 +42,7 @@ std::string to_text(const Faults& faults, std::string_view file, std::string_vie
 
 struct Change {
   std::string text;            ///< "window: 10s -> 20s"
-  bool needs_restart = false;  ///< the old value stays in force until then
+  bool needs_restart = false;  ///< the old value applies until nemuri restarts
 };
 
 /// The differences between two configurations, in the order of the table.

@@ -87,7 +87,7 @@ bool has_role(const Reader& reader, const actors::HostPlan& host) {
   return reader.places().contains("hosts." + host.name.text + ".role");
 }
 
-// Hosts without roles are alike.
+// If the file names no policy, chooses `paper2011` if any host has a role, and otherwise `pack`.
 void choose_policy(const Reader& reader, actors::Settings& settings) {
   if (reader.places().contains("policy")) return;
   const bool roles = std::ranges::any_of(
@@ -95,7 +95,7 @@ void choose_policy(const Reader& reader, actors::Settings& settings) {
   settings.policy = roles ? "paper2011" : "pack";
 }
 
-// Of `policy: paper2011`.
+// `policy: paper2011` needs a role for each host, and at least one host of each role.
 void check_roles(Reader& reader, const std::vector<actors::HostPlan>& hosts) {
   const YAML::Mark mark = reader.place("hosts");
   for (const actors::HostPlan& host : hosts)
@@ -115,7 +115,7 @@ void check_roles(Reader& reader, const std::vector<actors::HostPlan>& hosts) {
   }
 }
 
-// The time that a way takes for itself; none: it does not wait for an answer.
+// Returns the way's own `limit` setting, or nullptr if this kind of way has none.
 const reactor::Duration* limit_of(const WaySettings& way) {
   return std::visit(
       [](const auto& settings) -> const reactor::Duration* {
@@ -125,7 +125,7 @@ const reactor::Duration* limit_of(const WaySettings& way) {
       way);
 }
 
-// What would only make sense with TLS.
+// Returns the key of a TLS setting that is set although the URL is not https, or nullptr.
 const char* without_tls(const WaySettings& way) {
   return std::visit(
       [](const auto& settings) -> const char* {
@@ -162,7 +162,7 @@ void check_ways(Reader& reader, const Loaded& in) {
                 in.settings.power.wake_each);
 }
 
-// A host whose role was not understood could be the one that is missed.
+// False if a host's name or role has a fault. That host may have the role that seems to be missing.
 bool roles_are_known(const Reader& reader, const std::vector<actors::HostPlan>& hosts) {
   if (reader.faulty("hosts")) return false;
   return std::ranges::none_of(hosts, [&](const actors::HostPlan& host) {

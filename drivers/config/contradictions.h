@@ -5,8 +5,8 @@
 
 namespace drivers::config {
 
-/// Reports each contradiction at its first key in the file. Settings that already have a fault are
-/// not checked, because `loaded` has only their defaults.
+/// Reports settings that contradict each other, and chooses the policy if the file names none.
+/// Skips settings that already have a fault, because their values in `loaded` are not reliable.
 void check_together(Reader& reader, Loaded& loaded);
 
 }  // namespace drivers::config

@@ -19,7 +19,7 @@ bool is_name(const YAML::Node& key) {
   return key.IsScalar() && key.Scalar() == "name";
 }
 
-// Named after the host where it has a name, so that the fault can be read without counting.
+// Returns the prefix for the keys of a host: "hosts.h1.", or "hosts[3]." if it has no name.
 std::string label_of(const YAML::Node& node, std::size_t place) {
   for (const auto& pair : node)
     if (is_name(pair.first) && pair.second.IsScalar() && !pair.second.Scalar().empty())
@@ -45,7 +45,7 @@ void check_proof(Reader& reader, const std::string& label, const YAML::Mark& mar
         "amt, or a power_command, or write `verify: none`");
 }
 
-// A host that goes to sleep and cannot be woken is lost to the pool until somebody walks there.
+// A host that may sleep needs a way of waking. Otherwise somebody must switch it on by hand.
 void check(Reader& reader, const std::string& label, const YAML::Mark& mark, const Host& host) {
   if (!reader.places().contains(label + "name"))
     reader.fault(mark, label + "name", "is missing; every host needs a name");
@@ -57,7 +57,8 @@ void check(Reader& reader, const std::string& label, const YAML::Mark& mark, con
   check_proof(reader, label, mark, host);
 }
 
-// A second entry of the same host would hide what the first one's checks found.
+// Reports a fault and returns true if an earlier host has the same name. The caller then skips
+// this entry, because its keys would be confused with those of the earlier host.
 bool given_before(Reader& reader, const YAML::Node& node, const std::string& label) {
   const auto first = reader.places().find(label + "name");
   if (first == reader.places().end()) return false;
@@ -70,7 +71,7 @@ bool given_before(Reader& reader, const YAML::Node& node, const std::string& lab
   return true;
 }
 
-// By their kinds; a second one of a kind is "exec 2".
+// Names each way by its kind, and numbers repeats: "exec", "exec 2".
 std::vector<std::string> names_of(const std::vector<WaySettings>& ways) {
   std::map<std::string, int> seen;
   std::vector<std::string> out;
@@ -95,7 +96,7 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
   reader.map(node, {table, label, "", {}});
   check(reader, label, node.Mark(), host);
   host.plan.sleeps_on_duty =
-      host.plan.may_sleep && reader.places().contains(label + "may_sleep");  // said by name
+      host.plan.may_sleep && reader.places().contains(label + "may_sleep");  // set explicitly
   host.plan.wake_ways = names_of(host.power.wake);
   into.drivers.wake.hosts.emplace(host.plan.name, std::move(host.power));
   into.settings.hosts.push_back(std::move(host.plan));

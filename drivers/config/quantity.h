@@ -28,7 +28,7 @@ std::variant<std::int64_t, std::string> parse_quantity(std::string_view text, Me
 /// Text in the largest unit without a fraction. parse_quantity() reads it.
 std::string show_quantity(std::int64_t number, Measure measure);
 
-/// "a time such as 500ms, 10s, 5m or 1h"
+/// Describes valid input, for messages: "a time such as 500ms, 10s, 5m or 1h".
 std::string_view expected(Measure measure);
 
 }  // namespace drivers::config

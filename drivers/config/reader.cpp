@@ -17,7 +17,7 @@ std::string line_of(const YAML::Mark& mark) {
   return "line " + std::to_string(mark.line + 1);
 }
 
-// The keys that may stand in a section: "threshold" of "distribution.threshold".
+// Returns the keys that are allowed directly in a section, such as "threshold" in "distribution".
 std::vector<std::string> siblings(const Reader::Section& section) {
   std::vector<std::string> out{section.besides.begin(), section.besides.end()};
   for (const Setting& setting : section.table) {
@@ -29,7 +29,7 @@ std::vector<std::string> siblings(const Reader::Section& section) {
   return out;
 }
 
-// A known setting whose last part is this key, wherever it belongs: "threshold" at the top.
+// Finds the setting that a misplaced key may mean: "distribution.threshold" for "threshold".
 std::string elsewhere(const Reader::Section& section, const std::string& key) {
   for (const Setting& setting : section.table)
     if (setting.key.ends_with("." + key) || setting.key == key) return setting.key;
@@ -93,7 +93,7 @@ void Reader::entry(const Section& section, const YAML::Node& key, const YAML::No
   const std::string label = section.label + path;
   places_.emplace(label, key.Mark());
   if (section.path.empty() && section.besides.contains(path)) return;
-  if (key.Scalar().find('.') != std::string::npos)  // or it would pass for a path through sections
+  if (key.Scalar().find('.') != std::string::npos)  // "a.b: 1" must be written nested
     return unknown(section, key.Scalar(), key.Mark());
   const auto setting = std::ranges::find(section.table, path, &Setting::key);
   const bool has_below = std::ranges::any_of(
@@ -179,7 +179,7 @@ bool Reader::command(const std::string& key, const YAML::Node& node,
 }
 
 void Reader::read(const Command& slot, const std::string& key, const YAML::Node& node) {
-  if (node.size() == 0) return;  // cannot be read, as if the key were not there
+  if (node.size() == 0) return;  // an empty list is the same as a missing key
   command(key, node, *slot.value);
 }
 

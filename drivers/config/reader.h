@@ -29,7 +29,7 @@ class Reader {
 
   void map(const YAML::Node& node, const Section& section);
   void fault(const YAML::Mark& mark, std::string key, std::string message);
-  /// Reads an argument list. False: it has a fault.
+  /// Reads an argument list. Returns false if the list has a fault.
   bool command(const std::string& key, const YAML::Node& node, std::vector<std::string>& into);
 
   const Places& places() const { return places_; }
@@ -38,7 +38,7 @@ class Reader {
   /// Reports a fault for each misspelt host or label in the list at `key`.
   void check_hosts(const std::string& key, const std::vector<std::string>& words,
                    const std::vector<actors::HostPlan>& hosts);
-  /// Keys with a fault. Their values are defaults.
+  /// True if this key has a fault. Do not rely on its value then.
   bool faulty(const std::string& key) const { return faulty_.contains(key); }
   bool any_fault() const { return !faults_.empty(); }
   Faults take_faults() &&;

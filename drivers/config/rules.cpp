@@ -27,7 +27,8 @@ bool is_pattern(const std::string& word) {
   return word.find_first_of("*?") != std::string::npos;
 }
 
-// Each name stands for at least one VM. A pattern may stand for none.
+// Reports a rule that names more VMs than `at_most` allows on all its hosts together. Patterns are
+// not counted, because they may match no VM.
 void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark,
                 const actors::VmRule& rule, const std::vector<actors::HostPlan>& hosts) {
   const std::int64_t vms = std::ssize(rule.vms) - std::ranges::count_if(rule.vms, is_pattern);
@@ -42,8 +43,8 @@ void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark
                    "; raise at_most, or add hosts");
 }
 
-// Other patterns may overlap, too. nemuri sees this only when it knows the VMs, and then says it on
-// the tail.
+// Returns the names and patterns that are in both rules. Different patterns may match the same VM,
+// too. nemuri sees that only when it knows the VMs, and then reports it on the tail.
 std::vector<std::string> named_by_both(const actors::VmRule& a, const actors::VmRule& b) {
   std::vector<std::string> out;
   std::ranges::copy_if(a.vms, std::back_inserter(out), [&](const std::string& word) {
@@ -52,7 +53,7 @@ std::vector<std::string> named_by_both(const actors::VmRule& a, const actors::Vm
   return out;
 }
 
-/// Two rules for the same VMs that no placement can satisfy.
+/// Reports a fault if two rules for the same VMs contradict each other.
 void check_pair(Reader& reader, const std::string& label, const actors::VmRule& rule,
                 const std::string& other, const actors::VmRule& earlier,
                 const std::vector<actors::HostPlan>& hosts) {

@@ -5,7 +5,7 @@
 
 namespace drivers::config {
 
-/// Needs the hosts of conf.yaml, as rules may name them.
+/// Call this after read_hosts(), because rules may name hosts.
 void read_rules(Reader& reader, const YAML::Node& node, actors::Settings& into);
 
 }  // namespace drivers::config

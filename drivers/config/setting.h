@@ -18,7 +18,7 @@
 
 namespace drivers::config {
 
-/// A number within least..most, both of `measure`.
+/// A number from `least` to `most`. Both limits are in the unit of `measure`.
 struct Number {
   std::variant<std::int64_t*, reactor::Duration*, actors::Kib*> value;
   Measure measure = Measure::count;

@@ -1,5 +1,5 @@
-// The list of all settings. Parsing, ranges, the differences at SIGHUP and the test that conf.yaml
-// is complete use it.
+// The tables of settings. They are used to parse conf.yaml, to check ranges, to list the changes at
+// SIGHUP, and to test that conf.yaml is complete.
 #pragma once
 
 #include "drivers/config/config.h"
@@ -7,7 +7,7 @@
 
 namespace drivers::config {
 
-/// All settings except `hosts`, in the order of conf.yaml.
+/// All settings except the lists `hosts`, `rules` and `meters`.
 Table settings_table(Loaded& into);
 
 /// The settings of one entry of `rules`.

@@ -12,7 +12,7 @@ namespace drivers::config {
 namespace {
 
 constexpr std::size_t kLongestName = 64;
-// Linux allows 107 bytes, and the socket for commands has a longer name.
+// Linux allows 107 bytes. The path of the command socket is this path plus kCommandSocketEnd.
 constexpr std::size_t kLongestSocketPath = 107 - std::string_view{kCommandSocketEnd}.size();
 constexpr std::string_view kDefaultSocket = "/nemuri.sock";
 

@@ -65,7 +65,7 @@ Table table_of(AmtSettings& way) {
           {"limit", limit(way.limit)}};
 }
 
-// What nobody can guess.
+// Returns the keys that this kind of way requires, because they have no default.
 Keys needed(const WaySettings& way) {
   static const std::map<std::string_view, Keys> kNeeded{
       {WolSettings::kKind, {"mac", "broadcast"}},

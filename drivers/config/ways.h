@@ -8,7 +8,7 @@ namespace drivers::config {
 /// The settings of one way. Empty for `exec`, which is an argument list.
 Table way_table(WaySettings& way);
 
-/// `key`: "hosts.h1.wake".
+/// Reads a host's `wake` list. `key` names the list in faults, such as "hosts.h1.wake".
 void read_ways(Reader& reader, const std::string& key, const YAML::Node& node,
                std::vector<WaySettings>& into);
 

@@ -30,7 +30,7 @@ constexpr std::int64_t kMsPerSecond = 1'000;
 constexpr std::string_view kEnd = ".csv";
 constexpr std::size_t kOldColumns = actors::kCauses + 4;  // the oldest files have only these
 
-// One list for writing and reading. Energy in joules, times in milliseconds.
+// Lists the columns, for both writing and reading. Energy is in joules, times are in milliseconds.
 template <class Out, class Any>
 void columns(Any& joules, Out out) {
   for (std::size_t i = 0; i < actors::kCauses; ++i)
@@ -63,7 +63,7 @@ std::string line_of(const EnergyEntry& minute) {
   std::string name = minute.name;
   std::ranges::replace_if(
       name, [](char c) { return c == ',' || c == ';' || c == '"'; }, '_');
-  if (name.find_first_of("=+-@ ") == 0) name.insert(0, 1, '_');  // a formula for spreadsheets
+  if (name.find_first_of("=+-@ ") == 0) name.insert(0, 1, '_');  // or it looks like a formula
   std::string out = std::to_string(minute.at.count() / kMsPerSecond) + ',' + name;
   columns(minute.joules,
           [&](const std::string&, std::int64_t value) { out += ',' + std::to_string(value); });
@@ -113,7 +113,7 @@ Error failure(const std::string& path) {
 
 }  // namespace
 
-// One write(), so that no reader sees half a minute.
+// Uses a single write(), so that no reader sees only some of the lines of a minute.
 Result<Unit> MinuteFiles::append(const std::vector<EnergyEntry>& minutes) const {
   if (minutes.empty()) return Unit{};
   if (mkdir(folder_.c_str(), 0750) != 0 && errno != EEXIST) return failure(folder_);

@@ -24,7 +24,7 @@ struct Ear {
   Hear hear;
 
   static void free(void* ear) { delete static_cast<Ear*>(ear); }
-  // libvirt calls this mostly on the loop. But any thread that reads can notice a close.
+  // Usually runs on the loop, but any thread that reads the socket can report a close.
   static void tell(void* opaque, Announcement announcement) {
     const auto* ear = static_cast<Ear*>(opaque);
     ear->scope.post(
@@ -43,7 +43,7 @@ void on_pass(virConnectPtr, virDomainPtr domain, int pass, void* opaque) {
   Ear::tell(opaque, PassBegun{id_of(domain), pass});
 }
 
-// The labels of a VM are part of its definition.
+// Reports a metadata change as a changed definition, because the metadata holds the VM's labels.
 void on_metadata(virConnectPtr conn, virDomainPtr domain, int, const char*, void* opaque) {
   on_lifecycle(conn, domain, VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED, opaque);
 }
@@ -168,10 +168,10 @@ Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
                 "tried again by itself");
 }
 
-// Each registration holds a reference to the connection. Without this, it would never close.
-// libvirt keeps the close callback if the host refuses to remove it. Then we cut the socket and
-// call again, so that libvirt notices the cut and runs the callback for the last time. The loop may
-// be running this callback just now, so the loop frees its data.
+// Removes the callbacks, because each holds a reference that keeps the connection open. If the host
+// refuses to remove the close callback, libvirt keeps it. Then we cut the socket and call again, so
+// that libvirt notices the cut and runs the callback for the last time. The loop may be running
+// this callback just now, so the loop frees its data.
 LinkConnection::~LinkConnection() {
   for (const int id : callbacks_)
     virConnectDomainEventDeregisterAny(conn_.get(), id);

@@ -34,7 +34,7 @@ std::optional<std::string> taken(char* text);
 /// The UUID of the domain. Empty: libvirt cannot tell it.
 actors::VmId id_of(virDomainPtr domain);
 
-/// All errors of this driver have this form: "migrating VM x: libvirt says ...: what to do".
+/// Builds an error with the text "<tried>: libvirt says: <fault>: <what_to_do>".
 reactor::Error failed(reactor::Errc code, std::string_view tried, const Fault& fault,
                       std::string_view what_to_do);
 
@@ -100,7 +100,7 @@ class LinkConnection {
   Conn conn_;
   std::function<void()> cut_;
   std::vector<int> callbacks_;
-  std::shared_ptr<Ear> close_ear_;  ///< we free it, because drivers without a daemon never do
+  std::shared_ptr<Ear> close_ear_;  ///< ours to free: drivers without a daemon never do
 };
 
 }  // namespace drivers::libvirt

@@ -46,8 +46,8 @@ bool ControlLane::end(std::uint64_t id) {
   return !call.answered;
 }
 
-// First come, first served on each host. The hosts take turns, and those that already use their
-// share must wait.
+// Starts each host's waiting calls in order. The hosts take turns. A host must wait if it already
+// uses its share of the threads.
 void ControlLane::start_waiting() {
   auto host = waiting_.upper_bound(served_);
   for (std::size_t left = waiting_.size(); left > 0; --left, ++host) {

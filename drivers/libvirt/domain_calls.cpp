@@ -57,8 +57,8 @@ Job reported_job(virDomainPtr domain) {
 }
 
 // virDomainGetJobStats() waits while another command runs on the domain, for up to 30 s if the
-// monitor hangs. So this first asks for the control state, which never waits. JOB already means
-// that there is a job. Another state that lasts long means that the monitor may hang.
+// monitor hangs. So first ask for the control state, which never waits. The state JOB counts as a
+// migration. If another state than OK lasts long, the monitor may hang: that counts as Job::other.
 Job job_of(virDomainPtr domain) {
   constexpr unsigned kLongMs = 500;
   virDomainControlInfo control{};
@@ -87,7 +87,7 @@ std::optional<DomainLook> look(virDomainPtr domain) {
     out.has_memory = virDomainHasManagedSaveImage(domain, 0) == 1;
   } else {
     const unsigned id = virDomainGetID(domain);
-    out.run = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // it has just ended
+    out.run = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // max: it has just ended
     const bool migrates = is_part(out.state) && out.state != DomainState::paused_migrating;
     out.job = migrates ? Job::migration : job_of(domain);
   }
@@ -183,17 +183,18 @@ std::string_view doing(DomainAct act) {
 
 namespace {
 
-/// Saved memory and snapshots need the definition, so libvirt refuses if there are any.
+/// Removes the definition of an inactive domain, but keeps its NVRAM and TPM state. libvirt refuses
+/// if the domain has saved memory or snapshots.
 int undefine(virDomainPtr domain) {
   if (virDomainIsActive(domain) != 0) return -1;
   constexpr unsigned kNvram = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM, kTpm = VIR_DOMAIN_UNDEFINE_KEEP_TPM;
   if (virDomainUndefineFlags(domain, kNvram | kTpm) == 0) return 0;
-  const bool before_8_9 = last_fault().code == VIR_ERR_INVALID_ARG;  // it cannot keep the TPM
+  const bool before_8_9 = last_fault().code == VIR_ERR_INVALID_ARG;  // libvirt lacks KEEP_TPM
   return before_8_9 ? virDomainUndefineFlags(domain, kNvram) : -1;
 }
 
-// A VM that migrates away leaves its managedsave image behind. If it comes back, libvirt does not
-// report this old image, but a normal start would load it. This start deletes it.
+// A VM that migrates away leaves its managedsave image behind. If the VM comes back, libvirt does
+// not report this old image, but a normal start would load it. FORCE_BOOT deletes the image.
 int boot(virDomainPtr domain) {
   return virDomainCreateWithFlags(domain, VIR_DOMAIN_START_FORCE_BOOT);
 }
@@ -226,8 +227,8 @@ int abort_job(virDomainPtr domain, bool paused) {
   return code;
 }
 
-// Somebody may have started, saved or migrated the VM since nemuri decided. Empty: the call may be
-// made.
+// Returns why the action must not be done now; empty: it may be done. Somebody may have started,
+// saved or migrated the VM since nemuri decided.
 std::string why_not(virDomainPtr domain, DomainAct act) {
   if (domain == nullptr) return {};
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
@@ -301,7 +302,7 @@ Result<Unit> start(const Conn& conn, const std::string& xml) {
                 "starting a VM from its kept definition", fault, "look whether it is there");
 }
 
-// libvirt would replace a definition with the same name and UUID without a word.
+// Checks the UUID first: libvirt would silently replace a definition with the same name and UUID.
 Result<Unit> create(const Conn& conn, const std::string& xml) {
   const auto facts = xml::read_domain(xml);
   if (!facts || Domain{conn, facts->needs.vm}.get() != nullptr)

@@ -1,5 +1,5 @@
-// Checks domains and does short calls on them. All functions block, so call them on threads of the
-// control lane.
+// Short libvirt calls that read or change domains. All functions block, so call them on threads of
+// the control lane.
 #pragma once
 
 #include <atomic>
@@ -35,9 +35,9 @@ reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actor
 /// See ports::Hypervisor. Errors: refused, unreachable.
 reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 
-/// libvirt's jobs have no owner, so an abort or a switch hits any migration of the VM. `may_run` is
-/// true while our migrate call waits for libvirt's answer. It stays true if the call lost its
-/// connection, because the migration may continue.
+/// libvirt's jobs have no owner, so an abort or a switch would also hit somebody else's migration.
+/// `may_run` is true while our own migrate call waits for libvirt's answer. It stays true if the
+/// call lost its connection, because the migration may continue.
 struct OwnJob {
   std::atomic<bool> may_run = false;
 };
@@ -49,11 +49,11 @@ reactor::Result<reactor::Unit> act(const Conn& conn, const actors::VmId& vm,
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);
 /// Defines the VM and starts it. If it does not start, the definition is removed again.
 reactor::Result<reactor::Unit> create(const Conn& conn, const std::string& xml);
-/// "suspending", "destroying" and so on.
+/// Returns the verb for messages: "suspending", "destroying" and so on.
 std::string_view doing(actors::ports::DomainAct act);
 
-/// Whether somebody paused a VM that is migrating. libvirt's event for this is the same as for the
-/// stop at the end of a precopy. Errors: refused (the VM is gone, or QEMU does not answer).
+/// Asks QEMU whether somebody paused a migrating VM. libvirt sends the same event for this as for
+/// the stop at the end of a precopy. Errors: refused (the VM is gone, or QEMU does not answer).
 reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& vm);
 
 /// The result of start_postcopy(). If somebody has paused the VM meanwhile, it is not switched,

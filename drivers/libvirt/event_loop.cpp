@@ -25,7 +25,7 @@ namespace {
 using Address = std::string;  ///< a sockaddr, by its bytes
 
 std::mutex mutex;  // protects `current`, its members "Under the mutex", and `connecting`
-std::map<Owner, std::vector<Address>> connecting;  // and the addresses to which they connect
+std::map<Owner, std::vector<Address>> connecting;  // the addresses that each owner connects to
 EventLoop* current = nullptr;                      // see event_loop.h
 thread_local Owner owner_here;                     // see OwnSockets
 
@@ -128,7 +128,7 @@ EventLoop::EventLoop(reactor::Loop& loop) : uv_(loop.uv()), wake_(new uv_async_t
   });
 }
 
-// Freeing one thing can remove another one. So this repeats until nothing is left.
+// A free callback of libvirt can remove more watches or timeouts, so repeat until none is queued.
 EventLoop::~EventLoop() {
   for (bool left = true; left;) {
     carry_out();
@@ -259,8 +259,8 @@ void EventLoop::close_poll(int id) {
   polls_.erase(found);
 }
 
-// libvirt's callbacks run without our mutex. They can take locks that other threads hold while they
-// add a watch, so there could be a deadlock. If the watch is removed meanwhile, its data stays
+// Calls libvirt's callback without our mutex, to avoid a deadlock: the callback can take locks that
+// other threads hold while they add a watch. If the watch is removed meanwhile, its data stays
 // valid: this thread frees it later, in carry_out().
 void EventLoop::ready(int id, int status, int events) {
   std::unique_lock lock{mutex};

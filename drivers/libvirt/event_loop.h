@@ -26,8 +26,7 @@ namespace drivers::libvirt {
 using Owner = std::uint64_t;
 
 /// While this object lives, the sockets that libvirt opens in this thread belong to `owner`. During
-/// a TLS handshake, libvirt does not watch the socket yet. Then the address in `uri` is used to
-/// find it.
+/// a TLS handshake, libvirt does not watch the socket yet, so we find it by the address in `uri`.
 class OwnSockets {
  public:
   OwnSockets(Owner owner, const std::string& uri);
@@ -47,19 +46,20 @@ class EventLoop {
   EventLoop(const EventLoop&) = delete;
   EventLoop& operator=(const EventLoop&) = delete;
 
-  /// Runs libvirt's callbacks with a timeout of 0 now. Call this before you use the answer of a
-  /// call, so that all events that came before the answer are handled first. Call it only on the
-  /// loop's thread.
+  /// Runs all of libvirt's timeouts that have an interval of 0; they deliver queued events. Call
+  /// this before you use the answer of a call, so that earlier events are handled first. Call it
+  /// only on the loop's thread.
   void catch_up();
 
   /// Shuts down the sockets of `owner`. Every call that waits for one of them then ends with an
   /// error at once. Any thread may call this.
   void cut(Owner owner);
-  /// Does the same, but only while `owner` is still connecting.
+  /// If `owner` is still connecting, shuts down the sockets to its address that libvirt does not
+  /// watch yet, as during a TLS handshake.
   void cut_if_connecting(Owner owner);
 
-  /// Shuts down all owned sockets, also those that are opened later. This is for the end of the
-  /// driver. False: a thread is still connecting; call this again.
+  /// Shuts down all owned sockets, also those that are opened later. Call this before the driver is
+  /// destroyed. False: a thread is still connecting; call this again.
   bool cut_all();
 
  private:

@@ -146,7 +146,7 @@ void Hypervisor::migrate(const MigrateCall& call, Done<Unit> done) {
     scope_.after(kSwitchRetry, [this, id = *id] { try_switch(id); });
 }
 
-// A postcopy that is resumed has already switched, so it counts as asked.
+// A resumed postcopy has already switched, so set `asked` to prevent another switch.
 void Hypervisor::resume_postcopy(const MigrateCall& call, Done<Unit> done) {
   if (const auto id = begin(call, MigrateKind::resume, std::move(done)))
     migrations_.at(*id).asked = true;
@@ -160,7 +160,7 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
   const auto link = links_.find(call.source);
   const std::string what = std::string{verb_of(kind)} + " VM " + call.vm.text();
   if (!link) return fail(no_link(what, call.source));
-  // One host whose calls never end leaves a quarter of them to the others.
+  // One source may use about 3/4 of the calls, so that a hung host cannot block all migrations.
   const auto own = std::ranges::count_if(
       migrations_, [&](const auto& known) { return known.second.call.source == call.source; });
   const std::int64_t most = settings_.migrate_calls - own / 3;
@@ -217,7 +217,8 @@ void Hypervisor::announced(const HostId& host, const Announcement& announcement)
   }
 }
 
-// With `postcopy`, switch_tried() finds out whether somebody paused the VM.
+// True if we migrate the VM in a mode that begins with a precopy. In mode `postcopy`,
+// switch_tried() finds out whether somebody paused the VM.
 bool Hypervisor::copied_first(const HostId& source, const VmId& vm) const {
   return std::ranges::any_of(migrations_, [&](const auto& entry) {
     const MigrateCall& call = entry.second.call;
@@ -250,8 +251,8 @@ void Hypervisor::on_linked(const HostId& host) {
     if (migration.call.source == host && is_switched(migration.call.mode)) try_switch(id);
 }
 
-// Tries the switch until libvirt accepts it or the migration has ended. The event of the first pass
-// comes at the right moment. The other attempts are for the case that this event is late or lost.
+// Tries the switch until libvirt accepts it or the migration has ended. Usually the attempt at the
+// event of a pass succeeds. The timed retries help if this event is late or lost.
 void Hypervisor::try_switch(Owner id) {
   const auto found = migrations_.find(id);
   if (found == migrations_.end() || found->second.asked) return;

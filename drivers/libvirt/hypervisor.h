@@ -52,7 +52,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
              actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 
-  /// Why the last attempt to connect to the host failed. Empty: none has failed.
+  /// Why the last attempt to connect to the host failed. Empty: none has failed, or the link is up.
   std::string why_unlinked(const actors::HostId& host) const { return links_.why_down(host); }
 
  private:
@@ -60,7 +60,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
     actors::ports::MigrateCall call;
     actors::ports::Done<reactor::Unit> done;
     std::shared_ptr<OwnJob> job;
-    Owner link = 0;      ///< the source's connection at the begin; if it changed, events were lost
+    Owner link = 0;      ///< the source's link at the start; if it changed, events were lost
     int passes = 0;      ///< passes that have begun, by libvirt's events
     bool asked = false;  ///< the switch was requested, and not refused
     int tries = 0;

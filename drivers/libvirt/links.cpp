@@ -12,12 +12,12 @@ using actors::HostId;
 using reactor::Duration;
 
 namespace {
-constexpr int kMostLooks = 5;    // then the link is up, and the events are reported after the list
-constexpr int kMostThreads = 2;  // of one host; some attempts cannot be stopped, as in a DNS lookup
+constexpr int kMostLooks = 5;    // listings; after the last, new events are reported after the list
+constexpr int kMostThreads = 2;  // per host; some attempts cannot be stopped, as in a DNS lookup
 constexpr std::size_t kMostConnects = 10'000;
 constexpr Duration kReconnectFirst{500};
 constexpr std::size_t kMostDomains = 4'096;
-// Each event is an input of the controller. A host that sends more is cut off for a while.
+// Each event is an input of the controller. A host that exceeds this rate is cut off for a while.
 constexpr int kMostEvents = 10'000;
 constexpr Duration kEventsIn{10'000}, kCutOffFor{60'000};
 }  // namespace
@@ -109,8 +109,8 @@ void Links::look(const HostId& host, Owner attempt) {
   ++threads_[host];
 }
 
-// The time limit begins when a thread has begun, because an attempt may have to wait for a thread.
-// It also ends an attempt whose link was closed meanwhile.
+// Cuts the attempt if it still connects after `call_limit`, or if its link was closed meanwhile.
+// The time counts from when a thread begins the attempt, because it may have to wait for one.
 void Links::limit(const HostId& host, Owner attempt) {
   scope_.after(settings_.call_limit, [this, host, attempt] {
     const Link* late = current(host, attempt);
@@ -218,7 +218,8 @@ void Links::connect_after(reactor::Duration pause, const HostId& host, Link& lin
   });
 }
 
-// An attempt that has no connection yet is retired later, when its answer comes (settle).
+// Closes the attempt's connection in a thread. If the attempt has no connection yet, settle() calls
+// this again when the attempt ends.
 void Links::retire(Owner attempt) {
   {
     const std::lock_guard lock{mutex_};

@@ -38,7 +38,8 @@ struct LinkEvents {
 
 /// A link that is up.
 struct OpenLink {
-  /// Its destructor calls libvirtd. Each call holds it, so that this never happens during a call.
+  /// The connection's destructor calls libvirtd. Each call holds this pointer, so that the
+  /// destructor never runs during a call.
   std::shared_ptr<const LinkConnection> connection;
   Owner owner = 0;  ///< a new number after each reconnect
   std::string uri;
@@ -98,7 +99,7 @@ class Links {
   LinkEvents told_;
   Reach reach_;
   std::map<actors::HostId, Link> links_;
-  std::map<actors::HostId, reactor::Instant> cut_off_until_;  ///< also if its address changes
+  std::map<actors::HostId, reactor::Instant> cut_off_until_;  ///< survives a change of the URI
   std::map<actors::HostId, int> threads_;  ///< attempts that use a thread, also of closed links
 
   mutable std::mutex mutex_;

@@ -135,7 +135,7 @@ Ending to_ending(int reason) {
 }
 
 bool refused_before_start(int error_code) {
-  // NO_DOMAIN is not here. A target also returns it at the end of a migration if its copy has died.
+  // NO_DOMAIN is not listed: a target also returns it late in a migration if its copy has died.
   constexpr std::array<int, 8> kCodes{VIR_ERR_NO_SUPPORT,
                                       VIR_ERR_INVALID_ARG,
                                       VIR_ERR_OPERATION_DENIED,

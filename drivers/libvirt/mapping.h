@@ -25,8 +25,8 @@ actors::ports::DomainState to_state(int state, int reason);
 /// Translates the reason that virDomainGetState gives for a domain that is shut off.
 actors::ports::Ending to_ending(int reason);
 
-/// A size or a count from a host's libvirt, which can send any number. The result is at most 2^36
-/// (in KiB: 64 TiB), so that sums and products cannot overflow.
+/// Limits a size or a count from a host's libvirt, which can send any number. The result is at most
+/// 2^36 (in KiB: 64 TiB), so that sums and products cannot overflow.
 std::int64_t to_figure(unsigned long long value);
 
 /// True if libvirt returns this code only before a migration has begun.

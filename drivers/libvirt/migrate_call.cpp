@@ -118,7 +118,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
                    MigrateKind kind, OwnJob& job) {
   const auto conn = connect(source_uri, owner);
   if (!conn.ok()) return {conn.error(), {}};
-  // The tail names the VM and both hosts.
+  // The text need not name the VM or the source, because the line in `nemuri tail` does.
   const std::string tried = "migrating to " + call.target_uri;
   const Domain domain{conn.value(), call.vm};
   if (domain.get() == nullptr)

@@ -6,7 +6,7 @@
 
 namespace drivers::libvirt {
 
-// A hang-up is reported only to callers that ask for it. All others must first read up to the end.
+// Asks libuv for hang-ups only if libvirt wants them. Otherwise libvirt reads until end of file.
 inline int to_uv(int events) {
   int out = 0;
   if ((events & VIR_EVENT_HANDLE_READABLE) != 0) out |= UV_READABLE;

@@ -11,7 +11,7 @@ namespace {
 constexpr const char* kTcpPort = "16509";
 constexpr const char* kTlsPort = "16514";
 
-// "[::1]:16509", "host:16509", "host".
+// Splits "[::1]:16509", "host:16509" or "host" into host and port.
 Endpoint split(const std::string& authority, const std::string& usual_port) {
   const auto user = authority.find('@');
   const std::string place = user == std::string::npos ? authority : authority.substr(user + 1);
@@ -42,7 +42,7 @@ struct Reach::Question {
   std::function<void(bool)> done;
   int port = 0;
   bool silent = true;                 ///< the answer when the timer fires
-  std::shared_ptr<Question*> self{};  ///< a lookup may end after the question
+  std::shared_ptr<Question*> self{};  ///< a name lookup may outlive the question
   uv_tcp_t socket{};
   uv_connect_t connect{};
   uv_timer_t timer{};

@@ -33,9 +33,9 @@ class Reach {
   Reach& operator=(const Reach&) = delete;
 
   /// Calls `done(silent)` once, on the loop, never from inside this call. `silent`: no answer
-  /// within `limit`. If the name has several addresses, only the first one is tried.
-  /// All lookups of names share two threads. So while a lookup of this `asker` still runs, his
-  /// next name gets no answer.
+  /// within `limit`. If the name has several addresses, only the first one is tried. All name
+  /// lookups share two threads, so each `asker` may run only one. While its earlier lookup still
+  /// runs, a new question with a host name ends as silent.
   void ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
            std::function<void(bool)> done);
 

@@ -1,8 +1,7 @@
 // Runs work on the loop, but only while this object lives.
 //
-// A thread may answer, or a time limit may end, after the driver that waited for it is gone. So the
-// driver posts its work here instead of on the loop. The destructor drops all work that still
-// waits.
+// A thread may finish, or a timer may fire, after the driver is destroyed. So the driver posts its
+// work here instead of on the loop. The destructor drops all work that still waits.
 #pragma once
 
 #include <memory>

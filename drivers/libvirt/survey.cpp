@@ -27,8 +27,8 @@ using reactor::Result;
 
 namespace {
 
-// libvirt copies as many counts as the host sends, however few were asked for. So the buffer has
-// room for the most that its protocol allows (REMOTE_NODE_MAX_CELLS).
+// libvirt copies as many counts as the host sends, even if we asked for fewer. So the buffer has
+// room for the maximum of libvirt's protocol (REMOTE_NODE_MAX_CELLS).
 std::vector<FreePages> free_pages(const Conn& conn, const std::vector<Kib>& sizes) {
   constexpr std::size_t kMostCounts = 1'024;
   if (sizes.empty()) return {};
@@ -75,7 +75,7 @@ HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) 
 void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Survey& into) {
   const Domain domain{conn, vm};
   if (domain.get() == nullptr) return;
-  // Not the migratable XML: its CPU model may have features that the running guest lacks.
+  // Do not use the migratable XML: its CPU model may have features that the running guest lacks.
   const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
   auto read = text ? xml::read_domain(*text, host_cpu) : std::nullopt;
   if (!read) return;
@@ -84,9 +84,9 @@ void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Surv
   if (into.cpus.size() < actors::ports::kMostCpus) into.cpus.push_back(*std::move(read->cpu));
 }
 
-// A guest's CPU is compared with the CPUs that QEMU offers on that host. A host's CPU is compared
-// with the real one: it has features that QEMU never offers, so it would fit no host, not even its
-// own.
+// Compares a guest's CPU model with the CPUs that QEMU offers on this host. A host's CPU
+// (`of_host`) is compared with the physical CPU instead. It has features that QEMU never offers, so
+// the first comparison would always fail.
 int compared(const Conn& conn, const GuestCpu& cpu) {
   constexpr unsigned kSayWhy = VIR_CONNECT_COMPARE_CPU_FAIL_INCOMPATIBLE;
   if (cpu.of_host) return virConnectCompareCPU(conn.get(), cpu.xml.c_str(), kSayWhy);

@@ -13,7 +13,8 @@
 
 namespace drivers::local {
 
-/// Further alerts are refused. nemuri repeats them later, but does not repeat the end of an alert.
+/// If this many alerts wait, tell() fails for further ones. nemuri repeats an alert later, but does
+/// not repeat the message that an alert has ended.
 inline constexpr std::size_t kMostAlertsWaiting = 100;
 
 class ExecAlert {

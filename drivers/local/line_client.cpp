@@ -17,8 +17,8 @@ namespace {
 using json = nlohmann::ordered_json;
 using reactor::Duration;
 
-constexpr Duration kPatience{200};  // a client's time to ask for something but the live tail
-constexpr Duration kLook{1'000};    // how often a slow client is looked at
+constexpr Duration kPatience{200};  // without a request by then, a client gets the live tail
+constexpr Duration kLook{1'000};    // how often we check that a client still reads
 
 uv_stream_t* stream(const reactor::Owned<uv_pipe_t>& pipe) {
   return reinterpret_cast<uv_stream_t*>(pipe.get());
@@ -39,7 +39,7 @@ uid_t user_of(const reactor::Owned<uv_pipe_t>& pipe) {
 
 }  // namespace
 
-// Outlives its client if that leaves first; `pipe->data` is null then.
+// An unfinished write. It can outlive its LineClient; `pipe->data` is null then.
 struct LineClient::Write {
   uv_write_t request{};
   std::string text;
@@ -80,7 +80,7 @@ void LineClient::on_read(ssize_t size) {
   settle();
 }
 
-// One after the other, and no further while an answer waits to be written.
+// Answers the received requests in order. Stops while a write is unfinished or the budget is empty.
 void LineClient::serve_requests(bool at_end) {
   while (!writing_ && !broken_ && !resting_) {
     const std::size_t newline = requests_.find('\n');
@@ -104,7 +104,7 @@ void LineClient::rest(Duration pause) {
   timer_.start(pause, kLook);
 }
 
-// After a rest, or once a write is through.
+// Continues after a pause for the budget, or after a write has finished.
 void LineClient::go_on() {
   serve_requests(ended_);
   pump();
@@ -158,7 +158,7 @@ void LineClient::send_batches() {
   }
 }
 
-// Loses what it is too far behind for, whole batches, and says how much that was.
+// If the client is too far behind, skips whole batches and tells it how many lines it lost.
 void LineClient::catch_up() {
   std::int64_t from = std::max(next_, setting_.log.first());
   if (from >= live_from_) from = std::max(from, setting_.log.within(setting_.most_behind));
@@ -181,7 +181,7 @@ void LineClient::write(const std::string& text) {
   if (!broken_ && size < text.size()) write_later(text.substr(size));
 }
 
-// The rest of one batch: all that is ever copied for one client.
+// Queues the unsent rest of one batch or answer. No more than this is ever queued for a client.
 void LineClient::write_later(std::string rest) {
   auto write = std::make_unique<Write>();
   write->text = std::move(rest);
@@ -198,7 +198,7 @@ void LineClient::write_later(std::string rest) {
   queued_ = uv_stream_get_write_queue_size(stream(pipe_));
   progress_ = setting_.loop.now();
   writing_ = true;
-  static_cast<void>(write.release());  // libuv has it until `written`
+  static_cast<void>(write.release());  // `written` deletes it
 }
 
 void LineClient::on_written(int status) {
@@ -219,8 +219,8 @@ void LineClient::on_timer() {
   settle();
 }
 
-// Tells a client that closed its end from one that only has nothing more to ask (socat at the end
-// of its input).
+// True if the client has closed the connection completely. False if it has only stopped sending,
+// like socat at the end of its input.
 bool LineClient::hung_up() const {
   pollfd look{-1, 0, 0};
   uv_fileno(reinterpret_cast<const uv_handle_t*>(pipe_.get()), &look.fd);

@@ -71,17 +71,17 @@ class LineClient {
   std::array<char, 4UL * 1024> buffer_{};
   std::string requests_;  ///< received and not answered yet
   uid_t user_;
-  bool requested_ = false;  ///< it has sent at least one request
-  bool resting_ = false;    ///< its next request waits for the budget
-  bool skipping_ = false;   ///< the rest of a line that was too long
-  bool asked_ = false;      ///< it sent a request, or kPatience is over
+  bool requested_ = false;  ///< the client has sent at least one request
+  bool resting_ = false;    ///< the next request waits for the CPU budget
+  bool skipping_ = false;   ///< we discard the rest of a request that was too long
+  bool asked_ = false;      ///< the client sent a valid request, or kPatience is over
   bool following_ = false;
   bool writing_ = false;
-  bool ended_ = false;  ///< it sends nothing more, but may still read
+  bool ended_ = false;  ///< the client sends nothing more, but may still read
   bool broken_ = false;
   std::int64_t next_ = 0;  ///< number of the next batch to send
   std::int64_t next_line_ = 0;
-  std::int64_t live_from_ = 0;  ///< earlier batches are history, and may wait longer
+  std::int64_t live_from_ = 0;  ///< earlier batches are history; `most_behind` ignores them
   std::size_t queued_ = 0;      ///< bytes that libuv had not sent when we last checked
   reactor::Instant progress_;
 };

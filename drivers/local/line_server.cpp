@@ -69,7 +69,8 @@ void LineServer::accept() {
   clients_.push_back(std::make_unique<LineClient>(setting_, std::move(pipe)));
 }
 
-// So that neither idle connections nor one user can keep the others out. Of equals the oldest goes.
+// Closes one client (see kMostClients), so that neither idle connections nor one user can keep the
+// others out. If several clients qualify, closes the oldest.
 void LineServer::make_room() {
   std::map<uid_t, std::size_t> connections;
   for (const auto& client : clients_)
@@ -79,13 +80,13 @@ void LineServer::make_room() {
   }));
 }
 
-// Clients hear of it later: one of them may be who called, by way of `answer`.
+// Notifies the clients later, because a client may be calling this function through `answer`.
 void LineServer::publish(std::string_view line) {
   if (!std::exchange(due_, true)) flush_.start(kBatch);
   if (log_.add(line)) log_.seal(loop_.now());
 }
 
-// A client that leaves is destroyed on the way: its place in the list is passed before.
+// notify() may destroy the client, so the loop advances the iterator before it calls notify().
 void LineServer::flush() {
   due_ = false;
   log_.seal(loop_.now());

@@ -5,8 +5,8 @@
 // {"type":"lost","count":n} instead. A client that reads nothing for 30 s is disconnected.
 //
 // A client that sends nothing within 200 ms gets all new lines. After
-// {"op":"tail","since_ms":600000} it first gets the lines of the last ten minutes. `answer` answers
-// a request with another "op" in one line.
+// {"op":"tail","since_ms":600000} it first gets the lines of the last ten minutes. A request with
+// any other "op" goes to the function `answer`, which returns one line.
 #pragma once
 
 #include <functional>
@@ -21,8 +21,8 @@
 
 namespace drivers::local {
 
-/// If one more connects, nemuri closes another: of the user with the most clients, preferably one
-/// that never sent a request.
+/// If one more client connects, nemuri closes a client of the user who has the most. It prefers a
+/// client that never sent a request.
 inline constexpr std::size_t kMostClients = 64;
 
 class LineServer {
@@ -66,7 +66,7 @@ class LineServer {
   BoundSocket socket_;
   reactor::Owned<uv_pipe_t> listener_;
   reactor::Timer flush_;
-  bool due_ = false;  ///< flush_ runs
+  bool due_ = false;  ///< the timer flush_ is started
   std::list<std::unique_ptr<LineClient>> clients_;
 };
 

@@ -40,7 +40,7 @@ int with_address(Call call, int fd, const std::string& path) {
   return call(fd, reinterpret_cast<const sockaddr*>(&address), sizeof address);
 }
 
-// Whether anybody listens is asked, not guessed: a full backlog (EAGAIN) is somebody too.
+// Connects to find out if a process listens there. A full backlog (EAGAIN) also means yes.
 bool is_alive(const std::string& path) {
   const reactor::Fd socket{new_socket()};
   return socket.get() >= 0 && (with_address(connect, socket.get(), path) == 0 || errno == EAGAIN);

@@ -16,8 +16,8 @@ struct BoundSocket {
 };
 
 /// Makes the socket's file, for our user and this group. Replaces the file of a process that has
-/// ended. Errors: refused (another process listens there, or it is no socket; no such group; no
-/// permission).
+/// ended. Errors: refused (another process listens there; the file is not a socket; no such group;
+/// no permission).
 reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::string& group);
 
 /// Removes the socket's file, unless another process has replaced it.

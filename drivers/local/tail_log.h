@@ -28,7 +28,7 @@ class TailLog {
 
   /// Adds a line to the open batch. True: the batch is full, so call seal() now.
   bool add(std::string_view line);
-  /// Closes the open batch. From now on, clients get it.
+  /// Closes the open batch. Clients get only closed batches.
   void seal(reactor::Instant now);
   bool open_is_empty() const { return open_.lines == 0; }
 
@@ -41,7 +41,7 @@ class TailLog {
 
   /// The oldest batch that was closed at `from` or later.
   std::int64_t since(reactor::Instant from) const;
-  /// The oldest batch from which at most `bytes` are left until the end of the log.
+  /// The oldest batch that begins within the last `bytes` bytes of the log.
   std::int64_t within(std::size_t bytes) const;
 
  private:

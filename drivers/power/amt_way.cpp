@@ -28,7 +28,8 @@ bool worth_another(const Result<HttpAnswer>& result) {
   return result.error().code == Errc::unreachable || result.error().code == Errc::outcome_unknown;
 }
 
-/// The answer to the last attempt. `may_have_worked`: an attempt was sent and got no answer.
+/// Sends the message, with retries, and returns the last result. Sets `may_have_worked` if an
+/// attempt was sent and got no answer.
 Result<HttpAnswer> ask(const AmtSettings& settings, const std::string& message, const Stop& stop,
                        bool& may_have_worked) {
   const auto password = read_secret(settings.password_file);
@@ -58,7 +59,8 @@ Error error_of_status(int status) {
           "HTTP status " + std::to_string(status)};
 }
 
-// A fault has status 400 or 500, but its text says more than the status.
+// Parses the answer with `read`. A SOAP fault has HTTP status 400 or 500, but we report its text,
+// which says more than the status.
 template <class T>
 Result<T> judge(const std::string& url, const Result<HttpAnswer>& result,
                 Result<T> (*read)(std::string_view)) {

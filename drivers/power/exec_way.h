@@ -22,7 +22,7 @@ class ExecWay final : public Way {
 
   void wake(Done<reactor::Unit> done) override;
   bool reads() const override { return !commands_.read.empty(); }
-  /// The command prints on, asleep or off, and nothing else.
+  /// The command must print only one word: on, asleep or off.
   void read(Done<Power> done) override;
 
  private:

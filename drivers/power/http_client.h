@@ -59,7 +59,7 @@ struct HttpAnswer {
 /// Sends requests one after the other, on one connection if the server keeps it open.
 class HttpClient {
  public:
-  /// After `stop` all requests end at once, with any error.
+  /// Once `stop` is requested, every request fails at once. The error code then means nothing.
   explicit HttpClient(std::stop_token stop);
   /// Sets a new stop token, for a client that continues in another thread.
   void stop_by(std::stop_token stop) { stop_ = std::move(stop); }
@@ -77,7 +77,7 @@ class HttpClient {
   CURLcode perform();
 
   std::stop_token stop_;
-  std::unique_ptr<CURLM, Close> multi_;  ///< unlike curl_easy_perform(), it can be stopped
+  std::unique_ptr<CURLM, Close> multi_;  ///< curl_easy_perform() could not be interrupted
 };
 
 }  // namespace drivers::power

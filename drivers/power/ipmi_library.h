@@ -1,7 +1,7 @@
 // Runs libOpenIPMI on our event loop.
 //
 // The library has global state and no locks. So there can be only one IpmiLibrary at a time, and
-// only the loop's thread may use it. Its log is dropped, because it also returns all errors.
+// only the loop's thread may use it. We drop its log, because its calls also return every error.
 // Source: OpenIPMI/os_handler.h.
 #pragma once
 

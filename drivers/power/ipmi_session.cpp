@@ -162,7 +162,7 @@ void IpmiSession::open(const IpmiTarget& target, Opened opened) {
   if (const int failed = connection->start_con(connection); failed != 0) changed(failed, false);
 }
 
-// Only the first result counts. After that, the library tries again by itself.
+// Reports only the first result of the login. Later ones come from the library's own retries.
 void IpmiSession::changed(int error, bool up) {
   if (!opened_) return;
   const auto opened = std::exchange(opened_, nullptr);

@@ -1,8 +1,7 @@
 // One session with one BMC. IPMI 2.0 over LAN (RMCP+), cipher suite 3.
 //
-// If a BMC refuses or does not answer, the session ends. Otherwise libOpenIPMI would log in again
-// every ten seconds, until the BMC locks the account. The caller needs a time limit, and destroys
-// the session when it is over.
+// The caller must destroy the session after an error, and needs its own time limit. Otherwise
+// libOpenIPMI would log in again every ten seconds, until the BMC locks the account.
 #pragma once
 
 #include <cstdint>

@@ -34,8 +34,8 @@ std::optional<Power> power_of_acpi(std::uint8_t system_state) {
   }
 }
 
-// DCMI 1.5 table 6-16: the group, four figures in watts (now, least, most, average), a time, a
-// period, and whether it measures. The lowest byte comes first.
+// The answer has: a group id, four values in watts (current, minimum, maximum, average), a time, a
+// period, and a flag "is measuring". Numbers are little-endian. Source: DCMI 1.5 table 6-16.
 std::optional<Milliwatts> reading_of_dcmi(std::span<const std::uint8_t> answer) {
   constexpr std::size_t kSize = 18;
   constexpr unsigned kMeasures = 0x40;

@@ -32,7 +32,7 @@ class IpmiWay final : public Way {
   void measure(Done<Milliwatts> done) override;
 
  private:
-  /// Only the part that was asked for counts.
+  /// Only the field that belongs to the request is valid.
   struct Answer {
     Power power = Power::on;
     Milliwatts reading{};

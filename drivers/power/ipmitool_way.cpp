@@ -35,7 +35,7 @@ Argv arguments(const IpmiSettings& way, const std::string& password_file) {
           password_file,
           "-L",
           "OPERATOR",
-          "-N",  // it gives up after two of these, at half of the limit
+          "-N",  // timeout in seconds; ipmitool gives up after two, at half of our limit
           std::to_string(std::max<std::int64_t>(1, way.limit / 4s)),
           "-R",
           "1"};

@@ -12,7 +12,7 @@ namespace drivers::power {
 
 class MeterSource {
  public:
-  /// Gets the readings of hosts and switches, on the loop.
+  /// Called on the loop with each reading. `target` is the name of a host or a switch.
   using Tell = std::function<void(const std::string& target, const reactor::Result<Milliwatts>&)>;
 
   virtual ~MeterSource() = default;
@@ -20,7 +20,7 @@ class MeterSource {
   virtual void ask() = 0;
 };
 
-/// After a fault, the BMC is left alone for `pause`, and then for longer and longer.
+/// After an error, waits `pause` before the next request, and longer after each further error.
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
                                         std::unique_ptr<Way> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell);

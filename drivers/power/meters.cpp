@@ -35,8 +35,8 @@ std::unique_ptr<Way> Meters::state_reader(const HostId& host, Milliwatts asleep_
   return std::make_unique<StateReader>(*this, host, asleep_below);
 }
 
-// An older reading may be from the host's last sleep. While a host falls asleep, nemuri asks each
-// second, and so gets the reading that this call asks for.
+// Uses only a fresh reading, because an old one may be from the host's last sleep. Also asks for a
+// new reading. The next call uses it: nemuri calls this each second while a host falls asleep.
 Result<Power> Meters::state_of(const HostId& host, Milliwatts asleep_below) {
   constexpr Duration kFresh{2'000};
   const reactor::Error none{reactor::Errc::unreachable, "its watt meter has no fresh reading"};
@@ -90,7 +90,7 @@ void Meters::add_target(const std::string& name, actors::ports::MeterFacts facts
   targets_[name] = {sources_.back().get(), {{name}, {}, {}, std::move(facts), "no reading yet"}};
 }
 
-// The listener also learns of meters that have never answered.
+// Asks all sources for readings. First tells the listener which meters have not answered yet.
 void Meters::ask() {
   for (const auto& [name, target] : targets_)
     if (target.last.at == reactor::Instant{}) listener_->read(target.last);

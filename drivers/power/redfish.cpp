@@ -27,7 +27,7 @@ json parse(std::string_view body) {
   return json::parse(body, nullptr, false);
 }
 
-/// Also null if `value` is no object.
+/// Returns null if the field is missing, or if `value` is not an object.
 const json& field(const json& value, const char* name) {
   static const json none;
   if (!value.is_object()) return none;
@@ -35,7 +35,7 @@ const json& field(const json& value, const char* name) {
   return found == value.end() ? none : *found;
 }
 
-/// The first of a list; else `value` itself.
+/// The first element if `value` is a list that has one; otherwise `value` itself.
 const json& first(const json& value) {
   return value.is_array() && !value.empty() ? value.front() : value;
 }
@@ -97,7 +97,7 @@ std::optional<Words> read_action_info(std::string_view body) {
   return std::nullopt;
 }
 
-// A BMC needs power itself, so 0 W is no reading.
+// Treats 0 W as a missing reading, because the BMC itself always uses some power.
 std::optional<Milliwatts> read_reading(std::string_view body) {
   constexpr double kMostWatts = 1e6, kMwPerWatt = 1e3;
   const json all = parse(body);

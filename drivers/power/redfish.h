@@ -20,10 +20,10 @@ enum class Request { on, push_power_button };
 struct System {
   std::string said;                                 ///< the text of PowerState; empty: missing
   std::optional<actors::ports::Power> power;        ///< none: missing or unknown
-  std::string target;                               ///< path for the request
+  std::string target;                               ///< path of the Reset action
   std::optional<std::vector<std::string>> allowed;  ///< ResetTypes; none: missing
-  std::string action_info;  ///< path of a resource that lists them; empty: none
-  std::string chassis{};    ///< path of the resource that knows its watts; empty: none
+  std::string action_info;  ///< path of a resource that lists the ResetTypes; empty: none
+  std::string chassis{};    ///< path of the chassis, which reports the watts; empty: none
 };
 
 /// PoweringOff counts as on, because the host is not off yet. Paused counts as asleep. Errors:
@@ -36,8 +36,8 @@ std::optional<std::vector<std::string>> read_action_info(std::string_view body);
 /// The power in the EnvironmentMetrics of a chassis, or in its old Power resource. None: neither.
 std::optional<actors::Milliwatts> read_reading(std::string_view body);
 
-/// `On`, unless the BMC says that it does not support it. Then the power button, but only while the
-/// host is off, because the button shuts a running host down. Errors: refused.
+/// Chooses `On`, unless the BMC says that it does not support it. Then chooses the power button,
+/// but only if the host is off, because the button shuts a running host down. Errors: refused.
 reactor::Result<Request> choose(const System& system);
 
 /// {"ResetType":"On"}
@@ -46,7 +46,7 @@ std::string reset_body(Request request);
 /// "HTTP status 400: ResourceInUse: ...": the status of a refusal, and its message if it has one.
 std::string explain(int status, std::string_view body);
 
-/// The BMC has no room for one more session.
+/// True if this error body says that the BMC has no free session.
 bool is_session_limit(std::string_view body);
 
 /// The path of a link. If the link is a complete URL, its host is ignored, so that nemuri only

@@ -1,9 +1,9 @@
 // Wakes a host by its BMC, with ComputerSystem.Reset of Redfish.
 //
-// Success proves nothing: some BMCs accept On and ignore it while the host is switching off. So
-// nemuri reads the state back, and repeats On after each third of the time limit until the state is
-// On. This can take 11 s. The power button (for BMCs without On) is pushed only once in each call,
-// because a second push could shut the host down. Source: docs/power.md, "Redfish".
+// Some BMCs accept On but ignore it while the host is switching off. So nemuri reads the state
+// back, and repeats On after each third of the time limit until the state is On. A BMC may need 11
+// s to report it. The power button (for BMCs without On) is pushed only once in each call, because
+// a second push could shut the host down. Source: docs/power.md, "Redfish".
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -54,7 +54,7 @@ std::optional<Error> fault_of(const Result<HttpAnswer>& result) {
                redfish::explain(answer.status, answer.body)};
 }
 
-// A login or a reading without an answer has changed nothing.
+// Turns outcome_unknown into unreachable, because a login or a read cannot change the host.
 Error fault_of_a_look(Error error) {
   if (error.code == Errc::outcome_unknown) error.code = Errc::unreachable;
   return error;
@@ -73,13 +73,13 @@ class Talk {
   Talk(const Talk&) = delete;
   Talk& operator=(const Talk&) = delete;
 
-  /// After a refused password there is no second attempt.
+  /// Opens a session, or falls back to Basic authentication. Never retries a refused password.
   std::optional<Error> log_in();
   /// Sends the password with each request instead of taking a session.
   std::optional<Error> log_in_without_session();
   Result<HttpAnswer> ask(Method method, const std::string& path, const std::string& body = {});
   Result<redfish::System> look();
-  /// Also zero if nobody waits for the result any more.
+  /// The time until the deadline. Zero if a stop was requested.
   Duration time_left() const {
     if (stop_.stop_requested()) return {};
     return std::chrono::duration_cast<Duration>(deadline_ - steady_clock::now());
@@ -164,8 +164,8 @@ std::string still_reads(const std::string& said, redfish::Request request, int t
          std::to_string(taken) + " times, but PowerState still reads '" + said + "'";
 }
 
-/// Repeats `request` until the BMC reports On. If the BMC reports no state, one accepted request is
-/// enough.
+/// Sends `request` and waits until the BMC reports On. Repeats On, but never the power button. If
+/// the BMC reports no state, one accepted request is enough.
 Result<Unit> push(Talk& talk, const std::string& target, redfish::Request request,
                   const RedfishSettings& settings, const Stop& stop) {
   const Duration between_looks = settings.limit / 30, between_pushes = settings.limit / 3;
@@ -223,7 +223,7 @@ Result<Power> read_power(const RedfishSettings& settings, const Stop& stop) {
                                     "', not On, PoweringOn, PoweringOff, Off or Paused"};
 }
 
-// New BMCs have only the first resource, and old ones only the second.
+// New BMCs report the watts in EnvironmentMetrics, and old ones in Power. So we try both.
 Result<Milliwatts> measure(const RedfishSettings& settings, RedfishLink& link, const Stop& stop) {
   link.http.stop_by(stop);
   Talk talk{settings, link.http, stop};
@@ -251,7 +251,7 @@ Error named(const RedfishSettings& settings, const Error& error) {
 
 }  // namespace
 
-// A malformed answer before the request was accepted counts as a refusal.
+// Reports a malformed answer as `refused`, because Way::wake() has no error `malformed`.
 Result<Unit> wake_by(const RedfishSettings& settings, const Stop& stop) {
   auto woken = wake_host(settings, stop);
   if (woken.ok()) return woken;

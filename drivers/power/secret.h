@@ -16,14 +16,14 @@ inline constexpr std::size_t kLongestSecret = 1024;  ///< bytes
 
 /// `source`: an absolute path, or a name without a slash in $CREDENTIALS_DIRECTORY
 /// (systemd.exec(5)). The file must have one line, mode 0600 or stricter, and belong to root or to
-/// our user. A file of systemd may seem readable for its group, because it has an access list.
+/// our user. A systemd credential may also have the group's read bit, because it has an ACL.
 /// Errors: refused. The text says what to do, and never has the content.
 reactor::Result<std::string> read_secret(const std::string& source);
 
 /// Returns the path of the file after the same checks, for a program that reads it.
 reactor::Result<std::string> secret_file(const std::string& source);
 
-/// What is wrong with the secrets that wake this host.
+/// Returns an error text for each password file of this host that cannot be used.
 std::set<std::string> faults_of_secrets(const HostPower& host);
 
 /// Like faults_of_secrets(), for all hosts and meters. Skips systemd's credentials, because they

@@ -42,7 +42,7 @@ void ThreadCall::serve(const Stop& stop) {
 void ThreadCall::end() {
   if (!keeps_) thread_ = {};  // joins it
   {
-    const std::lock_guard lock{mutex_};  // the thread has let go of the handle
+    const std::lock_guard lock{mutex_};  // waits until the thread is done with ended_
     ended_.reset();
   }
   std::exchange(done_, nullptr)();

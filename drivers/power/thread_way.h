@@ -26,7 +26,7 @@ using Stop = std::stop_token;
 /// Kept from one power reading to the next, because a TLS handshake costs much more than a reading.
 struct RedfishLink {
   HttpClient http{{}};
-  std::string resource;  ///< had the last reading; empty: not known
+  std::string resource;  ///< path that gave the last reading; empty: not known
 };
 
 // These return within the time limit of the settings. For their errors, see class Way in way.h.
@@ -46,9 +46,9 @@ class ThreadCall {
  public:
   explicit ThreadCall(reactor::Loop& loop) : loop_(loop) {}
 
-  /// If the machine has no thread left, only `done` runs. Neither runs from inside this call.
+  /// If no thread can be started, only `done` runs. Neither runs from inside this call.
   void run(std::function<void(const Stop&)> function, reactor::Work done);
-  /// From now on the thread waits for the next function. This is cheaper for frequent calls.
+  /// From now on, keeps the thread for the next function. This is cheaper for frequent calls.
   void keep_thread() { keeps_ = true; }
 
  private:
@@ -59,10 +59,10 @@ class ThreadCall {
   bool keeps_ = false;
   std::mutex mutex_;
   std::condition_variable_any changed_;
-  std::function<void(const Stop&)> next_;  ///< under mutex_
+  std::function<void(const Stop&)> next_;  ///< guarded by mutex_
   reactor::Work done_;
   reactor::Owned<uv_async_t> ended_;
-  std::jthread thread_;  ///< last member, so that it stops before the others go
+  std::jthread thread_;  ///< last member, so that it stops before the others are destroyed
 };
 
 template <class Settings>

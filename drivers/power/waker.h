@@ -1,8 +1,8 @@
 // Wakes hosts and reads their power state. Each host has an ordered list of ways.
 //
-// The number of operations at the same time is limited, and each way handles one at a time, because
-// BMCs have few sessions. Others wait, wakes before reads. The number of waiting operations is
-// limited, too. Source: power.md.
+// Only a limited number of operations run at the same time. Each way runs one at a time, because
+// BMCs have few sessions. Other operations wait in limited queues, and wakes go before reads.
+// Source: power.md.
 #pragma once
 
 #include <list>
@@ -31,7 +31,7 @@ class Waker final : public actors::ports::HostWake {
   /// New settings for the next calls. Calls that run or wait keep the old ones.
   void configure(PoolWays&& ways, std::int64_t operations);
 
-  /// See the port. Also unreachable if kMostWaiting operations already wait.
+  /// See ports::HostWake. Also fails with `unreachable` if kMostWaiting operations already wait.
   void wake(const actors::HostId& host, int way, Done<reactor::Unit> done) override;
   void read(const actors::HostId& host, Done<Power> done) override;
 

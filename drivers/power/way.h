@@ -33,14 +33,14 @@ class Way {
 
   /// True if this way can read the power state.
   virtual bool reads() const { return false; }
-  /// Only if it reads(). Errors: refused, unreachable, malformed.
+  /// Call this only if reads() is true. Errors: refused, unreachable, malformed.
   virtual void read(Done<Power> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
     INVARIANT(false);
   }
 
   /// True if this way can measure how much power the host uses.
   virtual bool measures() const { return false; }
-  /// Only if it measures(). Errors: as read().
+  /// Call this only if measures() is true. Errors: as read().
   virtual void measure(Done<Milliwatts> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
     INVARIANT(false);
   }

@@ -16,11 +16,11 @@ namespace drivers::power::wsman {
 /// nemuri requests only the PowerState "on". With others, a sleeping host would lose its memory.
 enum class AskedState { on = 2 };
 
-/// RequestPowerStateChange of CIM_PowerManagementService. `id`: any number. The answer
-/// contains it.
+/// Writes a RequestPowerStateChange for CIM_PowerManagementService. `id` can be any number; the
+/// answer repeats it.
 std::string request_power_state_change(AskedState state, std::int64_t id);
 
-/// Get of CIM_AssociatedPowerManagementService.
+/// Writes a Get request for CIM_AssociatedPowerManagementService.
 std::string get_power_state(std::int64_t id);
 
 /// The result of a RequestPowerStateChange. Errors: refused (a ReturnValue other than 0 and 4096,

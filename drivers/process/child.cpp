@@ -34,7 +34,7 @@ std::string_view trimmed(std::string_view text) {
   return text.substr(0, end == text.npos ? 0 : end + 1);
 }
 
-/// What a child reads as its standard input; ours is closed once it has its own.
+/// A file in memory with the child's standard input. We close our descriptor after the spawn.
 class InputFile {
  public:
   explicit InputFile(const std::string& text) {
@@ -94,7 +94,7 @@ class Children::Run {
   uv_timer_t deadline_{}, pause_{};
   std::array<char, 16UL * 1024> buffer_{};
   int open_handles_ = 5;
-  std::vector<uv_stream_t*> open_streams_;  ///< which may still bring output
+  std::vector<uv_stream_t*> open_streams_;  ///< output streams that have not ended yet
   bool exited_ = false;
 };
 
@@ -163,7 +163,7 @@ void Children::Run::listen() {
     uv_read_start(open, allocate, read);
 }
 
-// A command that prints all the time has to wait. Otherwise it would keep the loop busy.
+// Stops reading for a moment, so that a command that prints all the time cannot keep the loop busy.
 void Children::Run::pause(uv_stream_t* from) {
   constexpr std::uint64_t kPauseMs = 20;
   uv_read_stop(from);
@@ -212,7 +212,7 @@ void Children::Run::abandon() {
 void Children::Run::close_all() {
   if (uv_is_closing(base(&deadline_)) != 0) return;
   const auto closed = [](uv_handle_t* handle) { of(handle).on_closed(); };
-  // Without its input no process was begun: libuv never saw that handle.
+  // If creating the input file failed, uv_spawn() never ran, and process_ must not be closed.
   if (base(&process_)->type == UV_UNKNOWN_HANDLE)
     --open_handles_;
   else

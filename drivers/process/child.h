@@ -1,10 +1,10 @@
 // Runs child processes from the loop, without a shell. Each has a deadline.
 //
 // The program is searched on PATH unless its name has a slash. Its standard input is a file in
-// memory, so it need not read it. Up to kMostOutput of its output is kept, and the rest is thrown
-// away, so that the command never blocks. At the deadline it is killed (SIGKILL) by its PID. Its
-// own children are not killed. If they keep the output open, they are waited for until the
-// deadline.
+// memory, so nothing blocks if the program does not read it. We keep up to kMostOutput of the
+// output and discard the rest, so that the program never blocks. At the deadline we kill the
+// program (SIGKILL), but not its children. If its children keep the output open, we wait for them
+// until the deadline.
 #pragma once
 
 #include <cstddef>
@@ -17,7 +17,7 @@
 
 namespace drivers::process {
 
-inline constexpr std::size_t kMostOutput = 64UL * 1024;  ///< of each of the two streams
+inline constexpr std::size_t kMostOutput = 64UL * 1024;  ///< bytes of stdout, and of stderr
 
 struct ChildResult {
   int exit_code = -1;      ///< -1: it never ran, or a signal ended it
@@ -38,7 +38,7 @@ struct Command {
   std::function<void(std::string_view)> on_lines{};
 };
 
-/// "/sbin/x: exit status 3: no such host": what happened, for people.
+/// Describes the result for people, such as "/sbin/x: exit status 3: no such host".
 std::string describe(const std::vector<std::string>& argv, const ChildResult& result);
 
 class Children {
@@ -46,7 +46,7 @@ class Children {
   using Done = std::function<void(ChildResult)>;
 
   explicit Children(reactor::Loop& loop) : loop_(loop) {}
-  /// Kills running children; their `done` never runs. The loop must still run, or end, afterwards.
+  /// Kills running children; their `done` never runs. The loop must outlive this object.
   ~Children();
   Children(const Children&) = delete;
   Children& operator=(const Children&) = delete;

@@ -19,9 +19,9 @@ using reactor::Result;
 using reactor::Unit;
 
 struct Process::Held {
-  Process* owner = nullptr;  ///< nullptr once let go
+  Process* owner = nullptr;  ///< nullptr after close()
   pid_t pid = 0;
-  int pidfd = -1;  ///< of one that was adopted
+  int pidfd = -1;  ///< only for an adopted process
   uv_process_t child{};
   uv_poll_t found{};
 
@@ -41,7 +41,7 @@ struct Process::Held {
 
 namespace {
 
-// Not from <sys/pidfd.h>: in glibc 2.36 it gives C++ the wrong linkage.
+// We do not use <sys/pidfd.h>: in glibc 2.36 that header lacks extern "C", so linking fails.
 int pidfd_open(pid_t pid) {
   return static_cast<int>(syscall(SYS_pidfd_open, pid, 0U));
 }

@@ -1,7 +1,7 @@
 // A process that may outlive nemuri. It is started here, or taken over from an earlier run.
 //
-// In both cases its end is reported once. Signals reach only this process: a child by its PID,
-// which is not reused before we have reaped it, and a found process by a pidfd.
+// In both cases its end is reported once. A signal never reaches a wrong process. For a child we
+// use its PID, which is not reused before we reap the child. For an adopted process we use a pidfd.
 #pragma once
 
 #include <sys/types.h>

@@ -1,4 +1,4 @@
-// nemuri as a service of systemd. Without the Debian package, these functions do nothing.
+// Functions for nemuri as a systemd service. Outside systemd, report_ready() does nothing.
 #pragma once
 
 #include <string>

@@ -1,5 +1,5 @@
-// Converts a command's words for exec() and libuv. Both only read them, but their types are not
-// const.
+// Converts a command's words for exec() and libuv. Both only read the words, but take them as
+// `char*` without const.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace drivers::process {
 
-/// Points into `argv`, which must stay as it is meanwhile. The last is null.
+/// Returns pointers into `argv`, and a null at the end. Do not change `argv` while you use them.
 inline std::vector<char*> c_words(const std::vector<std::string>& argv) {
   std::vector<char*> out;
   out.reserve(argv.size() + 1);

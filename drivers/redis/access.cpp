@@ -27,7 +27,7 @@ constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kLongestName = 200;
 constexpr std::int64_t kMostGrowth = 96 << 20, kGrowthOfAHost = 4'096;  ///< bytes per second
 constexpr std::int64_t kManyClients = 32;  ///< in addition to four for each host
-constexpr std::size_t kClientsOfOne = 16;  ///< of one user, when there are too many
+constexpr std::size_t kClientsOfOne = 16;  ///< limit per user, if Redis has too many clients
 
 struct User {
   std::string name;
@@ -50,7 +50,7 @@ User controller(const ServerSettings& settings, const std::string& secret) {
   return {settings.user, {"on", password_rule(secret), "~" + keys.prefix() + "*", "+@all"}};
 }
 
-// `nemuri join` adds a password for each new host. They stay when the users are set again.
+// `nemuri join` adds a password to this user for each new host. set_users() keeps these passwords.
 User newcomer(const ServerSettings& settings) {
   const Keys keys{settings.pool};
   return {kNewcomer,
@@ -118,8 +118,8 @@ Result<std::vector<User>> users_of(const ServerSettings& settings) {
   return users;
 }
 
-// `present` has the names of the server's users now. ACL LOAD would disconnect all clients. "reset"
-// removes the old rules of an existing user.
+// Returns the commands that change the server's users from `present` to `users`. We do not use ACL
+// LOAD, because it disconnects all clients. "reset" removes the old rules of an existing user.
 Commands commands_for(const std::vector<User>& users, const Value& present) {
   Commands commands;
   std::set<std::string> wanted;

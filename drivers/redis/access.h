@@ -32,8 +32,8 @@ struct ServerSettings {
   std::string program = "redis-server";
 };
 
-/// The rule that lets a user log in with this password. It has only its digest, so the ACL file and
-/// ACL LIST do not show the password.
+/// Returns the ACL rule that lets a user log in with this password. The rule contains only a
+/// digest, so the ACL file and ACL LIST do not show the password.
 std::string password_rule(const std::string& secret);
 
 /// Returns the text of the ACL file, which redis-server reads at its start. Creates missing
@@ -46,13 +46,15 @@ reactor::Result<std::string> users_file(const ServerSettings& settings);
 void set_users(Connection& connection, const ServerSettings& settings,
                actors::ports::Done<reactor::Unit> done);
 
-/// Errors: also malformed (`listen`).
+/// Opens the TLS port at `settings.listen`, or closes it if `listen` is empty. Errors: like
+/// set_users(), and malformed (`listen`).
 void set_listen(Connection& connection, const ServerSettings& settings,
                 actors::ports::Done<reactor::Unit> done);
 
-/// Call this each second. It closes the connections of each user who has too many, also of
-/// clients without a password. It limits how much Redis can grow until the next call. So no host
-/// can fill the machine's memory before the controller has found that host (trimmer.h).
+/// Call this each second. It limits how much Redis can grow until the next call. So no host can
+/// fill the machine's memory before the controller has found that host (trimmer.h). If Redis has
+/// too many clients, it also disconnects each user who has too many, except the controller. All
+/// clients that have not logged in count as one user.
 void keep_in_bounds(Connection& connection, const ServerSettings& settings);
 
 }  // namespace drivers::redis

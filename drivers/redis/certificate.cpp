@@ -19,7 +19,7 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr int kDays = 36'500;  ///< for which the certificate is valid
+constexpr int kDays = 36'500;  ///< how long the certificate is valid
 constexpr std::size_t kDigestLength = 64;
 
 struct Free {

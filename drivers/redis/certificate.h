@@ -1,8 +1,8 @@
 // The certificate of nemuri's own Redis, digests and random words.
 //
-// nemuri makes the certificate at its first start. No authority signs it. Instead, each agent knows
-// its digest: it is the end of the agent's password. So nobody else can listen on the port of Redis
-// and collect the passwords.
+// nemuri makes the certificate at its first start. No authority signs it. Instead, each agent's
+// password ends with the certificate's digest, and the agent checks it. So a false server on the
+// port of Redis cannot collect the passwords.
 #pragma once
 
 #include <openssl/types.h>
@@ -18,7 +18,7 @@ namespace drivers::redis {
 /// and writes it there, with its key. Errors: refused, malformed.
 reactor::Result<std::string> own_certificate(const std::string& path);
 
-/// Returns the certificate's digest at the end of this password; empty if it is too short.
+/// Returns the certificate's digest at the end of the password. Empty if the password is too short.
 std::string certificate_in(const std::string& password);
 
 /// SHA-256, as hex digits in lower case.

@@ -21,7 +21,7 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
-// One for all channels of a loop, because libuv fills it and passes it on in the same call.
+// All channels of a thread share this buffer: libuv fills it and passes it on in the same call.
 thread_local std::array<char, 65'536> bytes_read;
 
 void give_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
@@ -44,7 +44,7 @@ bool parse(const std::string& text, int port, Address& out) {
 }
 
 Channel* channel_of(const uv_stream_t* stream) {
-  return static_cast<Channel*>(stream->data);  // null after its end
+  return static_cast<Channel*>(stream->data);  // null if the channel was destroyed
 }
 
 }  // namespace
@@ -58,7 +58,7 @@ class Channel::Tls {
 
   void write(std::string_view plain) { unsent_ += plain; }
 
-  /// Bytes for the server: the next step of the handshake, and later what write() got.
+  /// Returns the next bytes for the server: first the handshake, then the encrypted data.
   std::string to_send();
 
   /// Takes bytes from the server, and returns their plain text. Errors: refused.
@@ -77,7 +77,7 @@ class Channel::Tls {
   std::string unsent_;
 };
 
-// libuv needs these until it calls back, maybe after the end of the channel.
+// Connecting and Writing live until libuv calls back. The channel may be destroyed before that.
 struct Channel::Connecting {
   uv_connect_t request{};
   static void done(uv_connect_t* request, int status) {
@@ -158,7 +158,7 @@ void Channel::flush() {
   const uv_buf_t buffer =
       uv_buf_init(writing->bytes.data(), static_cast<unsigned int>(writing->bytes.size()));
   const int failed = uv_write(&writing->request, stream_, &buffer, 1, Writing::done);
-  if (failed != 0) delete writing;  // then reading fails, too
+  if (failed != 0) delete writing;  // the read fails, too, and reports the error
 }
 
 void Channel::written(int status) {
@@ -204,7 +204,7 @@ int Channel::Tls::judge(X509_STORE_CTX* shown, void* self) {
   return 0;
 }
 
-// A memory BIO takes any amount of bytes.
+// SSL_write_ex() always writes everything here, because a memory BIO has no size limit.
 std::string Channel::Tls::to_send() {
   if (SSL_is_init_finished(ssl_.get()) == 0) SSL_do_handshake(ssl_.get());
   if (SSL_is_init_finished(ssl_.get()) == 1 && !unsent_.empty()) {

@@ -20,7 +20,7 @@ class ChannelOwner {
  public:
   virtual ~ChannelOwner() = default;
   virtual void received(std::string_view bytes) = 0;
-  virtual void ended(const std::string& why) = 0;  ///< nothing more happens
+  virtual void ended(const std::string& why) = 0;  ///< the connection failed or was closed
 };
 
 class Channel {
@@ -30,8 +30,8 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  /// Begins to connect. `address` is that of the endpoint's host. With Trust::own, the server must
-  /// show the certificate with this digest. Errors: refused.
+  /// Begins to connect. `address` is the IP address of the endpoint's host. With Trust::own, the
+  /// server's certificate must have the digest `certificate`. Errors: refused.
   reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Endpoint& endpoint,
                                          const std::string& address, std::string certificate);
 
@@ -52,7 +52,7 @@ class Channel {
   ChannelOwner& owner_;
   reactor::Owned<uv_tcp_t> tcp_;
   reactor::Owned<uv_pipe_t> pipe_;
-  uv_stream_t* stream_ = nullptr;  ///< one of the two
+  uv_stream_t* stream_ = nullptr;  ///< points to tcp_ or pipe_
   std::unique_ptr<Tls> tls_;
   std::string out_;   ///< bytes for the server
   bool busy_ = true;  ///< connecting, or writing

@@ -24,8 +24,8 @@ using reactor::Result;
 
 constexpr Duration kLookEvery{100};    ///< how often the watchdog checks
 constexpr Duration kPingAfter{1'000};  ///< silence after which a PING is sent
-constexpr Duration kStalled{1'000};    ///< a check that is later than this was delayed by our loop
-constexpr Duration kOnceLimit{5'000};  ///< of ask_once()
+constexpr Duration kStalled{1'000};    ///< a check this late means that our loop was blocked
+constexpr Duration kOnceLimit{5'000};  ///< how long ask_once() waits
 constexpr Duration kFirstPause{100}, kLongestPause{2'000};
 constexpr int kSaidAt = 3;
 constexpr std::size_t kMostOut = 65'536;
@@ -107,7 +107,7 @@ void Connection::greet(const std::string& password) {
   if (!password.empty() || !endpoint_.user.empty())
     send(auth, [this](const auto& reply) { greeted(reply, "AUTH as " + endpoint_.user); });
   // When its clients need too much memory, Redis closes the connections that use the most.
-  // Agents do not have the right to prevent this, and only the controller uses a unix socket.
+  // NO-EVICT prevents that. Agents may not send it; only the controller uses a unix socket.
   if (!endpoint_.unix_path.empty()) send({"CLIENT", "NO-EVICT", "ON"}, [](const auto&) {});
   const auto ponged = [this](const Result<const redisReply*>& reply) {
     greeted(reply, "PING");
@@ -191,7 +191,8 @@ void Connection::drop(std::string why) {
   give_up(std::move(why));
 }
 
-// Logs only the third failed attempt in a row, because the server may just be starting.
+// Closes the channel and schedules the next attempt. Logs a broken connection at once. Logs failed
+// attempts only at the third in a row, because the server may just be starting.
 void Connection::give_up(std::string why) {
   channel_.reset();
   reader_.reset();

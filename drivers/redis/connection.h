@@ -32,7 +32,7 @@ namespace drivers::redis {
 /// If Redis does not answer in this time, it counts as gone.
 inline constexpr reactor::Duration kAnswerLimit{1'500};
 
-/// Whether this connection logs outages. Of several connections to one Redis, only one should.
+/// Whether a connection logs outages. Only one of the connections to a Redis should log them.
 enum class Voice { speaks, silent };
 
 /// Errors: unreachable (not sent), outcome_unknown (sent, then the connection broke), refused
@@ -47,7 +47,7 @@ using Commands = std::vector<Words>;
 
 struct ConnectionEvents {
   std::function<void()> up;  ///< connected, authenticated, PING answered
-  /// The connection broke; with the reason. Called after the `done` of all unanswered commands.
+  /// Called with the reason when the connection breaks, after the `done` of unanswered commands.
   std::function<void(std::string)> down;
 };
 
@@ -68,7 +68,7 @@ class Connection : private ChannelOwner {
   const std::string& why_down() const { return why_; }
 
   /// `done` runs exactly once, on the loop, never from inside this call, in the order of the
-  /// commands. Without `done`, the answer does not matter. `may_block`: additional time for a
+  /// commands. Without `done`, the answer is ignored. `may_block`: additional time for a
   /// command that waits on purpose (XREAD BLOCK).
   void command(
       const Words& words, ReplyDone done = [](const auto&) {}, reactor::Duration may_block = {});
@@ -114,19 +114,19 @@ class Connection : private ChannelOwner {
 
   State state_ = State::pausing;
   std::unique_ptr<Channel> channel_;
-  std::shared_ptr<redisReader> reader_;  ///< of the replies on this channel
+  std::shared_ptr<redisReader> reader_;  ///< parses the replies on this channel
   std::deque<Out> out_;                  ///< unanswered, oldest first
   std::vector<Failed> failed_;  ///< commands that failed; their `done` runs in the next turn
-  bool tell_down_ = false;      ///< after them, events_.down runs
+  bool tell_down_ = false;      ///< settle() must call events_.down
   int failures_ = 0;            ///< failed attempts in a row
   std::string why_;
   bool outage_said_ = false;   ///< logged that Redis is gone
   bool refusal_said_ = false;  ///< logged that Redis answers, but refuses the login
   reactor::Instant down_since_;
-  reactor::Instant looked_;  ///< the last look()
-  reactor::Instant asked_;   ///< since then we wait for the answer to the oldest command
-  reactor::Instant heard_;   ///< some bytes arrived, maybe only a part of an answer
-  int calling_ = 0;          ///< callbacks that run now
+  reactor::Instant looked_;  ///< when look() ran last
+  reactor::Instant asked_;   ///< when the wait for the next answer began
+  reactor::Instant heard_;   ///< when bytes arrived last, even a part of an answer
+  int calling_ = 0;          ///< number of callbacks that run now
 };
 
 /// For commands that people type: connects, sends this one command, and waits for the answer.

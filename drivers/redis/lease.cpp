@@ -129,8 +129,8 @@ void Lease::lose(const std::string& why) {
   changed_();
 }
 
-// While the lease is held, this does not read the hosts' hashes, because a pool can have ten
-// thousand.
+// Takes or renews the lease. A renewal does not read the hosts' hashes, because a pool can have ten
+// thousand hosts.
 void Lease::ask() {
   if (held_ && loop_.now() >= held_until_) lose("the lease was not renewed in time");
   if (asked_) return;

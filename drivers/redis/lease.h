@@ -59,23 +59,23 @@ class Lease {
   /// Asks for the lease, and renews it until disconnected(). Call this each time the connection is
   /// up.
   void connected();
-  /// The lease is no longer held. This does not call `changed`, because the caller
-  /// already knows.
+  /// Call this when the connection breaks. The lease then counts as lost. This does not call
+  /// `changed`, because the caller already knows.
   void disconnected();
 
-  /// A write failed although the lease seemed to be held. It counts as lost and is asked for again.
+  /// Call this when Redis refuses a write. The lease counts as lost until the next renewal works.
   void doubt(const std::string& why);
 
   bool held() const { return held_; }
   std::int64_t epoch() const { return epoch_; }  ///< valid while the lease is held
 
-  /// Why the lease is not held, with its holder.
+  /// Why the lease is not held. If another controller holds it, the text names that controller.
   const std::string& why_not() const { return why_not_; }
 
   /// Gives the lease back, so that another controller need not wait until it expires.
   void release(std::function<void()> done);
 
-  /// The hashes of these hosts may contain a higher epoch than the key `epoch`.
+  /// Sets the hosts whose hashes are read for a new epoch: they may contain the highest epoch.
   void set_hosts(std::vector<actors::HostId> hosts) { hosts_ = std::move(hosts); }
 
  private:

@@ -88,7 +88,8 @@ Result<std::string> read_password(const std::string& path) {
   if (file.get() < 0 || fstat(file.get(), &info) != 0)
     return bad_password_file(Errc::unreachable, path, std::strerror(errno));
   if (!S_ISREG(info.st_mode)) return bad_password_file(Errc::refused, path, "not a plain file");
-  // Otherwise the user nemuri could make root read any secret, and send it to a false Redis.
+  // Refuse a link to another user's file. With such a link, the user nemuri could make root read
+  // any secret and send it to a false Redis.
   struct stat name {};
   if (lstat(path.c_str(), &name) != 0 || (name.st_uid != 0 && name.st_uid != info.st_uid))
     return bad_password_file(Errc::refused, path, "it is a link to the file of another user");

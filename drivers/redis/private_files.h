@@ -9,7 +9,7 @@
 
 namespace drivers::redis {
 
-/// Others may need these rights to reach the sockets in the state folder.
+/// Mode bits that let other users enter the state folder, so that they can reach its sockets.
 inline constexpr unsigned kPassThrough = 0011;
 
 /// Creates the folder with mode 0700, and its parents. An existing folder must belong to our user,

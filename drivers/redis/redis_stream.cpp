@@ -59,7 +59,7 @@ return 1)";
 constexpr const char* kSet = R"(#!lua flags=allow-oom
 return redis.call('SET', KEYS[1], ARGV[1]))";
 
-// If Redis refuses a write, nothing was written. These ports report this as unreachable.
+// If Redis refuses a write, nothing was written. Stream and Orders report that as unreachable.
 Error not_written(const Error& error) {
   return {error.code == Errc::refused ? Errc::unreachable : error.code, error.detail};
 }
@@ -149,8 +149,8 @@ void RedisStream::banish(const HostId& host, const std::string& why) {
   deleted(host, why);
 }
 
-// Tells the listener only while this controller leads. A host that writes too much can hold up
-// Redis, so the controller may be blind just when it deletes the host's data.
+// Reports deleted data to the listener, but waits until this controller leads. A host that writes
+// too much can block Redis, so the controller may not lead when it deletes that host's data.
 void RedisStream::tell_deleted() {
   if (!leading_) return;
   for (const auto& [host, why] : std::exchange(untold_, {}))
@@ -187,8 +187,8 @@ std::string RedisStream::obstacle() const {
   return reader_.fault();
 }
 
-// If the only problem is an error in reading, this continues to read and trim, so that the problem
-// can end.
+// Checks whether this controller leads, and tells the listener of a change. After a read error,
+// reading and trimming continue, because only a successful read clears that error.
 void RedisStream::look_again() {
   const bool may_read = !stopped_ && commands_.up() && reading_.up() && lease_.held();
   const std::string why = obstacle();
@@ -199,7 +199,7 @@ void RedisStream::look_again() {
   if (why.empty() && !leading_) {
     leading_ = true;
     said_.clear();
-    if (lease_.epoch() > epoch_ + 1) to_drop_.clear();  // another controller led: it may need them
+    if (lease_.epoch() > epoch_ + 1) to_drop_.clear();  // another controller may need these
     epoch_ = lease_.epoch();
     for (const VmId& vm : std::set<VmId>{to_drop_})
       drop_definition(vm);

@@ -31,7 +31,7 @@ struct StreamSettings {
   std::string lease_value;  ///< Holder::lease_value()
   RedisSettings redis;      ///< keep, keep_bytes, journal_keep_entries, lease
   std::vector<actors::HostId> hosts;
-  reactor::Duration window{10'000};  ///< at a start, samples of this time are read again
+  reactor::Duration window{10'000};  ///< at the start, reads samples up to this age
 };
 
 class RedisStream final : public actors::ports::Stream, public actors::ports::Orders {
@@ -46,7 +46,8 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
                        actors::ports::Done<reactor::Unit> done) override;
   void mark_definition(const actors::ports::KeptMove& move,
                        actors::ports::Done<reactor::Unit> done) override;
-  /// If this fails, it is repeated when this controller leads again, unless another led meanwhile.
+  /// A failed deletion is retried when this controller leads again, unless another controller has
+  /// led meanwhile.
   void drop_definition(const actors::VmId& vm) override;
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
   void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override;
@@ -60,8 +61,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
 
   void set_hosts(const std::vector<actors::HostId>& hosts);
 
-  /// Call this at the end of a run. It reads nothing more and gives the lease back. `done` runs
-  /// once.
+  /// Call this at the end of a run. Stops reading and gives the lease back. `done` runs once.
   void stop(std::function<void()> done);
 
  private:
@@ -90,10 +90,10 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
   std::map<actors::HostId, reactor::Instant> shut_out_;  ///< disabled users, and until when
-  std::map<actors::HostId, std::string> untold_;         ///< why hosts' data were deleted
+  std::map<actors::HostId, std::string> untold_;         ///< deletions still to report, and why
   bool leading_ = false, stopped_ = false;
-  std::int64_t epoch_ = 0;  ///< in which this controller led last
-  std::string said_;        ///< why it does not lead, as the listener was told
+  std::int64_t epoch_ = 0;                         ///< the last epoch in which this controller led
+  std::string said_;                               ///< the last reason given to listener_.blind()
   std::map<actors::HostId, std::string> said_of_;  ///< last logged error in each host's hash
 };
 

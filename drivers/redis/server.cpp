@@ -39,9 +39,9 @@ constexpr Duration kTryAgain{500};
 constexpr Duration kSetUpAgain{10'000};
 constexpr Duration kBoundsEvery{1'000};
 constexpr std::uintmax_t kLongestLog = 8 << 20;
-constexpr Duration kSteady{60'000};  ///< after running this long, the next pause is short again
+constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
 
-// The process is a redis-server, and its working folder (its `dir`) is `folder`.
+// True if the process is a redis-server whose working folder (its `dir`) is `folder`.
 bool is_server_of(pid_t pid, const std::string& folder) {
   const std::string proc = "/proc/" + std::to_string(pid);
   std::error_code error;
@@ -52,7 +52,7 @@ bool is_server_of(pid_t pid, const std::string& folder) {
   return !error && in_folder && name.starts_with("redis-server");
 }
 
-// With HELLO, every client could give itself a name of any length, also that of a host.
+// Disables HELLO. With HELLO, any client could give itself a very long name, or the name of a host.
 Words command_line(const std::string& program, const std::string& folder) {
   return with_fields({program, "--rename-command", "HELLO", ""},
                      {{"--port", "0"},
@@ -67,7 +67,7 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--appendonly", "yes"},
                       {"--save", ""},
                       {"--slowlog-log-slower-than", "2000"},  // us; see slow_hosts.h
-                      {"--acllog-max-len", "0"},              // it would keep names of any length
+                      {"--acllog-max-len", "0"},              // user names in it can be huge
                       {"--maxmemory-policy", "noeviction"},
                       {"--maxmemory-clients", "64mb"},
                       {"--maxclients", "32768"},
@@ -76,11 +76,11 @@ Words command_line(const std::string& program, const std::string& folder) {
                       // TLS handshakes take long. With few at a time, Redis still
                       // answers the controller when somebody begins thousands.
                       {"--tcp-backlog", "16"},
-                      // A host could ask for many slow searches at once.
+                      // Searching a listpack is slow, and one HSET can cause many searches.
                       {"--hash-max-listpack-entries", "0"}});
 }
 
-/// Each failed TLS handshake writes a line.
+/// Empties the log if it is too long. Anybody can fill it: each failed TLS handshake adds a line.
 void keep_short(const std::string& log) {
   std::error_code none;
   const std::uintmax_t length = std::filesystem::file_size(log, none);
@@ -226,8 +226,8 @@ bool Server::terminate() {
   return false;
 }
 
-// Runs in a step of its own. stop() cannot do this, because it may be called from inside a callback
-// of admin_.
+// Closes admin_, ends the server, and then calls the `done` of stop() or start(). stop() cannot do
+// this itself, because it may be called from inside a callback of admin_.
 void Server::finish_end() {
   admin_.reset();
   if (process_.running()) {
@@ -240,7 +240,7 @@ void Server::finish_end() {
 }
 
 // Runs each time the connection is up, because a restarted server has forgotten its port. Does
-// nothing if this process was already set up: that would enable the users of shut-out hosts.
+// nothing if this server was already set up: a second setup would enable disabled users again.
 void Server::set_up() {
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;
@@ -300,7 +300,7 @@ void Server::set_hosts(std::vector<actors::HostId> hosts, Done<Unit> done) {
   settings_.hosts = std::move(hosts);
   const auto prepared = prepare();
   const auto set = [this, done](const Result<Unit>& result) {
-    if (!result.ok()) set_up_pid_ = 0;  // set_up() does it when the connection is back
+    if (!result.ok()) set_up_pid_ = 0;  // set_up() sets the users after a reconnect
     done(result);
   };
   if (prepared.ok() && admin_) return set_users(*admin_, settings_, set);

@@ -44,7 +44,7 @@ class Server {
   void start(actors::ports::Done<Endpoint> done);
 
   /// Creates users for these hosts and deletes all others. Errors: refused; unreachable or
-  /// outcome_unknown (then it is done when the server is back).
+  /// outcome_unknown (then the users are set when the server is back).
   void set_hosts(std::vector<actors::HostId> hosts, actors::ports::Done<reactor::Unit> done);
 
   /// Ends the server with SIGTERM, and with SIGKILL after 10 s. `done` runs once.

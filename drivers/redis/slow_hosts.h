@@ -17,10 +17,12 @@ class SlowHosts {
   explicit SlowHosts(Keys keys) : keys_(std::move(keys)) {}
 
   /// Takes the answer of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of the
-  /// last 10 seconds. A command of more than 2 seconds counts as 2, but for ten minutes.
+  /// last 10 seconds. A command of 2 seconds or more counts as 2 seconds, and stays in the sum for
+  /// ten minutes.
   std::vector<actors::HostId> take(reactor::Instant now, const Value& log);
-  /// The IP addresses that kept Redis as busy with commands in which the log shows no key. The log
-  /// has only the first 32 words of a command. If there are any, call locate().
+  /// Returns the IP addresses that exceed the same limit with commands of an unknown host. (The log
+  /// has only the first 32 words of a command, so the key may be missing.) If the result is not
+  /// empty, call locate().
   std::set<std::string> unknown() const;
   /// Uses the answer of CLIENT LIST to find the hosts of the addresses in unknown(). An address
   /// that several hosts share stays unknown.

@@ -62,7 +62,7 @@ Value to_entries(const redisReply& list) {
   return out;
 }
 
-/// A sample of 4 096 VMs has about 8 000 words.
+/// True if an entry is far too long. The largest valid sample (4 096 VMs) has about 8 000 words.
 bool is_flood(const redisReply& list) {
   constexpr std::size_t kMostWords = 20'000;
   return std::any_of(list.element, list.element + list.elements, [](const redisReply* entry) {

@@ -36,7 +36,8 @@ class StreamReader {
   /// Stops reading. Entries that are on their way are ignored, and read again after start().
   void stop();
 
-  /// The host's streams were deleted: their new entries may have lower ids than the last one read.
+  /// Call this when the host's streams were deleted. Reads them from their beginning again, because
+  /// new entries may have lower ids than the last one read.
   void begin_anew(const actors::HostId& host);
 
   /// Why the streams cannot be read. Empty: no error.

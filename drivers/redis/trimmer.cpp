@@ -16,14 +16,14 @@ using reactor::Result;
 
 constexpr Duration kEach{500};
 constexpr std::size_t kSteps = 10;          ///< steps to check all hosts of a small pool
-constexpr std::size_t kMostAtOnce = 25;     ///< hosts in a step; Redis is busy for some ms
+constexpr std::size_t kMostAtOnce = 25;     ///< hosts per step; they take Redis a few ms
 constexpr std::int64_t kMostNew = 8 << 20;  ///< bytes that a host may add between two checks
 constexpr Duration kJournalEach{60'000};    ///< measuring 1 GiB keeps Redis busy for some 10 ms
 constexpr std::int64_t kAny = 1'000'000'000'000'000;
 
 // KEYS: for each host, its two streams and its hash. ARGV: time to keep in ms, bytes to keep of
-// each stream, then for each host the size that is too much. Times are those of Redis's clock, like
-// the ids of entries. Returns for each host its size, and why its data was deleted, or "".
+// each stream, then each host's largest allowed size. Times come from Redis's clock, like the
+// ids of entries. Returns for each host its size, and why its data was deleted, or "".
 constexpr const char* kTrim = R"(
 local now, share = redis.call('TIME')[1] * 1000, tonumber(ARGV[2])
 local from = string.format('%.0f', math.max(0, now - ARGV[1]))

@@ -1,5 +1,5 @@
-// Removes old samples and replies. For each host, it keeps the data of a certain time, up to a
-// certain size. It also limits the size of the journal.
+// Removes old samples and replies. It limits the age and the size of each host's data, and the size
+// of the journal.
 //
 // Agents can only add entries, so the controller must remove them. It checks some hosts at a time,
 // again and again. If a host wrote far too much, the trimmer deletes its streams and its hash. If a
@@ -20,7 +20,7 @@ namespace drivers::redis {
 
 struct TrimSettings {
   reactor::Duration keep{3'600'000};
-  std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< for all hosts together
+  std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< each stream keeps this / number of hosts
   std::int64_t journal_bytes = 1024LL * 1024 * 1024;
 };
 

@@ -80,8 +80,8 @@ std::pair<std::uint64_t, std::uint64_t> as_numbers(const actors::StreamId& id) {
   return numbers;
 }
 
-// XINFO STREAM would send the first and the last entry, too. A new consumer group at "$" has only
-// the id.
+// Creates a temporary consumer group at "$" and reads the id from that group. XINFO STREAM also has
+// the id, but it would copy the first and the last entry, too.
 std::string with_last_id(std::string_view script) {
   constexpr const char* kLastId = R"(#!lua flags=allow-oom
 local function last_id(key)

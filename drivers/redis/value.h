@@ -15,7 +15,7 @@ struct redisReply;
 
 namespace drivers::redis {
 
-/// Nested for arrays. Status replies ("OK") are text.
+/// One reply of Redis. An array has its elements in `items`. Status replies ("OK") are text.
 struct Value {
   enum class Kind { nil, integer, text, array };
   Kind kind = Kind::nil;
@@ -34,7 +34,7 @@ Value as_value(const Fields& fields);
 
 using Words = std::vector<std::string>;  ///< one command
 
-/// The command with these fields at its end.
+/// Appends the fields and their texts to the command.
 Words with_fields(Words command, const Fields& fields);
 
 // ---- streams
@@ -50,8 +50,9 @@ reactor::Result<std::vector<Entry>> parse_entries(const Value& list);
 /// The two numbers of an id, to compare ids. An invalid id gives "0-0".
 std::pair<std::uint64_t, std::uint64_t> as_numbers(const actors::StreamId& id);
 
-/// A script that can use `last_id(key)`: the id of the last entry that a stream ever had, or "0-0".
-/// It does not read any entry: one with very many fields would hold up Redis for seconds.
+/// Puts the Lua function `last_id(key)` in front of the script. The function returns the id of the
+/// last entry that a stream ever had, or "0-0". It reads no entry, because an entry with very many
+/// fields would block Redis for seconds.
 std::string with_last_id(std::string_view script);
 
 }  // namespace drivers::redis

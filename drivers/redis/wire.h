@@ -22,8 +22,8 @@ inline constexpr std::int64_t kLongestDtMs = 3'600'000;
 /// An entry of `stats`, version 1, has these fields in this order: `v 1 host H boot B seq N inv REV
 /// t_ms T wall_ms W dt_ms D cpu_mcores .. mem_kib .. rx 0 tx 0 rd 0 wr 0`. Then it has one field
 /// for each VM: `<uuid>` -> `cpu_mcores vcpus mem_kib 0 0 0 0 r cpu_wait_mcores`, where the last
-/// number may be missing, and newer agents may add more. The constants are from older versions. VMs
-/// are sorted by UUID, so no VM can be there twice.
+/// number may be missing, and newer agents may add more. The zeros and the `r` are unused fields of
+/// older versions. VMs are sorted by UUID, so no VM can be there twice.
 Fields encode_stats(const actors::ports::HostSample& sample);
 
 /// `fields` is the entry's array of field, text, field, text... The second function reads hiredis'
@@ -33,7 +33,7 @@ reactor::Result<actors::ports::HostSample> decode_stats(const redisReply& fields
 
 /// The samples of a host from a list of entries. Entries that cannot be parsed or that name another
 /// host are only counted, and `fault` describes the last of them. An entry without an id is
-/// counted, too, but does not change the range of the batch.
+/// counted, too, but does not change `batch.first` and `batch.last`.
 struct ReadBatch {
   actors::ports::StatsBatch batch;
   std::string fault;
@@ -47,8 +47,8 @@ reactor::Result<actors::ports::Order> decode_order(const Value& fields);
 Fields encode_reply(const actors::ports::Reply& reply);
 reactor::Result<actors::ports::Reply> decode_reply(const Value& fields);
 
-/// The command whose reply decode_hello() reads. If the hash is longer than any agent writes, Redis
-/// sends only this fact.
+/// Returns the command that reads a host's hash; pass its reply to decode_hello(). If the hash is
+/// larger than any agent writes, Redis returns 0 instead of the hash.
 std::vector<std::string> ask_for_hello(const std::string& key);
 
 /// The hash of a host. Errors of decode_hello(): malformed, or refused for an empty hash (the host
@@ -56,8 +56,8 @@ std::vector<std::string> ask_for_hello(const std::string& key);
 Fields encode_hello(const actors::ports::HostHello& hello);
 reactor::Result<actors::ports::HostHello> decode_hello(const Value& fields);
 
-/// The migrations whose definitions are kept, sorted by VM. Texts that cannot be parsed are left
-/// out.
+/// Parses the values of the hash `moves`: the migrations with a saved VM definition. Sorts them by
+/// VM, and skips values that cannot be parsed.
 std::vector<actors::ports::KeptMove> decode_moves(const Value& texts);
 
 }  // namespace drivers::redis

@@ -46,7 +46,7 @@ struct ReplyFields {
 constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
     kMostMcores, kMostVcpus, kMostAmount, kMostAmount, kMostAmount, kMostAmount, kMostAmount};
 
-// Reads the numbers with the space after each of them. `text` is then what follows.
+// Reads the numbers, each with the space after it, and removes them from the start of `text`.
 bool read_numbers(std::string_view& text, std::array<std::int64_t, kVmNumbers>& numbers) {
   const char *at = text.data(), *end = at + text.size();
   for (std::size_t i = 0; i < kVmNumbers; ++i) {

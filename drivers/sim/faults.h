@@ -1,5 +1,5 @@
-// Which faults of the scenario are active now. Each model asks this at the place where the real
-// component would fail, so a fault needs only one condition there.
+// Tells which faults are active now. Each model asks at the place where the real component would
+// fail, so a fault needs only one `if` there.
 #pragma once
 
 #include <algorithm>

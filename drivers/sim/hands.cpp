@@ -12,7 +12,7 @@ using actors::ports::News;
 namespace {
 
 constexpr Duration kAgain{1'000};
-constexpr Duration kPatience{30'000};  // then the user gives up
+constexpr Duration kPatience{30'000};  // after this time, a refused command is not tried again
 constexpr Duration kSaves{2'000};
 
 }  // namespace
@@ -103,9 +103,9 @@ bool Hands::migrate(const Deed& deed, Spot at) {
   return true;
 }
 
-// During a migration this works only before the copy begins. libvirt then reports the pause as a
-// part of the migration (qemuDomainSuspend). Later, libvirt would make the VM run again on either
-// host.
+// During a migration, a VM can be paused only before the copy begins. libvirt then reports the
+// pause as a part of the migration (qemuDomainSuspend). A later pause would not last: libvirt
+// resumes the VM when the migration ends or fails.
 bool Hands::pause(Spot at) {
   const Domain& here = *world_.domain(at.host, at.vm);
   const bool moves = here.job;
@@ -131,7 +131,7 @@ bool Hands::save(Spot at) {
   return true;
 }
 
-// libvirt still knows how the last run ended.
+// Keeps an existing Definition, because libvirt still knows how the VM's last run ended.
 bool Hands::redefine(Spot at) {
   if (!world_.hosts()[at.host].defined.contains(at.vm)) world_.define(at.host, at.vm);
   world_.announce(at.host, at.vm, News::changed);
@@ -187,7 +187,8 @@ bool Hands::clear_remains(std::size_t vm) {
   return true;
 }
 
-// Returns false if the host does not answer yet. Wakes it if it sleeps, as by its power button.
+// Returns true if the host's libvirt answers. Also wakes a sleeping host, as if somebody pressed
+// its power button.
 bool Hands::reaches(std::size_t host) {
   const Host& there = world_.hosts()[host];
   world_.resume(host);

@@ -1,8 +1,8 @@
 // Simulates people and tools that use virsh on the VMs, besides the controller.
 //
-// libvirt refuses a command while a migration holds the VM or while its host cannot be reached.
-// Then the command is tried again each second. `Vm::wish` is what the VM's owner wants after the
-// command.
+// libvirt refuses most commands while the VM migrates or its host does not answer. A refused
+// command is tried again each second, for up to 30 s; its undo is tried without a limit. `Vm::wish`
+// records whether the owner wants the VM to run, to be paused or to be off.
 #pragma once
 
 #include <map>
@@ -21,7 +21,7 @@ class Hands {
 
   /// Call this once, before the loop runs.
   void start();
-  /// The guest on this host shuts itself down, or somebody ends it.
+  /// Stops the VM on this host: its guest shuts down, or somebody destroys or saves it.
   void end(std::size_t vm, std::size_t host, actors::ports::Ending how);
   /// True if somebody other than the controller migrates the VM.
   bool moves(std::size_t vm) const { return moving_.contains(vm); }
@@ -55,7 +55,7 @@ class Hands {
   Migrator& migrator_;
   const Faults& faults_;
   const std::vector<Deed> deeds_;
-  std::map<std::size_t, std::size_t> moving_;  ///< VMs, and their targets
+  std::map<std::size_t, std::size_t> moving_;  ///< by VM: the target of its migration
 };
 
 }  // namespace drivers::sim

@@ -177,7 +177,7 @@ void Migrator::run_on_target(Move& move) {
   fault_pages(move);
 }
 
-// Only the first time: a postcopy that broke comes here again when it is resumed.
+// Records that the VM runs on the target. Does nothing when a broken postcopy is resumed.
 void Migrator::resumed(Move& move) {
   if (move.resumed != Instant{}) return;
   move.resumed = loop_.now();
@@ -224,7 +224,7 @@ void Migrator::report(Move& move) {
   after(kBetweenEvents, move, &Migrator::call_returns);
 }
 
-// The call returns after all events, because both use the same connection to the source.
+// The call returns after all events, because its answer and the events share one connection.
 void Migrator::call_returns(Move& move) {
   finish(move, Unit{});
 }

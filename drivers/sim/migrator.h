@@ -40,9 +40,9 @@ class Migrator {
   /// `told` gets a record of each migration when it ends.
   void on_end(std::function<void(const MigrationRecord&)> told) { on_end_ = std::move(told); }
 
-  /// Starts a migration. `done` gets what libvirt's call returns. Errors: refused, outcome_unknown
-  /// (the migration may have begun, as far as the caller knows). `bare`: the definition of the VM
-  /// stays on the source.
+  /// Starts a migration. `done` gets what libvirt's call returns. Errors: busy (the VM migrates
+  /// already), refused, outcome_unknown (the caller cannot know whether the migration has begun).
+  /// `bare`: the VM stays defined on the source, and is not defined on the target.
   void begin(std::size_t vm, std::size_t source, std::size_t target,
              actors::ports::MigrationMode mode, Done done, bool bare = false);
   /// Errors: refused (the VM does not migrate, or its migration has switched).
@@ -75,11 +75,12 @@ class Migrator {
   void guest_ended(std::size_t vm, std::size_t host);
   /// The host lost power. Its domains are already gone.
   void host_died(std::size_t host);
-  /// What on the target notices that the migration was stopped on the source: QEMU and libvirt,
-  /// only libvirt, or neither.
+  /// Which programs on the target notice that a postcopy has failed on the source: QEMU and
+  /// libvirt, only libvirt, or neither.
   enum class Notices { both, libvirt, neither };
   void deafen(std::size_t host, Notices notices);
-  /// No migration data moves to or from the host. With `cut`, both ends notice it after a while.
+  /// While `held` or `cut` is true, no migration data moves to or from the host. Only with `cut`,
+  /// both ends notice this after a while.
   void hold(std::size_t host, bool held, bool cut);
 
   std::size_t under_way() const { return moves_.size(); }
@@ -95,7 +96,7 @@ class Migrator {
     Done done;
     Instant began{}, stopped{}, resumed{};
     std::int64_t missed_ns = 0;
-    bool postcopy = false;  ///< the memory follows after the switch; can change while it runs
+    bool postcopy = false;  ///< the memory follows after the switch; switch_over() sets it, too
     bool switched = false, arrived = false;
     bool broken = false;   ///< one host is dead, and the other has not noticed it yet
     bool failed = false;   ///< stopped after the switch, until it is resumed

@@ -1,4 +1,4 @@
-// How migrations break, and which of them recover. The letters are those of libvirt.md §2.
+// Simulates failures of migrations and their recovery. P2, C1 and so on are cases in libvirt.md §2.
 #include <utility>
 
 #include "drivers/sim/migrator.h"
@@ -26,7 +26,8 @@ bool has_job(const Domain* domain) {
 
 }  // namespace
 
-// A precopy can return to the source until the VM runs on the target.
+// A precopy counts as before_switch until all memory has arrived: until then the VM can continue on
+// the source.
 Migrator::Stage Migrator::stage_of(const Move& move) {
   if (move.arrived) return Stage::arrived;
   if (!move.switched || !move.postcopy) return Stage::before_switch;
@@ -59,7 +60,8 @@ void Migrator::give_up(Move& move, const std::string& why) {
   finish(move, Error{Errc::outcome_unknown, why});
 }
 
-// libvirt would make the VM run again on either host, so the driver does not begin the copy.
+// Somebody paused the VM before the copy began. The real driver then refuses to go on, because
+// libvirt would resume the VM when the migration ends or fails.
 void Migrator::paused_meanwhile(Move& move) {
   stop(move);
   world_.set_state(move.source, move.vm, DomainState::paused, false);
@@ -78,14 +80,14 @@ void Migrator::fail_source(Move& move, const std::string& why, Errc code) {
   answer(move, Error{code, why});
 }
 
-/// The remains of the VM stay on their hosts.
+/// Marks the VM as lost and ends the migration. Its incomplete domains stay on their hosts.
 void Migrator::lose(Move& move) {
   world_.lose(move.vm);
   finish(move, Error{Errc::outcome_unknown, "the other end is gone"});
 }
 
 // Before the switch the migration fails, and the VM stays on its source. After the switch, QEMU
-// continues without the source's libvirtd, which does not remove its definition then.
+// continues without the source's libvirtd, but the VM then stays defined on the source.
 void Migrator::daemon_died(std::size_t host) {
   for (const std::size_t vm : moves_at(host)) {
     Move& move = moves_.at(vm);
@@ -99,8 +101,8 @@ void Migrator::daemon_died(std::size_t host) {
   }
 }
 
-// C1: before the VM runs on the target, it is lost with the target's libvirtd. C2: after that, both
-// ends complete by themselves.
+// C1: if the VM does not run on the target yet, it is lost. C2: if it runs there, the source
+// reports a failure, but QEMU still completes the migration.
 void Migrator::daemon_of_target_died(Move& move) {
   const std::string why = "client socket is closed";
   if (stage_of(move) == Stage::arrived) return;
@@ -145,7 +147,8 @@ void Migrator::host_died(std::size_t host) {
   }
 }
 
-// P2. But if the VM already runs on the target, QEMU only waits for pages and never notices (C5).
+// The source has died, and the target removes its incomplete domain (P2). But if the VM already
+// runs on the target, QEMU only waits for pages and never notices (C5).
 void Migrator::target_noticed(Move& move) {
   const Stage stage = stage_of(move);
   const bool waits = stage == Stage::before_switch || stage == Stage::switched;
@@ -274,9 +277,9 @@ void Migrator::hold(std::size_t host, bool held, bool cut) {
     after(kGivesUp, moves_.at(vm), &Migrator::ends_noticed);
 }
 
-// P2, C3. If the VM runs on the target, the rest of its memory follows when the network works
-// again. If the migration has switched but the VM does not run yet, the source's QEMU gives up, the
-// target waits forever, and the VM is lost.
+// Both hosts notice that the network is cut (P2, C3). If the VM runs on the target, the rest of its
+// memory follows when the network works again. If the migration has switched but the VM does not
+// run yet, the source's QEMU gives up, the target waits forever, and the VM is lost.
 void Migrator::ends_noticed(Move& move) {
   if (!cut_.contains(move.source) && !cut_.contains(move.target)) return;
   if (move.failed) return;

@@ -87,7 +87,7 @@ void Models::ends(const Fault& fault) {
     agents_.reconnected();
 }
 
-// Models ask for most faults when they try something. These must hear of a change at once.
+// Most faults are looked up when a model needs them. The models below must react at once.
 void Models::faults_changed() {
   hypervisor_.check_links();
   stream_.check();

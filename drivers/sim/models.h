@@ -22,13 +22,13 @@ class Models {
  public:
   Models(reactor::Scheduler& loop, const Scenario& scenario)
       : Models(loop, scenario, kWallAtStart, nullptr) {}
-  /// `wall`: the wall clock at the loop's time zero. `outlet`: where agents write; null: to
-  /// stream().
+  /// `wall`: the wall clock at the loop's time zero. The agents write to `outlet`, or to stream()
+  /// if `outlet` is null.
   Models(reactor::Scheduler& loop, const Scenario& scenario, Duration wall, AgentOutlet* outlet);
 
   /// Call this once, before the loop runs. Call stream().tell() at each start of a controller.
   void start(actors::ports::HypervisorListener& domains);
-  /// What to do when the fault `controller_killed` begins and ends.
+  /// `kill` is called when the fault `controller_killed` begins, and `start` when it ends.
   void on_controller(std::function<void()> kill, std::function<void()> start);
   /// For tests: a fault that is not in the scenario begins now, and lasts until mend().
   void fail(FaultKind kind, const HostId& host, Duration by);

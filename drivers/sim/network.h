@@ -1,9 +1,8 @@
 // The migration network. Each host has a bandwidth for sending and the same for receiving, and its
 // flows share it.
 //
-// A flow gets the smaller of its shares on both hosts. Rates change when a flow begins or ends.
-// Time is counted in whole milliseconds: a flow ends at the first one at which all bytes have
-// arrived.
+// A flow gets the smaller of its shares on both hosts. Rates change when a flow begins or ends. The
+// duration of a flow is rounded up to whole milliseconds.
 #pragma once
 
 #include <functional>
@@ -42,10 +41,10 @@ class Network {
   struct Flow {
     std::size_t from, to;
     std::int64_t most = 0;  ///< bytes per second
-    std::int64_t left = 0;  ///< thousandths of a byte, at `since`
-    std::int64_t rate = 0;  ///< bytes per second: thousandths of a byte per millisecond
+    std::int64_t left = 0;  ///< still to send at `since`, in thousandths of a byte
+    std::int64_t rate = 0;  ///< bytes per second (= thousandths of a byte per millisecond)
     reactor::Instant since{};
-    int changes = 0;  ///< alarms set before the last change are ignored
+    int changes = 0;  ///< counts changes of `rate`, so that older timers are ignored
     reactor::Work done{};
   };
 

@@ -29,8 +29,8 @@ struct LinkModel {
   Duration downtime{200};         ///< of a switch to postcopy
   Duration downtime_limit{300};   ///< precopy stops the VM when the rest can be sent in this time
   std::int64_t background_pct = 100;  ///< share of the usable rate after a switch to postcopy
-  /// Share of its wanted CPU that a VM loses right after a switch to postcopy, because it waits for
-  /// pages. It falls with the number of missing pages.
+  /// Right after a switch to postcopy, a VM waits for pages and loses this share of the CPU that it
+  /// wants. The loss gets smaller as the pages arrive.
   std::int64_t page_faults_pct = 20;
   /// CPU that a migration uses on each of its two hosts, for each 100 MB/s. Paper §II-A.2: 3 W for
   /// 2 GB in 60 s, mainly by CPU. By Table II a core draws 47 W, so this is 6.4 % of a core at 36
@@ -59,7 +59,7 @@ struct HostModel {
 
 struct LoadStep {
   Duration at{};
-  Ucores cpu = 0;  ///< wanted from then on
+  Ucores cpu = 0;  ///< CPU that the VM wants from `at` on
 };
 
 /// Random modes (paper §IV-C). Again and again, a random mode (active or idle), a random CPU use
@@ -85,7 +85,7 @@ struct VmModel {
   actors::HostId on;
   std::int64_t vcpus = 1;
   actors::Kib memory;
-  std::int64_t resident_pct = 100;  ///< of its memory, what it uses
+  std::int64_t resident_pct = 100;  ///< share of its memory that the VM uses
   std::int64_t dirty_bytes = 0;     ///< memory that it changes per second of CPU time
   LoadModel load;
 };
@@ -97,24 +97,24 @@ enum class FaultKind {
   link_lost,          ///< libvirt of the host cannot be reached
   agent_silent,       ///< the agent hangs: no samples, no answers to orders
   agent_dead,         ///< the agent's process has ended; it starts again at the end of the fault
-  agent_renamed,      ///< the agent restarts with name and password of the next host, and back
+  agent_renamed,      ///< during the fault, the agent uses the next host's name and password
   samples_late,       ///< samples arrive in Redis `by` later
   samples_lost,       ///< samples do not arrive in Redis
   samples_twice,      ///< each sample is written twice, as if an answer of Redis was lost
-  samples_frozen,     ///< the figures of one sample are repeated again and again
-  samples_zero,       ///< all figures are 0
+  samples_frozen,     ///< all samples repeat the values of one sample
+  samples_zero,       ///< all measured values in the samples are 0
   wake_slow,          ///< the host begins to wake `by` later
-  clock_ahead,        ///< the wall clock is `by` ahead; without a host: of the management node
+  clock_ahead,        ///< the clock of the host, or else of the management node, is `by` ahead
   clock_back,         ///< the same, but behind
   answer_lost,        ///< libvirt on the source begins the migration, but its answer is lost
-  request_lost,       ///< the caller sees the same, but no migration begins
+  request_lost,       ///< the caller gets the error of answer_lost, but no migration begins
   migration_stalled,  ///< the host's migration network stands still, and nobody notices
   migration_cut,      ///< the same, but both ends notice it (libvirt.md §2 P2, C3)
-  postcopy_broken,    ///< connections of its postcopies break, and no new ones are possible
-  half_open,          ///< as a target it does not notice that a source is gone (libvirt.md §2 C5)
-  half_told,          ///< the same, but its libvirt hears of the failure from the source's libvirt
+  postcopy_broken,    ///< the host's running postcopies break; resuming fails until the end
+  half_open,          ///< the target does not notice that its source failed (libvirt.md §2 C5)
+  half_told,          ///< the target's libvirt hears of the failure, but its QEMU does not
   libvirtd_killed,    ///< libvirtd starts again at the end (libvirt.md §2 P1, C1, C2)
-  guest_off,          ///< one of its guests shuts down, a migrating one if possible; has no `until`
+  guest_off,          ///< one guest shuts down, a migrating one if possible; `until` is ignored
   host_crash,         ///< the host loses power; it boots at the end
   redis_gone,
   redis_emptied,     ///< Redis is gone, and comes back without data
@@ -145,11 +145,11 @@ FaultOf fault_of(FaultKind kind);
 /// True if the fault uses `by`.
 bool has_size(FaultKind kind);
 
-/// What somebody does to a VM with virsh, and undoes at `until`.
-/// After save, shut_down, destroy, undefine and rename, the VM is started again.
+/// A deed is a virsh command that somebody runs on a VM. At `until` the deed is undone: the VM is
+/// resumed or started again, or the job ends. Migrations and redefine are not undone.
 enum class DeedKind {
   migrate,       ///< to the host `to`, together with its definition
-  migrate_bare,  ///< the same without options of virsh: the definition stays on the source
+  migrate_bare,  ///< `virsh migrate` without options: the definition stays on the source
   pause,
   save,  ///< `virsh managedsave`
   shut_down,
@@ -228,7 +228,7 @@ struct Override {
 std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
                                                      const std::vector<Override>& overrides = {},
                                                      const std::string& folder = {});
-/// A fault in an override has no line. Its text names the override.
+/// An error in an override has no line number. The error names the override instead.
 std::variant<Scenario, config::Faults> load_scenario(const std::string& path,
                                                      const std::vector<Override>& overrides = {});
 

@@ -33,8 +33,8 @@ void SimAgent::start() {
   if (!model().asleep) begin_samples();
 }
 
-// A new process of the agent knows no earlier order. It reads the epoch from the last orders. An
-// agent that hung reports afterwards what has changed.
+// A restarted agent forgets its orders, but keeps the epoch: the real agent reads it from the last
+// orders in Redis. An agent that hung sends a hello afterwards, to report what has changed.
 void SimAgent::check() {
   follow_name();
   if (meets(FaultKind::agent_dead)) {
@@ -90,7 +90,7 @@ void SimAgent::say_hello(bool fresh) {
   put_hello();
 }
 
-// The agent writes its hash after each connect, because Redis may have lost it.
+// The agent writes its hello after each connect, because Redis may have lost it.
 void SimAgent::reconnected() {
   if (shared_.world.hosts()[host_].power == HostPower::awake) put_hello();
 }

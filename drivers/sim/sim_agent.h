@@ -37,7 +37,7 @@ class SimAgent {
   void power_changed();
   /// Faults have begun or ended.
   void check();
-  /// The host whose keys in Redis the agent uses.
+  /// The host name that the agent uses in Redis. During agent_renamed, it is the next host's name.
   const HostId& name() const { return shared_.world.hosts()[named_].model.plan.name; }
 
  private:
@@ -89,7 +89,7 @@ class SimAgent {
   agent::PowerKeeper keeper_;
   Duration hello_{};  ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
-  int samples_ = 0;  ///< number of this series of samples; alarms of earlier ones are ignored
+  int samples_ = 0;  ///< increased to cancel the running timer for samples
   std::optional<Instant> counted_;
   std::int64_t host_cpu_ns_ = 0;
   std::vector<Counter> counters_, before_;           ///< of the last sample and the one before it

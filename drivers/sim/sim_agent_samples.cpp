@@ -83,7 +83,7 @@ void SimAgent::hand_over(HostSample sample) {
   shared_.loop.after(late, [this, sample = std::move(sample)] { shared_.outlet.add(sample); });
 }
 
-// Changes only the figures of the sample, not its times.
+// Applies samples_frozen and samples_zero. They change the measured values, not the times.
 void SimAgent::spoil(HostSample& sample) {
   if (!meets(FaultKind::samples_frozen)) {
     frozen_.reset();

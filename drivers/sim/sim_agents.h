@@ -18,7 +18,7 @@ class SimAgents final : public actors::ports::Orders, private WorldListener {
   /// Faults have begun or ended.
   void check();
   void reconnected();
-  /// Gives the agent an order that did not come from give().
+  /// Passes an order to the host's agent directly, for example one that came from a real Redis.
   void hear(std::size_t host, const actors::OrderId& id, const actors::ports::Order& order) {
     agents_[host]->hear(id, order);
   }

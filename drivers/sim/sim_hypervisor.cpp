@@ -39,7 +39,7 @@ Error not_found(const VmId& vm) {
   return {Errc::refused, "Domain not found: " + vm.text()};
 }
 
-// The real driver checks this right before it calls libvirt.
+// Returns why the VM must not be migrated now. The real driver checks this before it calls libvirt.
 std::optional<std::string> somebody_at_work(const Domain* domain) {
   if (!domain) return std::nullopt;
   if (domain->state == actors::ports::DomainState::paused) return "it is paused";
@@ -191,8 +191,8 @@ std::optional<std::size_t> SimHypervisor::linked(const HostId& host) const {
   return place && linked_.contains(*place) && answers(*place) ? place : std::nullopt;
 }
 
-// If libvirtd has died meanwhile, it does nothing. If only its answer cannot arrive, it still does
-// the work.
+// Runs `how` after the time `takes`, unless libvirtd has died meanwhile. If only the connection is
+// lost meanwhile, `how` still runs, but `done` gets outcome_unknown.
 template <class T, class How>
 void SimHypervisor::ask(const HostId& host, Duration takes, Done<T> done, How how) {
   const auto place = linked(host);

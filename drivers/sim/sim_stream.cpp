@@ -123,7 +123,7 @@ void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
   kept(std::move(done));
 }
 
-// If Redis is gone, this is tried again later.
+// If Redis is gone, the definition is deleted when Redis is back.
 void SimStream::drop_definition(const VmId& vm) {
   to_drop_.insert(vm);
   if (!gone()) drop_again();

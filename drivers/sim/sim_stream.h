@@ -1,8 +1,8 @@
 // A model of Redis in memory. It implements the port Stream for the controller, and takes what the
 // agents write: samples, hellos and replies.
 //
-// While this Redis is gone, nothing is written and nobody gets data. Each agent keeps a limited
-// number of samples and sends them all afterwards.
+// While this Redis is gone, nothing is written and nobody gets data. The newest samples wait in one
+// limited queue for all agents, and are written when Redis is back.
 #pragma once
 
 #include <deque>
@@ -24,10 +24,10 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   SimStream(reactor::Scheduler& loop, const Faults& faults, Duration wall)
       : loop_(loop), faults_(faults), wall_(wall) {}
 
-  /// A controller starts. It gets the lease a moment later, and reads the samples of the last
-  /// seconds again if they are kept.
+  /// Call this when a controller starts. The controller gets the lease a moment later. It also gets
+  /// the samples of the last 10 s again, if keep_stats() has kept them.
   void tell(actors::ports::StreamListener& listener);
-  /// Redis may have gone or come back.
+  /// Call this when faults begin or end: Redis may have gone or come back.
   void check();
 
   void append(const actors::ports::JournalFields& entry,
@@ -51,16 +51,16 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   bool gone() const {
     return faults_.now(FaultKind::redis_gone) || faults_.now(FaultKind::redis_emptied);
   }
-  /// Deletes all keys, as if Redis had lost them. The journal and the samples stay, for those who
-  /// read a run back.
+  /// Deletes all keys, as if Redis had lost them. The journal and the samples stay, so that the run
+  /// can still be examined afterwards.
   void empty();
   actors::StreamId next_id();
   Duration wall_clock() const;  ///< of the management node, since 1970
 
-  // To read a run back.
+  // For reading the journal and the samples of a run.
   /// From now on, `reader` gets each new entry of the journal, and journal() does not.
   void read_by(std::function<void(const Entry&)> reader) { reader_ = std::move(reader); }
-  /// How long samples() can return samples after they were delivered. Default: not at all.
+  /// Sets how long delivered samples stay available for samples(). By default none are kept.
   void keep_stats(Duration kept) { stats_kept_ = kept; }
   const std::vector<Entry>& journal() const { return journal_; }
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
@@ -97,7 +97,7 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   std::function<void(const Entry&)> reader_;
   Duration stats_kept_{};
   std::deque<Stored> stats_;
-  std::size_t delivered_ = 0;  ///< number of entries of stats_ that the controller has
+  std::size_t delivered_ = 0;  ///< number of entries of stats_ that the controller has received
   bool delivering_ = false;
   std::deque<actors::ports::HostSample> waiting_;  ///< kept by the agents while Redis is gone
   std::map<actors::HostId, actors::ports::HostHello> hellos_;

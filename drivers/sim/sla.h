@@ -11,12 +11,12 @@
 
 namespace drivers::sim {
 
-/// The sums of one host or of many hosts. The nanoseconds can count 100 000 core-days.
+/// The sums of one host or of many hosts. The `_ns` fields can hold 100 000 core-days.
 struct Sla {
   reactor::Duration awake{};    ///< time in which hosts were awake
-  reactor::Duration lacking{};  ///< part of it in which a VM got too little CPU, without migrating
+  reactor::Duration lacking{};  ///< part of `awake` in which a VM lacked CPU while not migrating
   std::int64_t asked_ns = 0;    ///< CPU time that VMs asked for
-  std::int64_t lacked_migrating_ns = 0;  ///< part of it that migrating VMs did not get
+  std::int64_t lacked_migrating_ns = 0;  ///< part of `asked_ns` that migrating VMs did not get
 
   Sla& operator+=(const Sla& other);
 

@@ -179,7 +179,8 @@ Ucores World::asks(const Domain& domain) const {
   return vms_[domain.vm].wants * (kAllPct - domain.slow_pct) / kAllPct;
 }
 
-// Linux cannot say how much more a VM wants: while it gets too little, it is always ready to run.
+// Returns how much the vCPUs wait for a core. If a VM gets too little CPU, all its vCPUs count as
+// always ready to run, because Linux cannot say how much more the VM wants.
 Ucores World::waits(const Domain& domain) const {
   if (domain.rate >= asks(domain)) return 0;
   const Ucores all = vms_[domain.vm].model.vcpus * kUcoresPerCore;

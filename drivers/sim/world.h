@@ -29,7 +29,7 @@ struct Domain {
   std::size_t vm = 0;
   std::int64_t run = 0;  ///< as in actors::ports::DomainLook
   actors::ports::DomainState state = actors::ports::DomainState::running;
-  bool job = false;           ///< a migration is active on this host
+  bool job = false;           ///< this domain is the source or target of a migration
   bool busy = false;          ///< a save, snapshot, backup or block job is active
   std::int64_t slow_pct = 0;  ///< share of the wanted CPU that it loses by waiting for pages
   Ucores rate = 0;            ///< CPU that it gets now
@@ -48,7 +48,7 @@ struct Host {
   HostModel model;
   HostPower power = HostPower::awake;
   Instant since{};  ///< when `power` changed
-  int changes = 0;  ///< how often `power` changed; each change cancels planned ones
+  int changes = 0;  ///< counts changes of `power`; a change cancels the pending change
   std::vector<Domain> domains;
   std::map<std::size_t, Definition> defined{};  ///< by VM
   std::int64_t cpu_ns = 0;                      ///< CPU time of the whole host
@@ -56,7 +56,7 @@ struct Host {
   Ucores used = 0;                              ///< CPU that the whole host uses now
   std::int64_t milliwatts = 0;                  ///< power now
   std::int64_t energy_uj = 0;  ///< energy since the beginning, in microjoules (mW times ms)
-  Sla sla{};                   ///< of its VMs; a paused VM wants no CPU
+  Sla sla{};                   ///< CPU that its VMs lacked; paused VMs are not counted
   Instant counted{};           ///< when all counters were last updated
 };
 
@@ -79,7 +79,7 @@ struct Vm {
   std::int64_t lost_ns = 0;  ///< CPU time that it wanted but did not get
   bool lost = false;         ///< its memory, or a part of it, is gone
   Wish wish = Wish::runs;
-  bool end_forgotten = false;  ///< its owner ended it, and libvirt lost this in a crash
+  bool end_forgotten = false;  ///< libvirt forgot in a host crash that the owner stopped the VM
   bool runs_nowhere() const { return lost || wish == Wish::off; }
 };
 
@@ -87,7 +87,7 @@ struct Vm {
 /// "00000000-0000-4000-8000-000000000001".
 VmId vm_id(std::size_t place);
 
-/// Gets the events of all hosts: the models of libvirt's clients and of the agents.
+/// Gets the events of all hosts. The simulated hypervisor, the agents and the referee listen.
 class WorldListener {
  public:
   virtual ~WorldListener() = default;

@@ -22,13 +22,13 @@ using reactor::Result;
 namespace {
 
 constexpr unsigned kIdleSeconds = 10;  // a connection that neither asks nor reads is closed
-// Some of them may be dead, and each holds a place for kIdleSeconds.
+// The listen backlog. It is short: a dead connection in it later takes a slot for kIdleSeconds.
 constexpr unsigned kMostWaiting = 64;
 constexpr MHD_UNSIGNED_LONG_LONG kLongestWaitMs = 1'000;
 constexpr std::size_t kEventBlock = 16UL << 10;
 constexpr int kForbidden = 403, kNotFound = 404, kNotAllowed = 405;
 
-// The page has all of its parts in itself, and talks to this server only.
+// The page contains all its scripts, styles and images, and connects only to this server.
 constexpr const char* kPolicy =
     "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors "
@@ -64,7 +64,7 @@ int send(MHD_Connection* connection, int status, const Page& page) {
   return queued;
 }
 
-/// Never empty.
+/// Returns the client's IP address. It is never empty.
 std::string address_of(MHD_Connection* connection) {
   const sockaddr* address =
       MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr;
@@ -95,20 +95,21 @@ bool names_this_machine(std::string_view host, std::string_view machine) {
     return !text.empty() && name.size() == text.size() &&
            strncasecmp(name.data(), text.data(), text.size()) == 0;
   };
-  // Without a dot in it, no public name can lead here.
+  // The host name without its domain is safe, too: a public DNS name always has a dot.
   return is("localhost") || is(machine) || is(machine.substr(0, machine.find('.')));
 }
 
 struct HttpServer::Client {
   MHD_Connection* connection;
   HttpServer* server;
-  std::string address;  ///< empty: it must leave
+  std::string address;  ///< empty: the connection is being closed
   std::string unsent{};
-  bool waits = false;  ///< libmicrohttpd was told to wait for more
+  bool waits = false;  ///< the connection is suspended until the next event
 };
 
 struct HttpServer::Calls {
-  // The first call has only the headers. A request that sends more is refused at once.
+  // libmicrohttpd calls this several times for a request, first with only the headers. Methods
+  // other than GET and HEAD are refused at once. The body of a GET or HEAD is discarded.
   static MHD_Result answer(void* server, MHD_Connection* connection, const char* path,
                            const char* method, const char*, const char*, size_t* size,
                            void** state) {
@@ -150,7 +151,7 @@ HttpServer::HttpServer(reactor::Loop& loop, std::string listen, std::string even
       answer_(std::move(answer)),
       timer_(loop, [this] { run(); }) {}
 
-// libmicrohttpd does not end while a connection is suspended.
+// Resumes all connections first, because libmicrohttpd cannot stop while one is suspended.
 HttpServer::~HttpServer() {
   poll_.reset();
   if (!daemon_) return;
@@ -189,8 +190,8 @@ void HttpServer::watch() {
   });
 }
 
-// At its limit, libmicrohttpd accepts nobody until it runs again after a connection has ended. Then
-// no event may be left that would run it, so it also runs each second.
+// At its connection limit, libmicrohttpd stops accepting. After a connection ends, it accepts again
+// only in its next run. No event may come to cause that run, so we also run it each second.
 void HttpServer::run() {
   if (const reactor::Duration pause = budget_.pause(); pause > reactor::Duration{}) {
     uv_poll_stop(poll_.get());
@@ -206,7 +207,7 @@ void HttpServer::run() {
   run_soon(reactor::Duration{static_cast<std::int64_t>(std::min(wait_ms, kLongestWaitMs))});
 }
 
-// Never at once: libuv would run the timer again and again, and nothing else.
+// Waits at least 1 ms. With 0 ms, libuv would run this timer again and again, and nothing else.
 void HttpServer::run_soon(reactor::Duration delay) {
   timer_.start(std::max(delay, reactor::Duration{1}));
 }
@@ -248,7 +249,7 @@ void HttpServer::make_room(const std::string& address) {
   if (oldest != clients_.end()) end(*oldest);
 }
 
-// libmicrohttpd then closes the connection, also if the client reads nothing.
+// Shuts the socket down, so that libmicrohttpd closes it even if the client reads nothing.
 void HttpServer::end(Client& client) {
   client.address.clear();
   shutdown(

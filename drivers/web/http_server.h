@@ -3,8 +3,8 @@
 // The server is read-only: it answers only GET and HEAD. A request must name this machine by its
 // address or host name, so that no other web site can read it (DNS rebinding). At most kMostClients
 // are connected. A client that does not read its events loses them, and delays nothing else. If
-// there are too many event listeners, the server closes the oldest one of the address that has the
-// most.
+// there are too many event listeners, the server takes the IP address with the most listeners, and
+// closes its oldest one.
 #pragma once
 
 #include <functional>
@@ -27,9 +27,9 @@ namespace drivers::web {
 
 inline constexpr unsigned kMostClients = 64;
 inline constexpr unsigned kMostOfOneAddress = 16;
-/// Fewer than the connections, so that listeners to events never keep out others.
+/// These are below the limits for connections, so that event listeners cannot block page requests.
 inline constexpr std::size_t kMostListeners = 48, kMostListenersOfOneAddress = 12;
-inline constexpr std::size_t kMostUnsent = 1UL << 20;  ///< events that wait for one client
+inline constexpr std::size_t kMostUnsent = 1UL << 20;  ///< bytes of events waiting per client
 
 struct Page {
   std::string type;  ///< "text/html; charset=utf-8"
@@ -47,12 +47,13 @@ class HttpServer {
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
 
-  /// The address, "127.0.0.1:7380". With port 0, the system chooses a free one.
+  /// Starts listening and returns the address, such as "127.0.0.1:7380". With port 0, the system
+  /// chooses a free port.
   /// Errors: refused (the address is in use, or not one of this machine).
   reactor::Result<std::string> open();
 
   bool has_listeners() const { return !clients_.empty(); }
-  /// One event to all listeners. `data` is one line.
+  /// Sends one event to all listeners. `data` must be one line.
   void publish(std::string_view event, std::string_view data);
 
  private:

@@ -35,8 +35,8 @@ std::size_t bytes_of(const GuestKind& guest) {
   return bytes;
 }
 
-// An accelerator without machines of its own gets a copy of those of its architecture. So a short
-// text could fill the memory, and the result needs a limit.
+// A <domain> that lists no machine types gets a copy of its architecture's list. So a short XML
+// could fill the memory, and the result needs a size limit.
 std::vector<GuestKind> guests_of(const xml_node& capabilities) {
   std::vector<GuestKind> out;
   std::size_t bytes = 0;
@@ -54,8 +54,8 @@ std::vector<GuestKind> guests_of(const xml_node& capabilities) {
   return out;
 }
 
-// Page sizes and microcode say nothing about what guests see, so they are left out. They are not
-// removed from the tree, because pugixml does this by recursion, and a host chooses the depth.
+// Returns <cpu> as text, without page sizes and microcode, which guests do not see. They stay in
+// the tree, because pugixml removes nodes by recursion: deep XML could overflow the stack.
 std::string cpu_of(const xml_node& cpu) {
   if (!cpu.child("model")) return {};
   std::string out = "<cpu>";

@@ -17,7 +17,7 @@ struct Capabilities {
   std::vector<actors::Kib> huge_page_sizes;  ///< sizes that the kernel supports
 };
 
-/// None: the text is no capabilities XML.
+/// Returns none if the text is not capabilities XML, or is larger than 2 MiB.
 std::optional<Capabilities> read_capabilities(std::string_view xml);
 
 }  // namespace drivers::xml

@@ -48,7 +48,7 @@ std::string attribute(const xml_node& node, const char* name) {
   return node.attribute(name).as_string();
 }
 
-// The whole path of a disk's source, whatever its type calls it.
+// Returns the path or volume of a disk's source. The attribute depends on the disk's type.
 std::string source_of(const xml_node& disk) {
   const xml_node source = disk.child("source");
   for (const char* name : {"file", "dev", "dir", "volume", "path"})
@@ -64,7 +64,7 @@ std::string target_of(const xml_node& disk) {
   return attribute(disk.child("target"), "dev");
 }
 
-// A file may be on storage that other hosts have too, which only the host can tell.
+// Disk files are only collected here. Only the host's agent can tell if they are on shared storage.
 void read_disk(const xml_node& disk, VmNeeds& into) {
   const std::string type = attribute(disk, "type");
   const std::string source = source_of(disk);
@@ -105,7 +105,7 @@ std::optional<Tie> tie_of(const xml_node& device) {
   return std::nullopt;
 }
 
-// 1 GiB pages: after the switch the guest would wait for a whole one at each first touch.
+// Pages of 1 GiB rule out postcopy: the guest would wait for a whole GiB at each missing page.
 void read_memory(const xml_node& backing, VmNeeds& into) {
   const xml_node pages = backing.child("hugepages");
   for (const xml_node& page : pages.children("page"))
@@ -149,8 +149,8 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
   }
 }
 
-// The controller keeps these lists for each VM, and a host can show thousands of VMs. One tie of
-// each kind is enough to keep a VM from moving.
+// Shortens the lists, because the controller keeps them for each VM, and a host can report
+// thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
 void keep_short(VmNeeds& needs) {
   constexpr std::size_t kMostFileBytes = 16 << 10, kMostOfAKind = 4, kMostSizes = 16,
                         kMostLabels = 64;
@@ -174,7 +174,7 @@ std::vector<std::string> read_labels(const xml_node& metadata) {
   return {std::istream_iterator<std::string>{words}, {}};
 }
 
-// Equal CPUs are to have equal ids in every run, on every machine.
+// Equal CPUs must get the same id in every run and on every machine.
 CpuId id_of(const GuestCpu& cpu) {
   constexpr std::string_view kDigits = "0123456789abcdef";
   reactor::Fingerprint sum;
@@ -187,7 +187,7 @@ CpuId id_of(const GuestCpu& cpu) {
   return id;
 }
 
-// A CPU that is its host's own can't be compared by its definition, which says no more than that.
+// In modes host-passthrough and maximum, the VM's XML names no CPU model, so `host_cpu` is used.
 std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmNeeds& needs,
                                  const std::string& host_cpu) {
   const xml_node node = domain.child("cpu");

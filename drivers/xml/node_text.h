@@ -1,4 +1,4 @@
-// An element as text, without white space between its parts.
+// Prints an XML element as text, without indentation or line breaks.
 #pragma once
 
 #include <pugixml.hpp>

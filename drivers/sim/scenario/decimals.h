@@ -10,12 +10,13 @@
 
 namespace drivers::sim {
 
-/// None: not such a number. At most four digits after the point, at most 100 000 %.
+/// Returns none if the text is no valid percentage. Limits: four digits after the point, 100 000 %.
 std::optional<Ucores> parse_percent(std::string_view text);
-/// Milliwatts. At most three digits after the point, at most 1 000 000 W.
+/// Returns milliwatts, or none if the text is invalid. Limits: three digits after the point, 1 000
+/// 000 W.
 std::optional<std::int64_t> parse_watts(std::string_view text);
 
-/// What is wrong with the text. Empty: nothing.
+/// Returns an error message, or none if the text is valid.
 std::optional<std::string> bad_percent(const std::string& text);
 std::optional<std::string> bad_watts(const std::string& text);
 

@@ -10,7 +10,7 @@ namespace drivers::sim {
 
 inline constexpr std::int64_t kMostOfAGroup = 1'000'000;
 
-/// What is wrong with a name that may contain `{n}`. Empty: nothing.
+/// Returns an error message, or none if the name is valid. The name may contain `{n}`.
 std::optional<std::string> bad_pattern(const std::string& text);
 
 bool is_pattern(const std::string& name);
@@ -18,7 +18,7 @@ bool is_pattern(const std::string& name);
 /// Replaces `{n}` in the name by `n`.
 std::string numbered(const std::string& pattern, std::int64_t n);
 
-/// Reports a fault if the group has several members but its name has no `{n}`.
+/// Reports a fault if the entry has a `count` but no `{n}` in its name, or `{n}` but no `count`.
 void check_group(Reading& in, const YAML::Node& node, const std::string& label,
                  const std::string& name);
 

@@ -46,8 +46,8 @@ Wrong set(const YAML::Node& node, std::string_view key, const std::string& value
   return "unknown key: there is nothing below '" + node.Scalar() + "'";
 }
 
-// The override "hosts.pm0.overhead" belongs to the key "hosts[1].overhead": the first and the last
-// part are equal.
+// Guesses whether the override set this key, from the first and the last part of the key. For
+// example, "hosts.pm0.overhead" matches "hosts[1].overhead".
 bool is_meant(const Override& each, const std::string& fault_key) {
   const auto last = [](const std::string& key) { return key.substr(key.rfind('.') + 1); };
   const auto first = [](const std::string& key) { return key.substr(0, key.find_first_of(".[")); };

@@ -11,7 +11,7 @@ namespace drivers::sim {
 /// Returns a fault for each override that has no place in the tree.
 config::Faults apply(const std::vector<Override>& overrides, YAML::Node& root);
 
-/// If a faulty value came from an override, the fault then names the override.
+/// For each fault in a value that came from an override, replaces the key by `--set key=value`.
 void name_overrides(const std::vector<Override>& overrides, config::Faults& faults);
 
 }  // namespace drivers::sim

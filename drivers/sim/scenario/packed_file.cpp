@@ -26,8 +26,8 @@ Error malformed(const std::string& path, const std::string& what) {
   return {Errc::malformed, path + ": " + what};
 }
 
-// gzread() returns a file without gzip format unchanged, and the beginning of a gzip file that is
-// cut off. So both cases need a check of their own.
+// gzread() does not fail for a file that is cut off, or that is no gzip file. This function checks
+// the first case, and read_packed() the second.
 reactor::Result<std::string> unpack(const std::string& path, gzFile file) {
   std::string out;
   std::array<char, kPiece> piece{};

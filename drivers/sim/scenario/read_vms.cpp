@@ -46,7 +46,7 @@ void read_place(Reading& in, const YAML::Node& node, const std::string& label, V
   }
 }
 
-// The trace gives the VM's size where the entry does not.
+// Copies the row's values into the load. Takes vCPUs and memory from the row if the VM has none.
 void follow(const TraceRow& row, LoadTrace& load, VmModel& vm) {
   load.per_mille = row.per_mille;
   if (vm.vcpus == 0) vm.vcpus = std::max(row.vcpus, std::int64_t{1});

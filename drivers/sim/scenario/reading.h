@@ -1,6 +1,6 @@
-// The state while a scenario file is read: the reader of conf.yaml with the faults found so far,
-// and the parts read so far. Each part of the file has its own function. All of them continue after
-// a fault.
+// The state while a scenario file is read: the parts read so far, and the reader with its faults
+// (here: errors in the file). Each part of the file has its own function. All of them continue
+// after a fault.
 #pragma once
 
 #include <filesystem>
@@ -22,8 +22,8 @@ struct Reading {
   std::set<std::string> vm_names;
   bool roles = false;            ///< at least one host has a role
   std::filesystem::path folder;  ///< relative paths of traces start there
-  std::string trace;             ///< file for loads that name none; empty: not given
-  std::map<std::pair<std::string, TraceFormat>, Trace> traces;  ///< read already
+  std::string trace;             ///< default trace file for loads; empty: not given
+  std::map<std::pair<std::string, TraceFormat>, Trace> traces;  ///< cache of parsed files
 };
 
 inline constexpr std::int64_t kMegabyte = 1'000'000;
@@ -38,7 +38,7 @@ using Entry = std::function<void(const YAML::Node&, const std::string& label)>;
 /// How the VMs of an entry get their loads.
 struct LoadPlan {
   LoadModel load;                       ///< for each VM; a LoadTrace has no values yet
-  std::vector<const TraceRow*> rows{};  ///< the VMs take their values from these; empty: no trace
+  std::vector<const TraceRow*> rows{};  ///< the trace rows for the VMs; empty: no trace
 };
 
 // The parts of the file. They must be read in this order.
@@ -59,7 +59,7 @@ LoadPlan read_trace_load(Reading& in, const YAML::Node& node, const std::string&
 /// set by an override is used unchanged.
 std::string trace_path(Reading& in, const YAML::Node& node);
 
-/// A time from 0 to 1 000 hours.
+/// Describes a key whose value is a time from 0 to 1 000 hours.
 config::Number time(Duration& value);
 /// Calls `entry` for each entry of the list under `key`. An empty list, or an entry that is no map,
 /// is a fault.
