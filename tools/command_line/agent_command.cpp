@@ -48,14 +48,14 @@ The same in an ini file, for `nemuri agent --config /etc/nemuri/agent.ini`:
 The agent opens no port. SIGTERM and SIGINT end it.
 Exit codes: 0 ended by a signal, 1 could not start, 2 wrong options.)";
 
-/// What the options are before they are checked and put into AgentSettings.
+/// The options as they were given, before they are checked and put into AgentSettings.
 struct Options {
   AgentSettings settings;
   std::string config, capacity_cores, suspend_command;
   bool join = false;
 };
 
-/// "0.8" -> 800. None: no number of cores with at most three decimals, above 0.
+/// "0.8" -> 800. None: the text is not a number from 0.001 to 10000 with at most three decimals.
 std::optional<std::int64_t> mcores(const std::string& text) {
   const auto dot = std::min(text.find('.'), text.size());
   std::string digits = text.substr(std::min(dot + 1, text.size()));
@@ -159,7 +159,7 @@ void add_options(CLI::App& app, Options& options) {
   app.footer(kFooter);
 }
 
-// Not CLI11's own "required", which would not wait for the file.
+// Checks the required options. CLI11's required() would fail before the --config file is read.
 void check_needed(const CLI::App& app, const Options& options) {
   for (const char* name : {"--host", "--redis"})
     if (app.count(name) == 0) throw CLI::RequiredError{name};
@@ -178,8 +178,8 @@ void read_options(CLI::App& agent, const std::string& path) try {
   throw CLI::ParseError{path + ": " + error.what(), CLI::ExitCodes::ConfigError};
 }
 
-/// Runs the script that `nemuri join` has left in Redis. Standard input has the address of Redis,
-/// the pool and a token: as arguments, every user of this machine could read them.
+/// Runs the script that `nemuri join` has left in Redis. Reads the address of Redis, the pool and a
+/// token from standard input, because every user of this machine can see arguments.
 int join() {
   std::string word;
   std::cin >> word;
@@ -222,8 +222,8 @@ void add_agent(CLI::App& app, int& exit_code) {
   // Owned by the callback, which lives as long as the subcommand.
   const auto options = std::make_shared<Options>();
   add_options(agent, *options);
-  // CLI11 reads files for the main program's options only. The command line, parsed before, wins;
-  // the file's end calls back once more.
+  // CLI11 reads config files only for the main program, so we read --config here. Options on the
+  // command line win. After parsing the file, CLI11 calls this callback a second time.
   agent.callback([&agent, &exit_code, options] {
     if (const std::string path = std::exchange(options->config, ""); !path.empty())
       return read_options(agent, path);

@@ -215,7 +215,7 @@ CLI::App* add_with_socket(CLI::App& app, const char* name, const char* what, con
   return command;
 }
 
-/// The same for a command about a VM that exists.
+/// Like add_with_socket(), for a command about an existing VM.
 CLI::App* add_for_vm(CLI::App& app, const char* name, const char* what, const char* footer,
                      VmOptions& options) {
   CLI::App* command = add_with_socket(app, name, what, footer, options);

@@ -10,7 +10,7 @@ namespace command_line {
 /// CLI::ParseError.
 void add_agent(CLI::App& app, int& exit_code);
 
-/// What is wrong with the address of a host; empty: nothing.
+/// Returns an error text if `text` is not an IP address or a host name. Empty: it is valid.
 std::string no_address(const std::string& text);
 
 /// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.

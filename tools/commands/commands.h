@@ -51,7 +51,7 @@ int explain(const StatusOptions& options);
 
 struct EnergyOptions {
   std::string config = kConfigFile;
-  std::string state_dir;  ///< empty: that of `config`
+  std::string state_dir;  ///< empty: use the state folder of `config`
   std::int64_t since_ms = 24LL * 3'600'000;
   std::string by = "pool";
   bool json = false, csv = false;
@@ -69,7 +69,7 @@ struct TestOptions {
 };
 int test_power(const TestOptions& options);
 
-/// How long until clocks show this time, such as 18:00. None: it is no such time.
+/// The time until the next local time `clock`, such as 18:00. None: `clock` is not HH:MM.
 std::optional<std::chrono::seconds> time_until(const std::string& clock);
 
 struct HostOptions {

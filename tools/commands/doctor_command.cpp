@@ -1,4 +1,5 @@
-// nemuri doctor: can every VM of the pool move to every host, and if not, why and what helps?
+// nemuri doctor: checks whether every VM can migrate to every host. If not, says why and what to
+// do.
 
 #include <algorithm>
 #include <map>
@@ -36,7 +37,7 @@ bool is(const Row& row, const std::string& wanted) {
   return row.name == wanted || row.vm.text() == wanted;
 }
 
-/// The first of the names that no row has.
+/// The first VM in the options that matches no row.
 std::optional<std::string> unknown(const std::vector<Row>& rows, const DoctorOptions& options) {
   for (const std::string& wanted : options.vms)
     if (std::ranges::none_of(rows, [&](const Row& row) { return is(row, wanted); })) return wanted;
@@ -50,7 +51,7 @@ bool cannot_move(const Row& row) {
 }  // namespace
 
 int run_doctor(const DoctorOptions& options) {
-  drivers::log::silence();  // the report has the errors of the drivers
+  drivers::log::silence();  // the report already shows the errors of the drivers
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const PoolSeen pool = look(*config, reactor::Duration{options.limit_ms});

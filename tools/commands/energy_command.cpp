@@ -56,7 +56,7 @@ std::string kwh(std::int64_t joules) {
   return std::abs(all) < 1 ? fmt::format("{:.1f} Wh", all * 1'000) : fmt::format("{:.2f} kWh", all);
 }
 
-// "0.30 EUR" a kWh -> "1.98 EUR"
+// The price and the CO2 of this energy, if the settings give them: "  1.98 EUR  2.50 kg CO2".
 std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
   std::string out;
   const double used = static_cast<double>(joules) / kJoulesPerKwh;
@@ -96,7 +96,7 @@ void print_hosts(const std::map<std::string, Joules>& hosts) {
                share(joules.metered_ms, joules.covered_ms));
 }
 
-// What a VM adds to the idle power of its hosts; the most expensive first.
+// Prints the energy that each VM added to the idle power of its hosts, the largest first.
 void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySettings& settings) {
   std::vector<std::pair<std::int64_t, std::string>> most;
   std::int64_t all = 0;

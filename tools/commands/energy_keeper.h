@@ -1,5 +1,5 @@
-// Books the energy of a running pool: each second in memory, each minute in files. The measured
-// minutes of each host also give its power model.
+// Records the energy of a running pool: each second in memory, each minute in files. Also fits a
+// power model to the meter readings of each host.
 #pragma once
 
 #include <deque>

@@ -21,11 +21,11 @@ namespace commands {
 
 namespace {
 
-constexpr const char* kSeconds = "3600";  ///< for which the command works
+constexpr const char* kSeconds = "3600";  ///< how long the printed command works
 
-// The host name and the password have no characters that end the text early: nemuri checked the
-// one, and made the other. Other lines of an older agent.ini stay, and so does a migration address
-// of its own.
+// The host name and the password cannot end a here-document early: nemuri checked the name and
+// generated the password. The script keeps the other lines of an existing agent.ini. It also keeps
+// the migration address there, unless the host's address changes.
 constexpr const char* kScript = R"(umask 077
 mkdir -p /etc/nemuri
 cat > /etc/nemuri/agent.secret <<'END'
@@ -47,8 +47,8 @@ systemctl restart nemuri-agent || exit
 host={host} address={address}
 )";
 
-// The host says how it can be woken. If its address belongs to a bridge, its card is a port of
-// that.
+// This script prints how the host can be woken. If the host's address belongs to a bridge, the
+// script uses the network card that is a port of this bridge.
 constexpr const char* kSayHowToWake = R"(set -- $(ip -o -4 addr show to "$address" 2>/dev/null)
 card=$2 broadcast=$6
 [ "$5" = brd ] || broadcast=LAST-ADDRESS-OF-$4

@@ -13,7 +13,7 @@ std::string to_line(const actors::Json& json);
 /// "14:03:07.412  vm web1           resting -> waiting        h1 is overloaded: ..."
 std::string to_terminal(const actors::Json& line, bool colour);
 
-/// True if a line is about this VM (name or UUID) and this host; empty: about any.
+/// True if the line is about this VM (name or UUID) and this host. An empty argument matches all.
 bool is_about(const actors::Json& line, const std::string& vm, const std::string& host);
 
 /// Formats an age for the status: "1m 5s", "20.1s".

@@ -17,7 +17,7 @@ class LivePage {
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
-  /// A line of the tail.
+  /// Sends a line of the tail to all viewers, and keeps it for later ones.
   void publish(const std::string& line);
   void count_turn(std::chrono::nanoseconds took) {
     ++turns_.count;

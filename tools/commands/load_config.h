@@ -9,9 +9,9 @@
 
 namespace commands {
 
-/// None: the file has faults or cannot be read. The faults were printed on stderr, with line
-/// numbers. `state_dir` is for a pool without conf.yaml (`nemuri run --simulate`); empty: use the
-/// one in `path`.
+/// Reads the settings at `path`. None: the file has faults or cannot be read; this prints the
+/// faults on stderr. If `state_dir` is given, ignores `path` and returns the default settings with
+/// this folder. That is for pools without conf.yaml (`nemuri run --simulate`).
 std::optional<drivers::config::Loaded> load_config(const std::string& path,
                                                    const std::string& state_dir = {});
 

@@ -28,7 +28,8 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 using Left = reactor::Result<std::vector<std::string>>;
 using LeftIn = std::function<Left(const Json& status, const std::vector<std::string>& hosts)>;
 
-/// The VMs that are still on these hosts, each with what it waits for, and hosts that cannot say.
+/// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
+/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM.
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
@@ -65,7 +66,7 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
   return out;
 }
 
-// Says what is left each time that this changes.
+// Polls the status until nothing is left to wait for. Prints the list whenever it changes.
 int wait_until_done(const char* command, const HostOptions& options, const LeftIn& left_in) {
   std::string said;
   while (true) {
@@ -90,7 +91,7 @@ std::optional<std::chrono::seconds> time_until(const std::string& clock) {
   then.tm_sec = 0;
   const char* end = strptime(clock.c_str(), "%H:%M", &then);
   if (end == nullptr || *end != '\0') return std::nullopt;
-  then.tm_isdst = -1;  // the clocks may change until then
+  then.tm_isdst = -1;  // daylight saving time may begin or end before then
   if (std::tm today = then; std::mktime(&today) <= now) ++then.tm_mday;
   return std::chrono::seconds{std::mktime(&then) - now};
 }

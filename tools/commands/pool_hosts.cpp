@@ -49,7 +49,7 @@ class RealHosts final : public PoolHosts {
   drivers::libvirt::Hypervisor hypervisor_;
 };
 
-/// Their agents use the real Redis.
+/// The hosts are simulated, but their agents use a real Redis.
 class SimulatedHosts final : public PoolHosts {
  public:
   SimulatedHosts(reactor::Loop& loop, const Loaded& config, const drivers::sim::Scenario& scenario,

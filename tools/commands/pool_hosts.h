@@ -19,7 +19,7 @@ class PoolHosts {
   virtual actors::ports::Hypervisor& hypervisor() = 0;
   virtual actors::ports::HostWake& wake() = 0;
   virtual actors::ports::Meter& meter() = 0;
-  /// The settings were read again.
+  /// Call this after conf.yaml was read again.
   virtual void configure(const drivers::config::Loaded& config) = 0;
 };
 

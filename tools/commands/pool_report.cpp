@@ -16,13 +16,13 @@ namespace {
 
 constexpr Duration kMinute{60'000};
 constexpr std::int64_t kHundredths = 100;
-constexpr std::int64_t kDeciwatts = 10'000;  // one joule in a millisecond
+constexpr std::int64_t kDeciwatts = 10'000;  // 1 J/ms = 10 000 deciwatts
 
 std::int64_t joules_of(const Joules& joules, Cause cause) {
   return joules.used[static_cast<std::size_t>(cause)];
 }
 
-/// The mean over the time that is known.
+/// The mean power during the time that `known` covers.
 std::int32_t deciwatts(std::int64_t joules, const Joules& known) {
   return known.covered_ms > 0 ? static_cast<std::int32_t>(joules * kDeciwatts / known.covered_ms)
                               : 0;

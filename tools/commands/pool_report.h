@@ -1,5 +1,5 @@
-// The report of a real pool, made of the energy of its minutes. It has the same page as the report
-// of a simulation, but no CPU and no single VMs.
+// Builds the report of a real pool from its energy records, one for each host and minute. It uses
+// the same page as the report of a simulation, but shows no CPU and no single VMs.
 #pragma once
 
 #include <map>
@@ -13,7 +13,7 @@ namespace commands {
 
 class PoolReport {
  public:
-  /// `until`: since 1970.
+  /// `until`: the end of the report, counted from 1970.
   explicit PoolReport(reactor::Duration until) : until_(until) {}
 
   /// The first call gives the beginning of the report. Later minutes may come in any order.

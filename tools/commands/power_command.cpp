@@ -35,7 +35,7 @@ std::optional<bool> outcome(const Json& line) {
   return gave_up ? std::optional{false} : std::nullopt;
 }
 
-/// Prints their lines till each has its outcome. True: all woke.
+/// Prints the tail of the `waiting` hosts until each has a result. True: all slept and woke.
 bool follow(SocketClient& tail, std::set<std::string> waiting) {
   bool all_woke = true;
   while (!waiting.empty()) {
@@ -57,7 +57,7 @@ bool follow(SocketClient& tail, std::set<std::string> waiting) {
 
 }  // namespace
 
-// The tail first, so that no line is missed.
+// Opens the tail before it asks for the tests, so that no line is missed.
 int test_power(const TestOptions& options) {
   if (options.hosts.empty() == !options.all_empty) {
     fail("power test", "give either the names of hosts, or --all-empty");

@@ -11,7 +11,7 @@ namespace commands {
 /// In watts.
 struct PowerLine {
   double idle = 0, full = 0;
-  double error = 0;              ///< how far the meter's minutes are from the line, on average
+  double error = 0;              ///< RMS distance of the measured minutes from the line
   std::optional<double> asleep;  ///< none: it was never measured asleep for a minute
   std::int64_t minutes = 0;
 };

@@ -27,7 +27,8 @@ namespace {
 constexpr reactor::Duration kEvery{10'000};
 constexpr std::int64_t kMcoresPerCore = 1'000;
 
-// Names in a scenario are short words. Two VMs may have had the same name, one after the other.
+// Turns a VM's name into a short, unique word, as a scenario needs. Two VMs may have had the same
+// name, one after the other.
 template <class Vms>
 std::string unique_word(const std::string& name, const Vms& others) {
   constexpr std::size_t kLongest = 50;
@@ -40,7 +41,7 @@ std::string unique_word(const std::string& name, const Vms& others) {
   return word;
 }
 
-/// The settings that differ from the defaults, as in conf.yaml. A simulation is no dry run.
+/// The settings that differ from the defaults, as in conf.yaml. Leaves out lists and dry_run.
 Json conf_of(actors::Settings settings) {
   settings.dry_run = false;
   drivers::config::Loaded now{std::move(settings), {}};
@@ -65,7 +66,7 @@ bool write_packed(const std::string& path, const std::string& text) {
   return gzclose(file) == Z_OK && written;
 }
 
-/// CPU that no VM uses.
+/// The CPU that the host itself uses: its load minus the load of its VMs.
 std::int64_t own_mcores(const Pool& pool, const actors::Host& host) {
   std::int64_t out = host.load.average(pool.settings).value_or(actors::Mcores{}).count;
   for (const actors::VmId& vm : host.use.residents)
@@ -73,7 +74,7 @@ std::int64_t own_mcores(const Pool& pool, const actors::Host& host) {
   return std::max(out, std::int64_t{0});
 }
 
-/// Without migrations, which also cost the host CPU.
+/// We use the median so that the short CPU peaks of migrations do not count.
 std::int64_t median(std::vector<std::int64_t> values) {
   if (values.empty()) return 0;
   const auto middle = values.begin() + std::ssize(values) / 2;
@@ -115,8 +116,8 @@ void RecordedLoads::note_hosts(const Pool& pool) {
   }
 }
 
-// A VM wants what it uses and what it waits for. Its average begins anew on each host, and until
-// then the last one holds.
+// Records the CPU that each VM wants: what it uses plus what it waits for. After a migration the VM
+// has no average for a while, so we repeat its last value.
 void RecordedLoads::note_loads(const Pool& pool) {
   for (const auto& [id, vm] : pool.vms) {
     const auto host = pool.hosts.find(vm.actor.host());

@@ -14,7 +14,7 @@ namespace commands {
 
 class RecordedLoads {
  public:
-  /// `energy`: what the hosts draw.
+  /// `energy`: the power that the hosts use.
   explicit RecordedLoads(const drivers::EnergySettings& energy)
       : energy_(energy), books_(energy.model()) {}
 
@@ -33,7 +33,7 @@ class RecordedLoads {
     std::int64_t cores = 0;
     actors::Kib memory;
     bool may_sleep = true;
-    std::vector<std::int64_t> own_mcores{};  ///< what the host itself used, at each look
+    std::vector<std::int64_t> own_mcores{};  ///< CPU of the host itself, at each look() while awake
   };
   struct VmSeen {
     std::string name;

@@ -48,7 +48,7 @@ class RedisSource final : public JournalSource {
     }
   }
 
-  // As the controller got them; those that were removed meanwhile are missing.
+  // Returns the samples that the controller got, except those that Redis has dropped since.
   Result<std::vector<HostSample>> samples(const actors::input::Stats& range) override {
     std::optional<Result<std::vector<HostSample>>> samples;
     connection_.raw_command(

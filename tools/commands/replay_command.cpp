@@ -22,7 +22,8 @@ using reactor::Result;
 
 namespace {
 
-// Entries of one run by their turns: after a blind time some may have been written late.
+// Reads the entries of the last run, or of all runs. Sorts them by run and turn, because some may
+// have been written late, after Redis was unreachable.
 Result<std::vector<JournalEntry>> read_runs(JournalSource& source, bool all_runs) {
   const auto entries = source.entries();
   if (!entries.ok()) return entries.error();
@@ -38,7 +39,8 @@ Result<std::vector<JournalEntry>> read_runs(JournalSource& source, bool all_runs
   return out;
 }
 
-// From the last state that turns follow: as a replay would after the older part was trimmed.
+// Drops all entries before the last snapshot that is followed by a turn. The replay then starts as
+// if Redis had trimmed the older part of the journal.
 void keep_from_snapshot(std::vector<JournalEntry>& entries) {
   const auto is = [](EntryKind kind) {
     return [kind](const JournalEntry& entry) { return entry.kind == kind; };

@@ -122,7 +122,7 @@ Requests::Answer Requests::maintain(const Request& request) {
   return out;
 }
 
-// The tail shows the results.
+// Starts sleep and wake tests. The results appear in the tail, not in the answer.
 Requests::Answer Requests::drill(const Request& request) {
   const actors::Pool& pool = controller_.director().pool();
   const auto named = request.hosts.value_or(std::vector<HostId>{});
@@ -145,7 +145,7 @@ Requests::Answer Requests::want(const Request& request) {
   return Json{{"type", "want"}};
 }
 
-// Refuses if the host stays awake for any reason other than its use by a person.
+// Lets hosts sleep even if a person has just used them. Refuses if anything else keeps one awake.
 Requests::Answer Requests::let_sleep(const Request& request) {
   const actors::Director& director = controller_.director();
   const auto hosts = request.hosts.value_or(std::vector<HostId>{});
@@ -213,7 +213,8 @@ Requests::Answer Requests::start(const Request& request) {
   const actors::VmId id = *actors::VmId::parse(vm->value("id", ""));
   const HostId host{vm->value("host", "")};
   const std::string why = vm->value("why_not", "");
-  // The saved memory may be gone. libvirt sends no event for that, so the director checks first.
+  // Do not refuse only because of a saved memory image: it may be gone, and libvirt sends no event
+  // for that. The director checks again before it starts the VM.
   const auto& hosts = controller_.director().pool().hosts;
   if (!why.empty() &&
       why != actors::why_not_without_memory(controller_.director().pool(), hosts.at(host), id))
@@ -237,7 +238,7 @@ Requests::Answer Requests::pause(const Request& request) {
   return Json{{"type", "pause"}};
 }
 
-// The last controller may have been paused.
+// Continues the pause of the previous controller, if it has not ended.
 void Requests::continue_pause() {
   const auto kept = drivers::redis::read_small_file(pause_file_);
   if (!kept.ok()) return drivers::log::error("{}", kept.error().detail);

@@ -52,17 +52,18 @@ void stop(reactor::Loop& loop, Server& server) {
     loop.run();
 }
 
-/// What is run: the hosts are made once Redis is there.
+/// What to run. `make_hosts` is called when Redis is ready.
 struct Job {
   RunOptions options;
   Loaded config;
   std::function<std::unique_ptr<PoolHosts>(reactor::Loop&, const Loaded&, const Endpoint&,
                                            actors::ports::Relay&)>
       make_hosts;
-  std::optional<reactor::Duration> length;  ///< then it ends by itself
+  std::optional<reactor::Duration> length;  ///< stop after this time; none: run until a signal
 };
 
-// Our Redis ends while `running` is still there: the loop calls it in every turn.
+// Stops our Redis before `running` is destroyed, because stop() runs the loop, and the loop calls
+// `running` in every turn.
 int serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* server,
           const Result<Endpoint>& redis) {
   if (!redis.ok()) return fail("run", redis.error().detail);

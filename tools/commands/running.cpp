@@ -17,7 +17,7 @@ using drivers::config::Loaded;
 
 namespace {
 
-constexpr reactor::Duration kLongestFarewell{60'000};  // for migrations under way
+constexpr reactor::Duration kLongestFarewell{60'000};  // longest wait for running migrations
 
 drivers::local::LineServer::Options tail_options(const drivers::DriverSettings& settings) {
   const auto& tail = settings.tail;
@@ -104,7 +104,8 @@ actors::ControllerSetup Running::setup() {
       .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); }};
 }
 
-// The groups must get through the state folder to their sockets. All else in it is private.
+// If the sockets are in the state folder, the groups in `tail` need the right to enter it. All
+// other files there are private.
 reactor::Result<reactor::Unit> Running::open() {
   const drivers::TailSettings& tail = config_.drivers.tail;
   const bool shared = tail.socket.empty() && !(tail.group.empty() && tail.operators.empty());

@@ -31,10 +31,10 @@ class Running {
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
 
-  /// Errors: refused (the tail's socket).
+  /// Opens the live page and both sockets. Errors: refused (a socket cannot be opened).
   reactor::Result<reactor::Unit> open();
-  /// Acts like SIGTERM: starts no new migrations, waits for the running ones, then stops. A second
-  /// call stops at once, and libvirt continues the migrations.
+  /// Acts like SIGTERM: starts no new migrations, waits up to a minute for the running ones, then
+  /// stops. A second call stops at once, and libvirt continues the migrations.
   void wind_down();
 
  private:

@@ -84,7 +84,7 @@ void print_wakes(const std::string& name, const Json& in, const std::string& mor
              in.value("tried", 0), share, time_of(in, "p50_ms"), time_of(in, "p95_ms"), more);
 }
 
-// A line a host, and one for each of its ways that had a turn.
+// Prints a line for each host, and one for each of its ways of waking that was tried.
 void print_power(const Json& status) {
   fmt::print("{:<18}{:>6}/{:<6}{:>6}{:>10}{:>10}  {}\n", "HOST, WAY", "WOKE", "TRIED", "LAST 32",
              "P50", "P95", "STATE, PROOF");
@@ -98,7 +98,7 @@ void print_power(const Json& status) {
   }
 }
 
-/// Wide enough for the longest name, and two blanks.
+/// The width of a column: the longest name plus two spaces, but at least `least`.
 std::size_t column(const Json& list, std::size_t least) {
   for (const Json& one : list)
     least = std::max(least, shown_name(one).size() + 2);

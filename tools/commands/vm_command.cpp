@@ -20,7 +20,7 @@ namespace {
 /// The exit code of a command, if this line of the tail ends it.
 using Ended = std::optional<int> (*)(const Json& line, const Json& answer);
 
-// Shows the tail of the VM until the command has ended.
+// Sends the request, then prints the VM's lines of the tail until `ended` gives an exit code.
 int follow(const char* command, const VmOptions& options, Json request, Ended ended) {
   auto tail = open_tail(command_socket(options.socket));
   if (!tail.ok()) return fail(command, tail.error().detail);

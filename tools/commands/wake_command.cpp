@@ -25,7 +25,7 @@ namespace {
 
 constexpr reactor::Duration kBetweenReads{1'000};
 
-/// One host, from its first way to its last reading; prints a line when it is through.
+/// Wakes one host: tries its ways in order, then reads its power state. Prints one line at the end.
 class Waking {
  public:
   using Ended = std::function<void(bool sent)>;
@@ -65,7 +65,7 @@ void Waking::next() {
               [this](const Result<Unit>& result) { answered(result); });
 }
 
-// One whose outcome is unknown may have woken it; the next one does no harm.
+// Tries the next way after any error, even outcome_unknown: a second wake request does no harm.
 void Waking::answered(const Result<Unit>& result) {
   const std::string kind{drivers::kind_of(power_.wake[place_++])};
   if (!result.ok()) {
@@ -86,7 +86,7 @@ void Waking::read() {
   waker_.read(host_, [this](const Result<Power>& result) { state(result); });
 }
 
-// BMCs tell late: it is read until it says on, or for so long.
+// BMCs report a new state late. So we read again until the state is on, or `watch_` is over.
 void Waking::state(const Result<Power>& result) {
   const bool is_on = result.ok() && result.value() == Power::on;
   if (!is_on && loop_.now() - sent_at_ < watch_)
@@ -104,7 +104,7 @@ void Waking::end(bool sent) {
   ended_(sent);
 }
 
-/// Those that were asked for; of all hosts, those that have a way.
+/// The hosts that were named. With --all: every host that has `wake` in conf.yaml.
 std::vector<HostId> chosen(const WakeOptions& options, const Loaded& config) {
   std::vector<HostId> out;
   for (const auto& [host, power] : config.drivers.wake.hosts) {
@@ -125,7 +125,7 @@ std::string unknown_host(const WakeOptions& options, const Loaded& config) {
   return {};
 }
 
-/// How many requests did not go out.
+/// Wakes the hosts. Returns the number of hosts for which every way failed.
 std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId>& hosts,
                  reactor::Duration watch) {
   reactor::Loop loop;
@@ -142,7 +142,8 @@ std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId
   return failed;
 }
 
-/// Tells the controller, if one runs, because it may be about to put such a host to sleep.
+/// Asks the controller, if one runs, to keep these hosts awake. It may be about to put one to
+/// sleep.
 void leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)

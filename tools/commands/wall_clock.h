@@ -6,7 +6,7 @@
 
 namespace commands {
 
-/// Since 1970; for people only.
+/// The time since 1970, for output and for times in files. It can jump, so timers do not use it.
 inline reactor::Duration wall_clock() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return std::chrono::duration_cast<reactor::Duration>(now);

@@ -20,7 +20,7 @@ using reactor::Result;
 
 namespace {
 
-// People wait for it.
+// Shortens the time limit of libvirt calls, because a person waits for the result.
 drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration limit) {
   settings.call_limit = std::min(settings.call_limit, limit);
   return settings;
@@ -29,7 +29,7 @@ drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration 
 constexpr const char* kNoUri =
     "its agent has not reported; on the host, see journalctl -u nemuri-agent";
 
-// What hosts and their libvirts say goes to a terminal.
+// Makes the texts from a host and its libvirt safe to print on a terminal.
 void clean(HostSeen& host) {
   clean_texts(host.survey);
   clean_texts(host.running);
@@ -82,7 +82,8 @@ void Examination::agents_said(AgentsSaid said) {
   open_links();
 }
 
-// One that has said that it sleeps would only keep us waiting.
+// True if we can connect to the host. Otherwise sets `why_unseen`. Skips a host whose agent
+// reported that it sleeps, because the connection would only time out.
 bool Examination::has_uri(HostSeen& host) const {
   if (host.hello && host.hello->state == AgentState::down)
     host.why_unseen = "it sleeps, by its agent's word";
@@ -93,7 +94,7 @@ bool Examination::has_uri(HostSeen& host) const {
 
 void Examination::open_links() {
   next_ = &Examination::compare_cpus;
-  waiting_ = 1;  // this very round
+  waiting_ = 1;  // counts this function, so that next_ cannot run before the loop ends
   for (HostSeen& host : pool_.hosts) {
     if (!has_uri(host)) continue;
     ++waiting_;
@@ -129,10 +130,11 @@ void Examination::linked(const HostId& name, actors::ports::HostLook look) {
   survey(host);
 }
 
-// It is asked again if it comes back; until then its calls answer.
+// Nothing to do: if the link breaks, the calls to this host report the error.
 void Examination::unlinked(const HostId& /*host*/, std::string /*why*/) {}
 
-// Nobody listens there before a migration: a refusal is an answer, silence is a filter's.
+// Tests the first and the last migration port. Nothing listens there before a migration, so a
+// refused connection is good. No answer means that a firewall drops the packets.
 void Examination::knock(HostSeen& host) {
   const auto libvirt = drivers::libvirt::endpoint_of(uris_.at(host.host));
   std::string address = host.hello ? host.hello->migration_address : std::string{};

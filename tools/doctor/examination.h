@@ -24,7 +24,8 @@ class Examination final : private actors::ports::HypervisorListener {
   Examination(reactor::Loop& loop, const drivers::config::Loaded& config,
               const reactor::Result<drivers::redis::Endpoint>& redis, reactor::Duration limit);
 
-  /// `done` runs once, on the loop, after at most three times `limit`.
+  /// `done` runs once, on the loop. Each of the four steps can take up to `limit`: reading Redis,
+  /// connecting to libvirt, the survey, and comparing CPUs.
   void begin(std::function<void(PoolSeen)> done);
 
  private:

@@ -39,7 +39,7 @@ Cell judge(const HostSeen& source, const VmNeeds& vm, const HostSeen& target, Mi
                   .fit = fit == target.fits.end() ? nullptr : &fit->second,
                   .mode = mode};
   Cell cell{target.host, Answer::yes, examine(move)};
-  if (!cell.findings.empty())  // each no stands before the warnings
+  if (!cell.findings.empty())  // findings with Severity::no come before warnings
     cell.answer = cell.findings.front().severity == Severity::no ? Answer::no : Answer::warning;
   return cell;
 }

@@ -57,7 +57,7 @@ struct Row {
   }
 };
 
-/// A row for each VM that runs, by host, then name. Pure.
+/// Returns a row for each running VM, sorted by host and then by name. Pure.
 std::vector<Row> judge(const PoolSeen& pool, actors::ports::MigrationMode mode);
 
 }  // namespace doctor

@@ -43,7 +43,8 @@ void RedisLook::heard_hello(const HostId& host, const Result<Value>& reply) {
   answered();
 }
 
-// An entry's id is Redis' clock at its arrival, a moment after its sample was taken.
+// Compares the host's clock with Redis' clock. An entry's id is the time at which Redis got it, a
+// moment after the host took the sample.
 void RedisLook::heard_sample(const HostId& host, const Result<Value>& reply) {
   const auto entries = reply.ok() ? drivers::redis::parse_entries(reply.value()) : reply.error();
   if (!entries.ok()) return answered();

@@ -54,7 +54,7 @@ std::string table(const PoolSeen& pool, const std::vector<Row>& rows) {
   return out + "\n";
 }
 
-/// A finding, and all moves that have it: most are of a host, or of a VM, and are said once.
+/// A finding, and all migrations that it affects. Many share one finding, so we print it only once.
 struct Said {
   Finding finding;
   std::vector<std::string> moves;

@@ -63,7 +63,7 @@ class Packer {
     sum_up();
   }
 
-  // If a VM fits nowhere, it goes to the host with the least load, and lacks CPU there.
+  // If a VM fits nowhere, it goes to the host with the least load, and may lack CPU there.
   std::size_t roomiest() const {
     const auto load = [](const HostSecond& host) { return cpu_of(host); };
     return static_cast<std::size_t>(std::ranges::min_element(second_.hosts, {}, load) -
@@ -107,7 +107,7 @@ class Packer {
 
   World& world_;
   std::vector<Room> rooms_;
-  Ucores most_ = 0;  ///< the room of the largest host; a VM that wants more counts with this
+  Ucores most_ = 0;  ///< CPU of the largest host; a VM's need is cut to this for packing
   std::vector<Ucores> wanted_;
   Second second_;
   Sla each_second_;  ///< added in each second until the VMs are packed again

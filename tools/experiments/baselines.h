@@ -1,9 +1,9 @@
 // Two runs without a controller, to compare a controller with. They have the same loads and the
 // same power model. Source: paper §IV-C, Table IV, footnote 1.
 //
-// `none` (no consolidation): no VM moves and no host sleeps. With `paper2011`, every VM has a
-// server node to itself, and there are no other hosts, because nobody would have bought them. With
-// `pack` and more VMs than hosts, the hosts are those of the scenario.
+// `none` (no consolidation): no VM moves and no host sleeps. Every VM has its own host (a server
+// node, if the scenario has any), and there are no other hosts. Exception: with `pack` and more VMs
+// than hosts, the run uses the hosts of the scenario.
 //
 // `ideal`: each second, all VMs are packed again by First Fit, by their wanted CPU and their
 // memory. Moves take no time. Hosts without VMs draw the power of a sleeping host.

@@ -25,7 +25,7 @@ class Bookkeeper final : public Audience {
   std::vector<actors::VmShare> shares_;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::vector<reactor::Duration> downtimes_;
-  sim::Sla sla_;                ///< until the last second
+  sim::Sla sla_;                ///< the sums up to the latest second
   std::int64_t missed_ns_ = 0;  ///< CPU time that VMs missed during the downtime of migrations
 };
 

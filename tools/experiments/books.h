@@ -31,7 +31,7 @@ struct HostSecond {
   std::vector<VmCpu> vms;  ///< VMs that were there during the second
 };
 
-/// One simulated second. The first one, at time 0, has no sums.
+/// One simulated second. The first Second is at time 0, so no time has passed in it.
 struct Second {
   reactor::Duration at{};  ///< the end of the second
   std::vector<HostSecond> hosts;
@@ -40,7 +40,7 @@ struct Second {
   std::int64_t milliwatts = 0;         ///< of all hosts and switches
   sim::Ucores wanted = 0;              ///< CPU that all VMs want at the end of the second
   std::int64_t lost_ns = 0;            ///< CPU time that VMs wanted in this second and did not get
-  std::int64_t migrations = 0;         ///< that run at the end of the second
+  std::int64_t migrations = 0;         ///< migrations that run at the end of the second
   sim::Sla sla;                        ///< of all hosts, since the beginning
 };
 
@@ -61,7 +61,7 @@ struct RunSummary {
   std::optional<double> eliminated_pct;  ///< saved energy, as percent of what `ideal` saves
   std::int64_t lost_cpu_ms = 0;
   std::optional<double> slatah_pct, pdm_pct;  ///< see sla.h; PDM includes the downtime
-  std::int64_t migrations = 0;                ///< that completed
+  std::int64_t migrations = 0;                ///< completed migrations
   std::int64_t hosts_on_milli = 0;            ///< mean number of hosts that are on, times 1 000
   std::optional<std::int64_t> downtime_ms_p99;
 };

@@ -14,7 +14,7 @@ using namespace drivers::sim;
 
 namespace {
 
-constexpr Duration kLooks{40'000}, kBetweenLooks{1'000};  // no normal state lasts as long as kLooks
+constexpr Duration kLooks{40'000}, kBetweenLooks{1'000};  // a normal migration ends within kLooks
 constexpr Duration kGivenUp{10'000};                      // until an aborted precopy has ended
 constexpr Duration kSpare{60'000};
 constexpr Duration kSharedLink{180'000};  // VMs that leave a host together share its link
@@ -37,7 +37,7 @@ Duration looks_of(const Scenario& scenario) {
   return std::max(kLooks, longest_precopy(scenario) + kGivenUp);
 }
 
-// One attempt that hangs, and all pauses between attempts.
+// Time for resuming a broken postcopy: one attempt that hangs, and all pauses between attempts.
 Duration resumes_take(const actors::MigrationSettings& migration) {
   return migration.half_open_after + migration.resume_limit +
          migration.resume_wait * actors::Recovery::kLongestWaits * migration.resume_tries;

@@ -11,7 +11,7 @@ using reactor::Random;
 namespace {
 
 constexpr Duration kMinute{60'000};
-constexpr Duration kShortest{1'000};  // no fault begins later than this before the calm
+constexpr Duration kShortest{1'000};  // faults and deeds begin at least this long before `calm`
 
 Duration lasts(Random& random, FaultKind kind) {
   switch (kind) {

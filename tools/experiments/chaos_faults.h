@@ -16,8 +16,8 @@ inline reactor::Duration ms(reactor::Random& random, std::int64_t low, std::int6
 }
 
 /// Creates `rate` faults per minute on average. They are of all kinds, on random hosts or on the
-/// management node. All end at `calm`. None overlaps with a fault of the same kind at the same
-/// place, also not with the scenario's own faults.
+/// management node. All end at `calm` or earlier. No fault overlaps with another of the same kind
+/// at the same place, including the scenario's own faults.
 std::vector<sim::Fault> draw_faults(reactor::Random random, std::int64_t rate,
                                     const sim::Scenario& scenario, reactor::Duration calm);
 

@@ -72,7 +72,7 @@ actors::Settings settings(Random random) {
   return out;
 }
 
-// For up to three VMs.
+// Returns a random rule for up to three VMs.
 actors::VmRule draw_rule(Random& random) {
   actors::VmRule rule{};
   for (int i = 0; i < 3; ++i)
@@ -128,7 +128,7 @@ std::vector<HostModel> hosts(const Random& random) {
   return out;
 }
 
-// They have the size and the role of warehouse nodes, so each begins with several VMs.
+// Returns 3 to 5 equal hosts. They are warehouse nodes, so each awake one begins with 1 to 6 VMs.
 std::vector<HostModel> equal_hosts(Random random) {
   std::vector<HostModel> out(static_cast<std::size_t>(random.between(3, 5)),
                              host(random.branch(1), 0, true));

@@ -14,7 +14,7 @@ struct RunWishes {
   /// no journal. Baselines never have one.
   std::function<void(const sim::SimStream&, const sim::SimStream::Entry&)> on_entry;
   std::vector<Audience*> audiences{};
-  bool must_settle = false;  ///< if the pool has not settled at the end, report this as broken
+  bool must_settle = false;  ///< if the pool has not settled at the end, add this to `broken`
 };
 
 struct Outcome {
@@ -25,7 +25,7 @@ struct Outcome {
 /// Seed and policy come from the scenario, the migration mode from `kind`.
 Outcome run(sim::Scenario scenario, sim::RunKind kind, const RunWishes& wishes = {});
 
-/// False: a baseline.
+/// Returns false for the two baselines.
 constexpr bool has_controller(sim::RunKind kind) {
   return kind != sim::RunKind::none && kind != sim::RunKind::ideal;
 }

@@ -38,8 +38,8 @@ std::optional<std::size_t> FirstFit::put(const Room& need) {
   return *leaf - leaves_;
 }
 
-// The largest CPU and the largest memory of a node can be in different places. Then no place below
-// it may fit, and the search continues with the next node.
+// The largest CPU and the largest memory of a node can belong to different hosts. So it is possible
+// that no host below the node has room. The search then continues with the next node.
 std::optional<std::size_t> FirstFit::find(std::size_t node, const Room& need) const {
   if (!fits(need, most_[node])) return std::nullopt;
   if (node >= leaves_) return node;

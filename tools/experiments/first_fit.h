@@ -16,10 +16,10 @@ struct Room {
 
 class FirstFit {
  public:
-  /// The room of each place, in order. There must be at least one place.
+  /// `places`: the free CPU and memory of each host, in order. There must be at least one.
   explicit FirstFit(const std::vector<Room>& places);
 
-  /// Finds the first place with enough room and uses the room. None: there is no such place.
+  /// Returns the first host with enough room, and subtracts `need` there. None: no host has room.
   std::optional<std::size_t> put(const Room& need);
 
  private:

@@ -36,8 +36,9 @@ bool Referee::in_use(std::size_t host) const {
   return !models_.world().hosts()[host].domains.empty() || models_.migrator().involves(host);
 }
 
-// True if the controller cannot know yet that the host is in use, because somebody else has just
-// begun it. Then the order to sleep is no error, and the agent refuses it.
+// True if the controller may not know that the host is in use: somebody else migrates a VM to it,
+// its libvirt cannot be reached, or all its domains are very new. Then an order to sleep is no
+// error, and the agent refuses it.
 bool Referee::just_begun(std::size_t host) const {
   const Host& there = models_.world().hosts()[host];
   return models_.hands().moves_to(host) ||
@@ -67,7 +68,7 @@ void Referee::note_stop(std::size_t host, std::size_t vm) {
     unheard_.insert(vm);
 }
 
-// The controller learns of such an end when the connection is back.
+// The controller learns that a VM in `unheard_` was stopped when the host's connection is back.
 void Referee::hear_of_stops() {
   std::erase_if(unheard_, [this](std::size_t vm) {
     const Vm& known = models_.world().vms()[vm];
@@ -126,8 +127,8 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
   if (act == DomainAct::abort) check_abort(host, vm);
 }
 
-// nemuri cannot know of a switch if the source does not answer, or if it is very recent. Then
-// libvirt refuses.
+// Reports an abort after the switch to postcopy. The abort is no error if nemuri cannot know of the
+// switch: the source does not answer, or the switch is very recent. libvirt then refuses it.
 void Referee::check_abort(const HostId& source, const VmId& vm) {
   const auto here = models_.world().find(source);
   const Domain* domain = models_.world().domain(*here, *models_.world().find(vm));
@@ -138,7 +139,7 @@ void Referee::check_abort(const HostId& source, const VmId& vm) {
     broke("abort of a migration that has switched", vm.text());
 }
 
-// Rules 1 and 5.
+// Rules 1 and 5 of design.md §8.
 void Referee::check_order(const HostId& host, const actors::ports::Order& order) {
   if (order.kind != actors::ports::OrderKind::suspend) return;
   ++suspends_;
@@ -147,7 +148,7 @@ void Referee::check_order(const HostId& host, const actors::ports::Order& order)
   if (models_.stream().gone()) broke("told to sleep while blind", host.text);
 }
 
-// Rules 1 and 2, on the simulated world.
+// Checks rules 1 and 2 of design.md §8 on the simulated world.
 void Referee::check(const actors::Director& director) {
   for (const auto& [id, migration] : director.pool().migrations)
     followed_.insert(*models_.world().find(migration.plan().vm));
@@ -172,7 +173,7 @@ void Referee::check_desks(const actors::Pool& pool) {
     if (vms > pool.hosts.at(id).terms.desk.tickets) broke("too many tickets out", id.text);
 }
 
-// A host without power holds no memory of a VM any more, so this ignores it.
+// A host that is in use must be awake. A crashed host is no violation: its VMs are already gone.
 void Referee::check_host(std::size_t host) {
   const Host& there = models_.world().hosts()[host];
   if (there.power == HostPower::awake || there.power == HostPower::off) return;

@@ -26,7 +26,8 @@ class Referee final : private sim::WorldListener {
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
   void check_order(const actors::HostId& host, const actors::ports::Order& order);
 
-  /// A new controller does not know of earlier migrations, so their VMs have no hold.
+  /// Call this when a controller starts. It does not know of earlier migrations, so it may move
+  /// their VMs without waiting for the hold time.
   void controller_starts();
 
   /// Call this after each turn.
@@ -57,7 +58,7 @@ class Referee final : private sim::WorldListener {
   std::map<std::size_t, reactor::Instant> ended_;     ///< by VM: the end of its last migration
   std::map<std::size_t, reactor::Instant> switched_;  ///< by VM: its last switch to postcopy
   std::map<std::size_t, reactor::Instant> stopped_;   ///< by VM: when its owner ended it
-  std::set<std::size_t> unheard_;  ///< VMs that ended in a migration, on a host without connection
+  std::set<std::size_t> unheard_;  ///< VMs stopped while migrating, on an unreachable host
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;

@@ -85,7 +85,7 @@ void Simulation::run_until(Instant end) {
   }
 }
 
-// This needs no timer of its own, because there is a tick at each whole second.
+// Recording needs no timer of its own, because there is a tick at each whole second.
 void Simulation::record() {
   if (!recorder_ || loop_.now() < next_record_) return;
   recorder_->look(loop_.now());

@@ -1,7 +1,7 @@
-// The lines of a journal in a file: JSON, one entry each, its samples after it.
+// The format of a journal file: one line of JSON for each entry, then lines with its samples.
 //   {"journal":{field:text}}
 //   {"stats":"HOST FIRST LAST","samples":[{field:text}]}
-// As `nemuri replay --save` and `nemuri sim` write them and `nemuri replay --file` reads them.
+// `nemuri replay --save` and `nemuri sim` write this format. `nemuri replay --file` reads it.
 #pragma once
 
 #include <functional>

@@ -1,12 +1,12 @@
-// Chooses the hosts and VMs that a page shows by name. They are few enough to tell apart, and the
-// others are summed.
+// Chooses the hosts and VMs that a page shows by name. A reader can tell only a few apart, so the
+// page shows the others as one sum.
 #pragma once
 
 #include "tools/report/report.h"
 
 namespace report {
 
-inline constexpr std::size_t kNamedVms = 9;  ///< colours that can be told apart
+inline constexpr std::size_t kNamedVms = 9;  ///< one colour each; more would look alike
 inline constexpr std::size_t kNamedHosts = 24;
 
 /// Indexes into Pool, ascending. All charts of a report use the same ones.

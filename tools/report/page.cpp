@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::string_view kDataGoesHere = "{{data}}";
 
-// Inside a script element nothing but `<` can end it.
+// Escapes `<`, because only this character can end the <script> element that holds the JSON.
 std::string script_safe(const std::string& json) {
   std::string out;
   out.reserve(json.size());

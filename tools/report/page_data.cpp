@@ -43,7 +43,8 @@ void add(Row& to, const Row& row) {
   std::ranges::transform(row, to, to.begin(), std::plus{});
 }
 
-/// CPU of one host, or of all unnamed ones: whose it is.
+/// The CPU of one host, or of all unnamed hosts together. `own`: the host itself. `rest`: the
+/// unnamed VMs. `vms`: the named VMs.
 struct HostCpu {
   Row own, rest, peak;
   std::map<std::int32_t, Row> vms;  ///< by place in Naming::vms
@@ -59,7 +60,7 @@ Json json(const HostCpu& cpu) {
   return out;
 }
 
-/// From places in Pool to places in what is named; one past them for all others.
+/// Maps each index in Pool to its index in `named`. All unnamed ones get the index named.size().
 std::vector<std::int32_t> places(const std::vector<std::int32_t>& named, std::size_t all) {
   std::vector<std::int32_t> out(all, static_cast<std::int32_t>(named.size()));
   for (std::size_t i = 0; i < named.size(); ++i)
@@ -128,7 +129,7 @@ class Pictures {
     row[bucket] += share.ucores;
   }
 
-  /// [vm, source, target, from, to]; vm and hosts one past the named ones for any other.
+  /// [vm, source, target, from, to] for each migration. The indexes are those of places().
   Json moves(const Recording& shown) const {
     Json out = Json::array();
     for (const Move& move : shown.moves)

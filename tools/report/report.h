@@ -2,7 +2,7 @@
 // second (recorder.h). It does not depend on how a run was made. A real pool is a report with one
 // run, and without CPU.
 //
-// All values except Figures are integers: CPU in millionths of a core, power in tenths of a watt.
+// A Recording holds only integers: CPU in millionths of a core, power in tenths of a watt.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,8 @@ struct Pool {
   std::vector<std::string> vms;
 };
 
-/// One figure in each bucket of time; low and high only where a bucket is longer than a second.
+/// One value for each bucket of time. `low` and `high` are empty if a bucket is one second, and for
+/// a real pool.
 struct Track {
   std::vector<std::int32_t> low, mean, high;
 };
@@ -43,8 +44,8 @@ struct Move {
   std::int64_t from_s = 0, to_s = 0;
 };
 
-/// One run, second by second or, if it is long, in buckets. Hosts in the order of Pool; no hosts at
-/// all for a mode of which only sums are known. Other lists are empty, too, if they are not known.
+/// One run, second by second or, if it is long, in buckets. Hosts are in the order of Pool. Lists
+/// are empty if their values are not known; for example, some modes have only sums and no hosts.
 struct Recording {
   std::int64_t seconds = 0;
   std::int64_t bucket_s = 1;
@@ -56,8 +57,8 @@ struct Recording {
   std::vector<Move> moves;
 };
 
-/// The figures of one run, by their names in summary.json. None where a figure has no meaning:
-/// `none` saves nothing.
+/// The figures of one run, by their names in summary.json. None: the figure has no meaning for this
+/// run, such as saved_pct for the mode `none`.
 using Figures = std::map<std::string, std::optional<double>>;
 
 /// The 10th, 50th and 90th percentile of the runs.

@@ -14,7 +14,7 @@ struct PlannedRun {
   std::int64_t seed = 0;
   drivers::sim::RunKind kind{};
   bool asked = true;      ///< false: a baseline, for comparison only
-  bool pictured = false;  ///< keep its seconds for the report
+  bool pictured = false;  ///< record this run for the charts of the report
   std::string repeat;     ///< the command that repeats this run
 };
 
@@ -33,7 +33,7 @@ struct RunResult {
   experiments::RunSummary summary;
   std::vector<std::string> broken;             ///< rules that were broken (design.md §8)
   std::string failure;                         ///< why its files could not be written
-  std::optional<report::Recording> recording;  ///< of a pictured run
+  std::optional<report::Recording> recording;  ///< only if PlannedRun::pictured
 };
 
 /// Returns one result for each run.

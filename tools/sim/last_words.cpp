@@ -11,7 +11,7 @@ namespace {
 
 thread_local const char* words = nullptr;
 
-// A broken INVARIANT aborts; only what a signal handler may do is done here.
+// Handles SIGABRT, which a failed INVARIANT raises. Uses only async-signal-safe calls.
 void say_words(int signal_number) {
   if (words && ::write(STDERR_FILENO, words, std::strlen(words)) < 0) words = nullptr;
   ::signal(signal_number, SIG_DFL);

@@ -5,7 +5,7 @@
 
 namespace sim_tool {
 
-/// Only for aborts of this thread, while the object exists.
+/// Prints the command only if this thread aborts while the object exists.
 class LastWords {
  public:
   explicit LastWords(const std::string& repeat);

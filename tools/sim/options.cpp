@@ -85,7 +85,7 @@ std::string seeds_text(const SimOptions& options) {
   return options.seed ? seed_text(*options.seed) : "";
 }
 
-// The baselines that others are held against run too, if nobody asked for them.
+// Adds the baselines `none` and `ideal` for comparison, except with --no-baselines or --chaos.
 std::vector<RunKind> with_baselines(const SimOptions& options, std::vector<RunKind> kinds) {
   for (const RunKind base : {RunKind::ideal, RunKind::none})
     if (options.baselines && !options.chaos && std::ranges::count(kinds, base) == 0)
@@ -107,7 +107,7 @@ std::vector<PlannedRun> runs_of(const SimOptions& options, const Seeds& seeds,
   return out;
 }
 
-// The seed draws the mode too, if nobody says which.
+// For --chaos without a scenario and without --migration: each seed also chooses the mode.
 std::vector<PlannedRun> drawn_runs(const SimOptions& options, const Plan& plan,
                                    const Seeds& seeds) {
   std::vector<PlannedRun> out;
@@ -154,7 +154,7 @@ std::variant<Scenario, BadUsage> load(const SimOptions& options) {
   return BadUsage{drivers::config::to_text(std::get<drivers::config::Faults>(loaded), file)};
 }
 
-// A pool and its load drawn by the seed too.
+// For --chaos without a scenario: each seed gives a random pool with random loads.
 OfSeed drawn(const SimOptions& options) {
   return [rate = *options.chaos, policy = options.policy](std::int64_t seed) {
     Scenario out = experiments::chaos_scenario({.seed = seed, .rate = rate});
@@ -174,7 +174,7 @@ OfSeed given(const SimOptions& options, Scenario scenario) {
   };
 }
 
-/// What makes the scenario of a seed, and the seed that stands in the file.
+/// The function that makes the scenario for a seed, and the seed in the scenario's file.
 struct Source {
   OfSeed of_seed;
   std::int64_t seed = 1;

@@ -11,7 +11,7 @@ struct SimOptions {
   std::optional<std::int64_t> seed;
   std::string seeds;             ///< "1..200"; empty: not given
   std::string policy;            ///< empty: the scenario's
-  std::string migration;         ///< of RunKind, or "all"; empty: the scenario's mode
+  std::string migration;         ///< a name of RunKind, or "all"; empty: the scenario's mode
   std::vector<std::string> set;  ///< each "key=value"
   int jobs = 0;                  ///< 0: one for each core
   bool journal = true;
@@ -25,12 +25,12 @@ struct BadUsage {
   std::string text;
 };
 
-/// Does not make the folder for the results yet.
+/// Turns the options into a plan. Does not create the folder for the results.
 std::variant<Plan, BadUsage> make_plan(const SimOptions& options);
 
 /// The scenario.yaml in this folder, or the file itself.
 std::string scenario_file(const std::string& path);
-/// The name of its folder, or of the file.
+/// The name of a scenario: its folder if the file is scenario.yaml, otherwise the file's stem.
 std::string scenario_name(const std::string& path);
 
 }  // namespace sim_tool

@@ -20,7 +20,7 @@ namespace {
 
 constexpr int kFailed = 1;
 constexpr int kBadUsage = 2;
-constexpr std::size_t kMostSaid = 10;  // of one run; the rest of what broke follows from it
+constexpr std::size_t kMostSaid = 10;  // broken rules shown for a run; later ones are effects
 
 void complain(const std::string& text) {
   fmt::print(stderr, "nemuri sim: {}\n", text);
@@ -57,7 +57,7 @@ std::vector<RunSummary> only_asked(const Plan& plan, const std::vector<RunSummar
 
 void print_table(const Plan& plan, const std::vector<RunSummary>& rows) {
   const std::int64_t seeds = plan.runs.back().seed - plan.runs.front().seed + 1;
-  std::set<std::string> policies;  // chaos draws one for each seed
+  std::set<std::string> policies;  // --chaos chooses a policy for each seed
   for (const RunSummary& row : rows)
     if (!row.policy.empty()) policies.insert(row.policy);
   fmt::print("{}, {} s, {}, policy {}\n", plan.scenario.name, plan.scenario.length.count() / 1'000,

@@ -11,7 +11,7 @@ namespace sim_tool {
 
 inline constexpr double kMilli = 1'000.0;
 
-/// With the names that tests/scenarios/README.md explains.
+/// The figures of a run. tests/scenarios/README.md explains their names.
 report::Figures figures_of(const experiments::RunSummary& row);
 
 /// {"runs":[{...}]}, with null for unknown figures.
@@ -24,7 +24,7 @@ void compare_with_baselines(std::vector<experiments::RunSummary>& rows);
 std::vector<experiments::RunSummary> paper_rows(
     const std::vector<drivers::sim::PaperFigure>& paper);
 
-/// None: there are no values.
+/// The 10th, 50th and 90th percentile. None: there are no values.
 std::optional<report::Spread> spread_of(std::vector<double> values);
 
 }  // namespace sim_tool

@@ -18,7 +18,7 @@ namespace {
 
 struct Column {
   const char* head;
-  int places;  ///< behind the point
+  int places;  ///< decimal places
   std::function<std::optional<double>(const RunSummary&)> value;
 };
 
