@@ -34,7 +34,8 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
   std::vector<Alert> out;
   for (Open& one : open_) {
     const Alert& alert = one.alert;
-    const bool old = alert.kind == AlertKind::lost && now - alert.since >= settings.lost_for;
+    const bool old =
+        alert.kind == AlertKind::lost && alert.times > 0 && now - alert.since >= settings.lost_for;
     if (old) clear(alert.kind, alert.id, {.code = told_long_enough, .values = {alert.times}});
     if (take_step(now, settings, one)) out.push_back(alert);
   }

@@ -116,6 +116,13 @@ TEST_CASE("alerts: a VM that stays lost: told for a day") {
   CHECK(people.last.reason.code == ReasonCode::told_long_enough);
 }
 
+TEST_CASE("alerts: a VM is lost, with lost_for 0s: told once") {
+  People people;
+  people.settings.lost_for = 0s;
+  CHECK(people.hear({vm("moving", "gone", ReasonCode::lost)}) == Told{"lost raised 1"});
+  CHECK(people.after(15min) == Told{"lost cleared 1"});
+}
+
 TEST_CASE("alerts: a VM that is stopped: nobody is told") {
   People people;
   CHECK(people.hear({vm("resting", "gone", ReasonCode::stopped)}).empty());
