@@ -49,7 +49,8 @@ void Director::settle() {
 // Redis and the journal.
 void Director::keep_record(Host& host) {
   constexpr Duration kForHundredVms{1'000};
-  host.record_changed = stage_.now < host.keep_record_at;
+  host.record_changed = !host.record_read || stage_.now < host.keep_record_at;
+  if (!host.record_read) return;  // it would overwrite what the last controller knew
   if (host.record_changed) return stage_.agenda.look_again(host, host.keep_record_at);
   host.keep_record_at = stage_.now + kForHundredVms * (std::ssize(host.record.shut_off()) / 100);
   stage_.ask(effect::KeepRecord{host.plan.name, host.record});

@@ -335,7 +335,7 @@ void Migrations::vanish(const Migration& migration, Reason why) {
             Vanished{std::move(why), last == plan.target ? std::optional{last} : std::nullopt});
   for (Host* host : perhaps) {
     host->record.ended(plan.vm, pool_.hosts.at(last).record.last_end(plan.vm));
-    if (host->record_read) stage_.keep_record(host->plan.name);
+    stage_.keep_record(host->plan.name);
   }
 }
 

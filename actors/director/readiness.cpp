@@ -64,6 +64,7 @@ void Readiness::take(const input::RecordRead& event) {
   if (event.record) {
     const HostRecord seen = std::exchange(host->record, *event.record);
     if (host->known) host->record.take_shut_off(seen);  // libvirt's list is newer
+    if (seen.in_maintenance()) host->record.maintain(true, seen.maintenance_until());
   }
   find_old_definitions(*host);
   stage_.touch(*host);
@@ -93,7 +94,7 @@ void Readiness::note_use(Host& host) {
 void Readiness::take(const input::Linked& event) {
   Host* host = pool_.find(event.host);
   if (!host) return;
-  if (host->record.listed(event.domains) && host->record_read) stage_.keep_record(event.host);
+  if (host->record.listed(event.domains)) stage_.keep_record(event.host);
   find_old_definitions(*host);
 }
 
@@ -104,8 +105,7 @@ void Readiness::find_old_definitions(Host& host) {
     const auto vm = pool_.vms.find(id);
     const bool elsewhere = vm != pool_.vms.end() && vm->second.actor.host() != host.plan.name &&
                            (!pool_.migration_of(id) || vm->second.actor.target() != host.plan.name);
-    if (elsewhere && host.record.ran_elsewhere(id) && host.record_read)
-      stage_.keep_record(host.plan.name);
+    if (elsewhere && host.record.ran_elsewhere(id)) stage_.keep_record(host.plan.name);
   }
 }
 
@@ -118,7 +118,7 @@ void Readiness::take(const input::LookDone& event) {
   };
   const auto before = known();
   host->record.looked(*event.look);
-  if (host->record_read && known() != before) stage_.keep_record(event.host);
+  if (known() != before) stage_.keep_record(event.host);
 }
 
 void Readiness::take(const input::DrillAsked& event) {

@@ -66,8 +66,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   const bool begins = std::holds_alternative<MigrationBegan>(event);
   if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;
-  if (const Host* last = pool_.find(vm.host()); last && last->record_read)
-    stage_.keep_record(vm.host());
+  if (pool_.find(vm.host())) stage_.keep_record(vm.host());
   pool_.forget(id);
 }
 
@@ -75,7 +74,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
 void Vms::note_run(const VmId& id) {
   const HostId& here = pool_.vms.at(id).actor.host();
   for (auto& [name, host] : pool_.hosts)
-    if (name != here && host.record.ran_elsewhere(id) && host.record_read) stage_.keep_record(name);
+    if (name != here && host.record.ran_elsewhere(id)) stage_.keep_record(name);
 }
 
 void Vms::note_unseen_end(const VmId& id, const HostId& on) {

@@ -345,6 +345,16 @@ TEST_CASE("director: two hosts define it, and nemuri saw no end: the operator de
   CHECK(actors::shut_off(life.seen()).at(kVm).perhaps != nullptr);
 }
 
+TEST_CASE("director: a maintenance begins before the host's record is read: neither is lost") {
+  Life life;
+  life.turn({input::MaintenanceAsked{kOther, true}});
+  CHECK(life.records == 0);
+  life.recall_old_definition();
+  CHECK(life.records == 1);
+  CHECK(life.seen().hosts.at(kOther).record.in_maintenance());
+  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) == kOldDefinition);
+}
+
 TEST_CASE("director: killed, then it ended on a third host: the definition there is not old") {
   for (const ports::DomainState source : {shut_off, absent})
     for (const ports::Ending there : {ports::Ending::shut_down, ports::Ending::unknown}) {

@@ -112,12 +112,13 @@ class Life {
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::map<AlertKind, int> alerts;
-  int reads = 0, drops = 0, destroyed = 0, paused = 0, starts = 0;
+  int reads = 0, drops = 0, destroyed = 0, paused = 0, starts = 0, records = 0;
 
  private:
   template <class T>
   void carry(const T&) {}
   void carry(const effect::ReadMoves&) { ++reads; }
+  void carry(const effect::KeepRecord&) { ++records; }
   void carry(const effect::DropDefinition&) { ++drops; }
   void carry(const effect::MarkDefinition& effect) {
     marks.push_back(effect.move.stage);
