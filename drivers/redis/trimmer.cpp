@@ -70,16 +70,19 @@ Trimmer::Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSet
       settings_(settings),
       deleted_(std::move(deleted)),
       step_(loop, [this] { step(); }),
-      journal_(loop, [this] { trim_journal(); }) {}
+      journal_(loop, [this] { trim_journal(); }),
+      stopped_(loop, [this] { sizes_.clear(); }) {}
 
 void Trimmer::start() {
   if (std::exchange(runs_, true)) return;
+  stopped_.stop();
   step_.start(Duration::zero(), kEach);
   journal_.start(Duration::zero(), kJournalEach);
 }
 
 void Trimmer::stop() {
-  runs_ = false;
+  if (!std::exchange(runs_, false)) return;
+  stopped_.start(settings_.longest_stop);
   step_.stop();
   journal_.stop();
 }

@@ -22,6 +22,8 @@ struct TrimSettings {
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< each stream keeps this / number of hosts
   std::int64_t journal_bytes = 1024LL * 1024 * 1024;
+  /// After a longer stop, an honest host may have added as much as a flood. So we count anew.
+  reactor::Duration longest_stop{60'000};
 };
 
 class Trimmer {
@@ -50,7 +52,7 @@ class Trimmer {
   bool runs_ = false;
   std::size_t next_ = 0;                          ///< index in hosts_
   std::map<actors::HostId, std::int64_t> sizes_;  ///< bytes of each host at its last check
-  reactor::Timer step_, journal_;
+  reactor::Timer step_, journal_, stopped_;
 };
 
 }  // namespace drivers::redis

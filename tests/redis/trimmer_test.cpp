@@ -46,3 +46,28 @@ TEST_CASE("trimming: the journal: the oldest entries go if all together are too 
   CHECK(bench.until([&] { return left() <= 20; }));
   CHECK(left() >= 10);
 }
+
+TEST_CASE(
+    "trimming: a host wrote much while no controller looked: no flood, unless the stop was short") {
+  for (const bool is_long : {true, false}) {
+    StreamBench bench;
+    int deleted = 0;
+    const drivers::redis::TrimSettings settings{.longest_stop = Duration{is_long ? 0 : 600'000}};
+    Trimmer trimmer{bench.loop, bench.connection, kKeys, settings, [&](auto, auto) { ++deleted; }};
+    trimmer.set_hosts({kHost});
+    const auto looks = [&] {
+      REQUIRE(bench.ask({"CONFIG", "RESETSTAT"}).ok());
+      trimmer.start();
+      REQUIRE(bench.until([&] {
+        return bench.ask({"INFO", "commandstats"}).value().text.find("cmdstat_hlen") !=
+               std::string::npos;
+      }));
+      trimmer.stop();
+    };
+    looks();
+    for (int i = 0; i < 1'000; ++i)
+      REQUIRE(bench.ask({"XADD", kKeys.stats(kHost), "*", "x", std::string(10'000, 'x')}).ok());
+    looks();
+    CHECK(deleted == (is_long ? 0 : 1));
+  }
+}
