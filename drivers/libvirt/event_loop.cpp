@@ -330,8 +330,10 @@ void EventLoop::cut(Owner owner) {
 }
 
 void EventLoop::cut_if_connecting(Owner owner) {
-  const std::lock_guard lock{mutex};
-  cut_handshakes(owner);
+  std::unique_lock lock{mutex};
+  if (!connecting.contains(owner)) return;
+  lock.unlock();
+  cut(owner);
 }
 
 // libvirt waits for a TLS handshake without a time limit, and does not register the socket. So this

@@ -54,8 +54,7 @@ class EventLoop {
   /// Shuts down the sockets of `owner`. Every call that waits for one of them then ends with an
   /// error at once. Any thread may call this.
   void cut(Owner owner);
-  /// If `owner` is still connecting, shuts down the sockets to its address that libvirt does not
-  /// watch yet, as during a TLS handshake.
+  /// Calls cut() if `owner` is still connecting. libvirt has no time limit for that.
   void cut_if_connecting(Owner owner);
 
   /// Shuts down all owned sockets, also those that are opened later. Call this before the driver is

@@ -195,6 +195,25 @@ TEST_CASE("false host: it is asked for one VM, and answers with another: no answ
   CHECK_FALSE(answers({1, 3}));
 }
 
+TEST_CASE("false host: it accepts the connection of a migration, and says nothing: the call ends") {
+  tests::World world;
+  tests::Heard heard;
+  const FalseDaemon daemon{
+      {{FalseDaemon::kListDomains, {0, 0}}, {FalseDaemon::kStopHearingClose, {}}}};
+  drivers::LibvirtSettings settings;
+  settings.call_limit = 1s;
+  drivers::libvirt::Hypervisor hypervisor{world.loop, settings, heard};
+  hypervisor.open({"false"}, daemon.uri());
+  REQUIRE(world.until([&] { return heard.links == 1; }));
+  const auto ended = world.answer<reactor::Unit>([&](auto done) {
+    actors::ports::MigrateCall call;
+    call.source = {"false"};
+    hypervisor.migrate(call, done);
+  });
+  REQUIRE(ended);
+  CHECK(ended->error().code == reactor::Errc::unreachable);
+}
+
 TEST_CASE("false host: it refuses to remove the close callback, then triggers it: it is cut off") {
   tests::World world;
   tests::Heard heard;
