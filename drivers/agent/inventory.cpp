@@ -112,14 +112,16 @@ bool on_network_file_system(const std::string& path) {
 
 bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   now_ = now;
-  seen_.clear();
+  std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
-    seen_.emplace_back(domain.vm, domain.name, domain.vcpus, domain.max_memory);
-  return seen_ != put_ || now >= put_at_ + kLookAgain;
+    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.max_memory);
+  const bool is_due = seen != put_ || now >= put_at_ + kLookAgain;
+  if (is_due && !asked_) asked_ = std::move(seen);
+  return is_due;
 }
 
 bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory) {
-  put_ = seen_;
+  if (asked_) put_ = *std::exchange(asked_, std::nullopt);
   put_at_ = now_;
   const bool changed = !known_ || inventory != inventory_;
   known_ = true;

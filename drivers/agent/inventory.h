@@ -56,7 +56,9 @@ class InventoryWatch {
 
   bool known_ = false;
   std::vector<actors::ports::InventoryVm> inventory_;
-  std::vector<Mark> seen_, put_;  ///< the domains in the last due(), and at the last put()
+  /// The domains when a read became due. A slow read may miss those that came later.
+  std::optional<std::vector<Mark>> asked_;
+  std::vector<Mark> put_;  ///< the domains that the last read surely saw
   reactor::Instant put_at_{}, now_{};
 };
 

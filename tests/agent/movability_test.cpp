@@ -125,3 +125,15 @@ TEST_CASE("network file system: a local folder: no") {
   CHECK(!on_network_file_system("/tmp"));
   CHECK(!on_network_file_system("/nonexistent"));
 }
+
+TEST_CASE("inventory: a VM arrives during a slow read: it is read again") {
+  InventoryWatch watch;
+  const reactor::Instant now{reactor::Duration{1'000}};
+  const DomainList one(1), two(2);
+  REQUIRE(watch.due(now, one));
+  REQUIRE(watch.due(now, two));
+  watch.put({});
+  CHECK(watch.due(now, two));
+  watch.put({});
+  CHECK_FALSE(watch.due(now, two));
+}
