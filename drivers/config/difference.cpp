@@ -43,12 +43,16 @@ std::string order_of(const Loaded& in, Loaded& other) {
 
 void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
   for (actors::HostPlan& host : before.settings.hosts)
-    if (actors::HostPlan* same = find(after, host.name))
+    if (actors::HostPlan* same = find(after, host.name)) {
+      if (host.may_sleep == same->may_sleep && host.sleeps_on_duty != same->sleeps_on_duty)
+        out.push_back({"hosts." + host.name.text +
+                       ".may_sleep: " + (same->sleeps_on_duty ? "added" : "removed")});
       compare(host_table(host, before.drivers.wake.hosts[host.name]),
               host_table(*same, after.drivers.wake.hosts[host.name]),
               "hosts." + host.name.text + ".", out);
-    else
+    } else {
       out.push_back({"hosts." + host.name.text + ": removed"});
+    }
   for (const actors::HostPlan& host : after.settings.hosts)
     if (find(before, host.name) == nullptr) out.push_back({"hosts." + host.name.text + ": added"});
   const std::string old_order = order_of(before, after);

@@ -52,3 +52,9 @@ TEST_CASE("difference: hosts: added, removed, changed, moved") {
   const std::string fewer = kHosts + "  - {name: s2, role: server, may_sleep: false}\n";
   CHECK(lines(right(fewer), right(kHosts)) == Lines{"hosts.s2: removed"});
 }
+
+TEST_CASE("difference: `may_sleep: true` is the default, but lets a host with duties sleep") {
+  const std::string host = kHosts + "  - {name: s2, role: server, wake: [{exec: [/bin/true]}]";
+  CHECK(lines(right(host + "}\n"), right(host + ", may_sleep: true}\n")) ==
+        Lines{"hosts.s2.may_sleep: added"});
+}
