@@ -117,6 +117,8 @@ reactor::Result<reactor::Unit> Running::open() {
 
 void Running::read_config_again() {
   constexpr std::size_t kLongestText = 4'000;
+  if (!options_.simulate.empty())
+    return keep_settings(" is not read: a simulation has its own settings");
   auto read = drivers::config::load(options_.config);
   if (auto* config = std::get_if<Loaded>(&read)) return take(std::move(*config));
   const auto& faults = std::get<drivers::config::Faults>(read);
