@@ -58,7 +58,8 @@ class Packer {
       host.vms.clear();
     for (std::size_t vm = 0; vm < wanted_.size(); ++vm) {
       const Room need{std::min(wanted_[vm], most_), world_.vms()[vm].model.memory.count};
-      second_.hosts[fit.put(need).value_or(roomiest())].vms.push_back({vm, wanted_[vm]});
+      const auto host = fit.put(need);
+      second_.hosts[host ? *host : roomiest()].vms.push_back({vm, wanted_[vm]});
     }
     sum_up();
   }
