@@ -83,9 +83,9 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// Returns a third host that may have the missing rest of the VM's part on `end`. These two parts
-/// may belong to another migration. Parts marked as left over count too, because a false report can
-/// cause that mark. `paused_migrating` can be either side of a migration.
+/// The host at `end` has a part of the VM. Returns a third host that may have the other part: then
+/// these two hosts may be in another migration. Parts marked as left over count too, because a
+/// false report can cause that mark. `paused_migrating` can be either side of a migration.
 std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, End end) {
   using ports::DomainState;
   const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };

@@ -78,8 +78,8 @@ class HostRecord {
   /// VMs that are defined there and do not run, with their names.
   const std::map<VmId, std::string>& shut_off() const;
 
-  /// A number for comparing the hosts on which a VM is shut off: the VM ran last on the host with
-  /// the highest number. -1: nothing is recorded.
+  /// A number for comparing the hosts on which a VM is shut off. The VM probably ran last on the
+  /// host with the highest number; see rival_of() for the doubts. -1: nothing is recorded.
   std::int64_t last_end(const VmId& vm) const;
   void ended(const VmId& vm, std::int64_t number);
   /// The VM runs on another host, or ended there. True if the record changed.

@@ -153,8 +153,8 @@ bool Migration::migrates_anew(DomainState source, DomainState target) const {
          (has_switched(source) && is_new(End::source)) || (is_part(target) && is_new(End::target));
 }
 
-// Continues the restart of a lost VM, unless a person has intervened. That is so if the VM was
-// started and then shut down. It is also so if the VM ran on the target and its definition is gone
+// Continues the restart of a lost VM, unless a person has intervened. One sign of a person: the VM
+// was started and then shut down. Another sign: the VM ran on the target and its definition is gone
 // there, because nemuri removes no definition.
 void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   if (at_both(source, target) || migrates_anew(source, target))

@@ -43,7 +43,7 @@ Domains running_as(const std::string& name, const Host& host) {
   return out;
 }
 
-// Only `nemuri doctor` tests ports and compares clocks.
+// `silent_port` and `clock_ahead` stay empty, because only `nemuri doctor` measures them.
 preflight::HostSide side_of(const Host& host, const Domains* running) {
   return {.host = host.plan.name,
           .offers = host.offers ? &*host.offers : nullptr,

@@ -197,7 +197,7 @@ struct HostFacts {
   ClockState clock = ClockState::unknown;
   /// Services that the host runs for other machines, such as "ceph-osd".
   std::vector<std::string> duties{};
-  /// As in HostLook, but from the agent's own libvirt. None: an older agent does not report it.
+  /// The host's UUID, from the agent's own libvirt. None: an older agent does not report it.
   std::optional<std::string> machine{};
   template <class Archive, class Self>
   static void fields(Archive& archive, Self& self) {

@@ -109,8 +109,8 @@ void Links::look(const HostId& host, Owner attempt) {
   ++threads_[host];
 }
 
-// Cuts the attempt if it still connects after `call_limit`, or if its link was closed meanwhile.
-// The time counts from when a thread begins the attempt, because it may have to wait for one.
+// After `call_limit`, ends the attempt if it is still connecting or if its link was closed. The
+// time starts when a thread begins the attempt, so waiting for a free thread does not count.
 void Links::limit(const HostId& host, Owner attempt) {
   scope_.after(settings_.call_limit, [this, host, attempt] {
     const Link* late = current(host, attempt);

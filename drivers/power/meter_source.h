@@ -20,7 +20,8 @@ class MeterSource {
   virtual void ask() = 0;
 };
 
-/// After an error, waits `pause` before the next request, and longer after each further error.
+/// After an error, waits `pause` before the next request, and longer after each further error, up
+/// to ten minutes. After `refused` (such as a wrong password), waits ten minutes at once.
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
                                         std::unique_ptr<Way> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell);

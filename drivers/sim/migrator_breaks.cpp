@@ -222,8 +222,8 @@ Result<Unit> Migrator::end_incoming(std::size_t vm, std::size_t host) {
   return Unit{};
 }
 
-// Closes the connection after libvirt on the target has reported the failure. Refused if the
-// target's QEMU has noticed the failure, too, because then no connection is left.
+// Closes the connection of a failed postcopy. The connection is still open only if the target's
+// libvirt has noticed the failure and its QEMU has not. Otherwise returns `refused`.
 Result<Unit> Migrator::end_old(Move& move) {
   if (!std::exchange(move.unaware, false))
     return Error{Errc::refused, "its process has no connection on the ports of migrations"};

@@ -43,8 +43,8 @@ void add(Row& to, const Row& row) {
   std::ranges::transform(row, to, to.begin(), std::plus{});
 }
 
-/// The CPU of one host, or of all unnamed hosts together. `own`: the host itself. `rest`: the
-/// unnamed VMs. `vms`: the named VMs.
+/// The CPU use of one host, or the sum of all hosts that the report does not show by name. `own`:
+/// the host itself. `vms`: the VMs that the report shows by name. `rest`: all other VMs.
 struct HostCpu {
   Row own, rest, peak;
   std::map<std::int32_t, Row> vms;  ///< by place in Naming::vms
