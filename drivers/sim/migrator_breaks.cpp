@@ -216,8 +216,10 @@ Result<Unit> Migrator::end_incoming(std::size_t vm, std::size_t host) {
   const bool stands_still = move.failed || network_.held(move.source) || network_.held(host);
   if (!stands_still) return Error{Errc::refused, "data came by its connection 0 ms ago"};
   if (!runs) return end_before_resume(move);
-  if (!move.failed) fail(move, "the connection was ended");
-  stop(move);  // cancels the later failure of the target: it fails now
+  if (!move.broken) {  // otherwise the source has crashed, and target_noticed() ends the migration
+    if (!move.failed) fail(move, "the connection was ended");
+    stop(move);  // cancels the later failure of the target: it fails now
+  }
   target_failed(move);
   return Unit{};
 }

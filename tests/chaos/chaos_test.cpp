@@ -77,6 +77,10 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(lost > 0);
 }
 
+TEST_CASE("chaos: the source crashes just before the target closes the connection: it settles") {
+  CHECK(joined(run_chaos({345'002'775, kRate}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
