@@ -132,6 +132,9 @@ std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name) 
 
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   const std::string& name = on.text;
+  if (!pool.hosts.contains(on))
+    return "it may run on " + name + ", which conf.yaml no longer names; if " + name +
+           " is off, type `virsh start` on another host";
   const Host& host = pool.hosts.at(on);
   const auto here = host.passing.find(vm);
   if (here != host.passing.end() && (here->second.left_over || here->second.said) && host.linked &&

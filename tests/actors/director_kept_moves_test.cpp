@@ -192,8 +192,11 @@ TEST_CASE(
   life.meet(kOther);
   life.run(20s);
   CHECK(life.said(ReasonCode::ends_not_named) == 1);
-  CHECK(may_run_on(life.seen(), kVm) == kTarget);
   CHECK(life.record() == nullptr);
+  life.there[kSource] = shut_off;
+  life.turn({input::News{{kSource, kVm, ports::News::destroyed}}});
+  life.run(1s);
+  CHECK(life.status()["shut_off"][0].value("why_not", "").starts_with("it may run on s1"));
   life.check_replays();
 }
 
