@@ -333,18 +333,20 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
     if (differs) stage_.ask(effect::LookAt{other->plan.name, look.vm});
     if (differs) host.look_again = stage_.now + pool_.settings.migration.look_again;
     Host& second = differs ? host : *other;
-    second.passing[look.vm].state = DomainState::running;
+    Part& part = second.passing[look.vm];
+    part.state = DomainState::running;
+    part.run = differs ? look.run : known->second.run;
     stage_.touch_use(second);
     return differs;
   }
-  const bool arrived = look.state == DomainState::running_migrated;
-  const Ends ends =
-      arrived ? Ends{other->plan.name, host.plan.name} : Ends{host.plan.name, other->plan.name};
-  if (moved_by_us(pool_, look.vm, ends)) {
+  const HostId &one = host.plan.name, &two = other->plan.name;
+  for (const Ends& ends : {Ends{one, two}, Ends{two, one}}) {
+    if (!moved_by_us(pool_, look.vm, ends)) continue;
     adopt(look, ends, Found::under_way);
-  } else if (!std::exchange(here->second.told, true)) {
-    surveys_.judge(look.vm);  // reports that the VM is left alone from now on
+    return true;
   }
+  if (!std::exchange(here->second.told, true))
+    surveys_.judge(look.vm);  // reports that the VM is left alone from now on
   return true;
 }
 

@@ -114,6 +114,9 @@ bool is_overtaken(const Pool& pool, const ports::KeptMove& move) {
                : Part{};
   };
   const Part source = part_on(move.source);
+  const auto known = pool.vms.find(move.vm);
+  const bool rests = known != pool.vms.end() && known->second.actor.host() == move.source;
+  if (rests && move.is_later(known->second.run)) return true;
   const bool left =
       pool.hosts.contains(move.source) && pool.hosts.at(move.source).known && is_gone(source.state);
   return move.is_later(source.run) || (left && has_switched(part_on(move.target).state));
@@ -123,9 +126,7 @@ bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends) {
   const auto kept = pool.kept.find(vm);
   if (kept == pool.kept.end() || is_over(kept->second.move.stage)) return false;
   const ports::KeptMove& move = kept->second.move;
-  if (is_overtaken(pool, move)) return false;
-  return (move.source == ends.source && move.target == ends.target) ||
-         (move.source == ends.target && move.target == ends.source);
+  return move.source == ends.source && move.target == ends.target && !is_overtaken(pool, move);
 }
 
 bool is_left_over(const Host& host, const ports::DomainLook& look) {

@@ -219,6 +219,26 @@ TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the V
   CHECK_FALSE(moved_by_us(life.seen(), kVm, {kSource, kTarget}));
 }
 
+TEST_CASE("director: killed, then the VM runs on both ends: only our target's copy is paused") {
+  using Order = std::vector<HostId>;
+  for (const Order& order : {Order{kSource, kTarget}, Order{kTarget, kSource},
+                             Order{kSource, kTarget, kOther}, Order{kTarget, kSource, kOther}})
+    for (const bool started_by_hand : {false, true}) {
+      CAPTURE(order.front().text);
+      CAPTURE(order.size());
+      CAPTURE(started_by_hand);
+      Life life;
+      life.there = {{kSource, running}, {kTarget, running}};
+      ports::KeptMove move = move_of(KeptStage::moving);
+      move.source_run = started_by_hand ? 7 : 1;
+      life.read(std::vector{move});
+      for (const HostId& host : order)
+        life.meet(host);
+      life.run(1min);
+      CHECK(life.suspended_on == (started_by_hand ? std::set<HostId>{} : std::set{kTarget}));
+    }
+}
+
 TEST_CASE("director: started on its source before the target's events arrive: it is found there") {
   using ports::News;
   Life life;

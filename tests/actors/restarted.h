@@ -111,6 +111,7 @@ class Life {
   HostId busy;       ///< its complete copy has a job
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
+  std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
   int reads = 0, drops = 0, destroyed = 0, paused = 0, starts = 0, records = 0;
 
@@ -129,6 +130,7 @@ class Life {
   }
   void carry(const effect::Act& effect) {
     if (effect.act == ports::DomainAct::pause_postcopy) ++paused;
+    if (effect.act == ports::DomainAct::suspend) suspended_on.insert(effect.host);
     if (effect.act != ports::DomainAct::destroy) return;
     ++destroyed;
     there.erase(effect.host);
