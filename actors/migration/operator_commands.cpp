@@ -77,7 +77,8 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
     case ReasonCode::part_left_over:
       return destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
     case ReasonCode::runs_twice:
-      return destroy_if(state_of(trouble.target_uri, trouble.vm) + " | grep -q paused",
+      return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -q running && " +
+                            state_of(trouble.target_uri, trouble.vm) + " | grep -q paused",
                         trouble.target_uri, trouble.vm, trouble.target_run);
     case ReasonCode::resume_stuck:
     case ReasonCode::lost: return destroy_both(trouble);

@@ -100,3 +100,17 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
   CHECK(destroys("shut off (saved)") == "");
   CHECK(destroys("paused (post-copy)", 8) == "");  // it migrates again
 }
+
+TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {
+  const std::string commands = commands_for(
+      ReasonCode::runs_twice,
+      {.vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 9});
+  const auto destroys = [&](const std::string& source, const std::string& target) {
+    return said_by("virsh() { case $2$3 in sdomstate) echo " + source + ";; tdomstate) echo " +
+                   target + ";; tdomid) echo 9;; *) echo $3 $2;; esac; }; " + commands + "; true");
+  };
+  CHECK(destroys("running", "paused") == "destroy t\n");
+  CHECK(destroys("running", "running") == "");
+  CHECK(destroys("shut off", "paused") == "");
+  CHECK(destroys("", "paused") == "");
+}

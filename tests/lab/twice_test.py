@@ -2,7 +2,7 @@
 """The target's last word of a migration is lost: libvirt has the source run on, and then the target."""
 import unittest
 
-from lab import BUSY, IDLE, until
+from lab import BUSY, IDLE, run, until
 from pool import PoolTest
 
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
@@ -19,9 +19,8 @@ class Twice(PoolTest):
         self.assertEqual(twice["reason"]["code"], "runs_twice")
         until(lambda: self.states("vm0") == {"h1": "running", "h2": "paused"}, 10, "its second is suspended")
         self.assertEqual(self.controller.status()["hosts"][1]["state"], "awake")
-        destroy = twice["text"].split(": ")[-1].split()
-        self.assertIn("10.77.0.2", destroy[2])
-        self.virsh("h2", "destroy", "vm0")
+        run("sh", "-c", twice["text"].split("NEEDS OPERATOR: ")[-1], env=self.lab.environment)
+        self.assertEqual(self.states("vm0"), {"h1": "running"})
         self.wait(actor="migration", name="vm0", to="stayed", after=twice)
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
         self.lab.load("vm0", IDLE)
