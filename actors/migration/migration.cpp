@@ -419,7 +419,7 @@ void Migration::arrive(Turn& turn) {
 
 void Migration::finish(Turn& turn) {
   ended_at_ = turn.now;
-  if (owner_paused_) turn.out.effects.push_back(MigrationEffect::suspend_target);
+  if (owner_paused_ && !twice_) turn.out.effects.push_back(MigrationEffect::suspend_target);
   move_to(complete, stats_ && !adopted_ ? summary() : arrival(), turn);
 }
 

@@ -45,7 +45,9 @@ TEST_CASE("migration: whole at both ends: the target's is kept, if that is what 
   life.look(kWhole, kCame);
   life.look(kWhole, DomainState::paused);
   CHECK(life.look(kWhole, kWhole).effects.empty());  // he knows why
-  life.found_at_target();
+  life.on(Heard{kSource, News::suspended});          // before he destroys it
+  life.look(DomainState::absent, kWhole);
+  CHECK(life.look(DomainState::absent, kWhole).effects.empty());
   CHECK(life.phase() == complete);
 }
 
