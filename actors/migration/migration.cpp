@@ -144,7 +144,8 @@ void Migration::source_says(News news, Turn& turn) {
   if (news == News::started) note_start(End::source);
   const bool anew = news == News::started && phase_ == clearing;
   if (anew) endings_.runs_on(End::source);
-  if (news == News::postcopy_failed_source || ending || anew) doubt(turn.now);
+  const bool unwatched = news == News::suspended_migrating && call_ended_;
+  if (news == News::postcopy_failed_source || ending || anew || unwatched) doubt(turn.now);
 }
 
 // If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
@@ -244,16 +245,15 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }
 
-// Aborts or switches a precopy that exceeds its time limit. We do not know the mode of an adopted
-// migration, so the current setting applies.
+// Aborts or switches a precopy that exceeds its time limit.
 void Migration::keep_to_limit(Turn& turn) {
   if (phase_ != copying || left_ || is_switched(plan_.mode) || !plan_.ours) return;
   const Duration limit = turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
   const Instant due = limit_at_.value_or(began_at_ + limit);
   if (turn.now < due) return;
   const bool first = !std::exchange(limit_at_, turn.now + kActAgain);
-  const ports::MigrationMode mode = adopted_ ? turn.settings.mode : plan_.mode;
-  if (mode != ports::MigrationMode::precopy_then_postcopy) return give_up(limit, turn);
+  if (mode(turn.settings) != ports::MigrationMode::precopy_then_postcopy)
+    return give_up(limit, turn);
   turn.out.effects.push_back(MigrationEffect::switch_over);
   if (first) move_to(copying, {.code = Code::switched_at_limit, .values = {limit.count()}}, turn);
 }
@@ -304,7 +304,7 @@ void Migration::judge(Turn& turn) {
     move_to(copying, {.code = Code::looked, .about = plan_.source.text, .detail = "copying"}, turn);
   const bool runs = !has_switched(source) || target != DomainState::paused_migrating;
   if (under_way && runs && on_its_way(source, target)) doubt_since_ = turn.now;
-  if (adopted_ && phase_ == copying && source_job_) switch_adopted(turn);
+  if (call_ended_ && phase_ == copying && source_job_) switch_unwatched(turn);
   if (is_apart(phase_))
     take_step(recovery_.looked(turn.now, turn.settings, {source, target, source_job_}), turn);
 }
@@ -321,14 +321,19 @@ bool Migration::is_whole_at_source() const {
   return runs_here(*source_) || (paused && phase_ != clearing);
 }
 
-// The controller that began this migration can no longer switch it, and a postcopy is very slow
-// before the switch. libvirt refuses if this is no postcopy or has not begun to copy, so try
-// several times.
-void Migration::switch_adopted(Turn& turn) {
-  const bool ours = turn.settings.mode == ports::MigrationMode::postcopy;
-  if (!ours || switches_ >= kSwitches) return;
-  ++switches_;
-  turn.out.effects.push_back(MigrationEffect::switch_over);
+// The migration outlives the call that would have switched it, and a postcopy is very slow before
+// the switch. libvirt refuses if this is no postcopy or has not begun to copy, so try several
+// times. The driver never switches a paused VM, but then finds out whether its owner paused it.
+void Migration::switch_unwatched(Turn& turn) {
+  const bool slow = mode(turn.settings) == ports::MigrationMode::postcopy && switches_ < kSwitches;
+  const bool paused = source_ == DomainState::paused_migrating && !owner_paused_;
+  if (slow) ++switches_;
+  if (slow || paused) turn.out.effects.push_back(MigrationEffect::switch_over);
+}
+
+// We do not know the mode of an adopted migration, so the current setting applies.
+ports::MigrationMode Migration::mode(const MigrationSettings& settings) const {
+  return adopted_ ? settings.mode : plan_.mode;
 }
 
 // True if the migration counts as stranded, but the source now shows that it is still copying.

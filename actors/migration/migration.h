@@ -170,7 +170,8 @@ class Migration {
   void note_run(const Looked& event);
   void taken(const HostId& host, Turn& turn);
   void part(ports::DomainState target, Turn& turn);
-  void switch_adopted(Turn& turn);
+  void switch_unwatched(Turn& turn);
+  ports::MigrationMode mode(const MigrationSettings& settings) const;
   void forget_looks() {
     source_.reset();
     target_.reset();
@@ -232,7 +233,7 @@ class Migration {
   bool paused_there_ = false;  ///< somebody paused the VM on the target
   bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
-  std::int64_t switches_ = 0;  ///< how often we tried to switch an adopted migration
+  std::int64_t switches_ = 0;  ///< how often we tried to switch it without a call
   Recovery recovery_;
   bool seen_ = true;  ///< a host shows, or has shown, a part of the VM
   bool may_be_meant_ = false;

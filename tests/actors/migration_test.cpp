@@ -314,6 +314,19 @@ TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tri
   }
 }
 
+TEST_CASE(
+    "migration: adopted precopy: if the VM stops, the driver is asked at once who paused it") {
+  Life life;
+  life.settings.mode = ports::MigrationMode::precopy;
+  life.migration = Migration::adopted(plan(), Found::under_way, life.now);
+  life.on(Tick{});
+  life.on(Heard{kSource, News::suspended_migrating});
+  CHECK(life.on(Tick{}).effects == kLooks);
+  life.on(Looked{kSource, DomainState::paused_migrating, true});
+  CHECK(life.on(Looked{kTarget, DomainState::paused_migrating, true}).effects ==
+        std::vector{MigrationEffect::switch_over});
+}
+
 TEST_CASE("migration: adopted: it had broken already: not switched once more, stranded in time") {
   Life life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);

@@ -338,7 +338,7 @@ class AtWork(ByHand):
         self.settled()
         self.slow_link("h1", 20)
         self.lab.load("vm0", BUSY, 0)
-        until(lambda: "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False), 60, "it is copied")
+        until(self.is_copied, 60, "it is copied")
         saves = self.types("h1", "managedsave", "vm0")
         time.sleep(1)  # libvirt does not show that a command waits
         target = next(host for host, state in self.states("vm0").items() if state == "paused")
@@ -359,6 +359,24 @@ class AtWork(ByHand):
         host = until(self.paused_for_good, 60, "its move is over, and it is paused")
         self.report(f"paused on {host}: {self.tail.find(name='vm0')[-1]['text']}")
         self.virsh(host, "resume", "vm0")
+
+    def test_paused_in_a_precopy_of_an_earlier_controller(self):
+        precopy = {"migration": {"mode": "precopy"}}
+        self.run_pool(precopy)
+        self.settled()
+        self.slow_link("h1", 20)
+        self.lab.load("vm0", BUSY, 0)
+        until(self.is_copied, 60, "it is copied")
+        self.controller.end(signal.SIGKILL)
+        self.controller = self.start(precopy)
+        self.tail = self.controller.follow()
+        until(lambda: (self.seen() or {}).get("state") == "moving", 30, "nemuri follows the migration")
+        self.virsh("h1", "suspend", "vm0")
+        self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
+        self.virsh("h1", "resume", "vm0")
+
+    def is_copied(self):
+        return "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False)
 
     def paused_for_good(self):
         """The host on which it is, once its owner's pause is all that holds it."""
