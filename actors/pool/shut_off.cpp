@@ -29,6 +29,15 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
   return state == faulty && host.record.is_shut_off(vm);
 }
 
+// True if no host has the rest of this incomplete copy, not even a host that does not answer.
+bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
+  const auto may_have_rest = [&](const auto& host) {
+    return !host.second.linked && may_run_unseen(host.second, vm);
+  };
+  const bool alone = part.said && std::ranges::none_of(pool.hosts, may_have_rest);
+  return (part.left_over || alone) && !has_both_parts(pool, vm);
+}
+
 // True if saved memory on `host` forbids the start. On other hosts, `in_file` does not: somebody
 // may have removed the memory, as nemuri advised. `outdated` does not on an unreachable host in
 // maintenance, because nobody can remove the memory there.
@@ -137,8 +146,7 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
            " is off, type `virsh start` on another host";
   const Host& host = pool.hosts.at(on);
   const auto here = host.passing.find(vm);
-  if (here != host.passing.end() && (here->second.left_over || here->second.said) && host.linked &&
-      !has_both_parts(pool, vm))
+  if (here != host.passing.end() && host.linked && is_useless(pool, vm, here->second))
     return "an incomplete copy of it is left on " + name + "; to remove it, type " +
            commands_for(
                ReasonCode::part_left_over,

@@ -292,6 +292,19 @@ TEST_CASE("director: killed during a restart, and the VM ended on its target: no
   }
 }
 
+TEST_CASE("director: no advice to destroy an incomplete copy while a host may have the rest") {
+  Life life;
+  life.there = {{kSource, paused_postcopy_failed}};
+  life.meet(kSource);
+  life.meet(kOther);
+  life.run(10min);
+  REQUIRE(life.said(ReasonCode::other_end_missing) == 1);
+  const auto advice = [&] { return why_it_may_run(life.seen(), kVm, kSource); };
+  CHECK(advice().find("destroy") == std::string::npos);
+  life.meet(kTarget);
+  CHECK(advice().find("destroy") != std::string::npos);
+}
+
 TEST_CASE("director: a transient VM is lost, and a third host has an old definition: not offered") {
   for (const bool lost : {true, false}) {
     Life life;
