@@ -14,16 +14,16 @@ std::string state_of(const std::string& uri, const VmId& vm) {
   return virsh(uri, "domstate --reason " + vm.text());
 }
 
-// Returns a shell condition that is true if the domain is one end of a postcopy, or the target of a
-// migration. The state `paused (migrating)` is no proof: a complete VM can have it, too.
-std::string is_part(const std::string& uri, const VmId& vm) {
-  return "(" + state_of(uri, vm) + " | grep -q post-copy || " +
+// Returns a shell condition that is true if the domain's state matches `state`, or if it is the
+// target of a migration. `paused (migrating)` is no proof: a complete VM can have this state, too.
+std::string is_part(const std::string& state, const std::string& uri, const VmId& vm) {
+  return "(" + state_of(uri, vm) + " | grep -q " + shell_word(state) + " || " +
          virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source')";
 }
 
 // Returns a command that destroys the domain only if `test` still holds: the VM may run or migrate
 // again before somebody pastes it. The command names the domain by its id, which no later domain
-// gets.
+// gets until the host reboots.
 std::string destroy_if(const std::string& test, const std::string& uri, const VmId& vm,
                        std::int64_t run) {
   if (run == 0) return {};
@@ -32,7 +32,7 @@ std::string destroy_if(const std::string& test, const std::string& uri, const Vm
 }
 
 std::string destroy_part(const std::string& uri, const VmId& vm, std::int64_t run) {
-  return destroy_if(is_part(uri, vm), uri, vm, run);
+  return destroy_if(is_part("post-copy", uri, vm), uri, vm, run);
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
@@ -48,9 +48,13 @@ std::string end_incoming(const Trouble& trouble) {
          " sport le :" + std::to_string(trouble.last_port);
 }
 
-/// For a lost VM: removes the remains on both hosts, so that it can be started again.
+/// For a lost VM: removes the remains on both hosts, so that it can be started again. If the
+/// migration is repaired, the VM keeps its id on the target. When it leaves again, it is `paused
+/// (post-copy)`.
 std::string destroy_both(const Trouble& trouble) {
-  const std::string target = destroy_part(trouble.target_uri, trouble.vm, trouble.target_run);
+  const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
+  const std::string target =
+      destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_run);
   const std::string source = destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }

@@ -88,7 +88,9 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
                               std::to_string(run) + ";; *) echo $3 $2;; esac; }; ";
     return said_by(virsh + commands + "; true");
   };
-  CHECK(destroys("paused (post-copy failed)") == "destroy t\ndestroy s\n");
+  CHECK(destroys("running (post-copy failed)").starts_with("destroy t\n"));
+  CHECK(destroys("paused (post-copy failed)") ==
+        "destroy s\n");  // on t: it arrived, and leaves again
   CHECK(destroys("paused (migrating)", 7,
                  "error: migration statistics are available only on the source host") ==
         "destroy t\ndestroy s\n");
