@@ -78,7 +78,10 @@ std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors:
   if (look.value().state == DomainState::paused) return "it is paused";
   if (look.value().job == Job::migration) return kMigrates;
   if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
-  if (virDomainHasManagedSaveImage(Domain{conn, vm}.get(), 0) == 1)
+  const Domain domain{conn, vm};
+  if (virDomainListAllCheckpoints(domain.get(), nullptr, 0) > 0)
+    return "it has checkpoints for backups, and a migration would lose them";
+  if (virDomainHasManagedSaveImage(domain.get(), 0) == 1)
     return "it has old saved memory, which would stay behind; type `virsh managedsave-remove`";
   return std::nullopt;
 }
