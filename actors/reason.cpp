@@ -298,8 +298,8 @@ constexpr auto kRows = std::to_array<Row>({
       "the migration could not be resumed in {0n attempt}; NEEDS OPERATOR: {detail}"}},
     {waits_for_nothing,
      {"waits_for_nothing",
-      "no progress for {0d}: one host does not answer, or only one reports a failure; NEEDS "
-      "OPERATOR: {detail}"}},
+      "no progress for {0d}: a host or its QEMU does not answer, or only one host reports a "
+      "failure; NEEDS OPERATOR: {detail}"}},
     {runs_twice,
      {"runs_twice",
       "ran on two hosts, because libvirt lost the target's last message; nemuri paused the copy on "

@@ -239,8 +239,11 @@ void Migration::take(const EndUnlinked& event, Turn& turn) {
   doubt(turn.now);
 }
 
+// libvirt reports nothing if QEMU hangs in the switch, so the switch has a time limit.
 void Migration::take(const reactor::Tick&, Turn& turn) {
   keep_to_limit(turn);
+  const bool hangs = stopped_at_ && turn.now - *stopped_at_ >= turn.settings.doubt_limit;
+  if (phase_ == switched && hangs && !doubt_since_) doubt(turn.now);
   if (is_apart(phase_) && !twice_) take_step(recovery_.waited(turn.now, turn.settings), turn);
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }

@@ -298,6 +298,17 @@ TEST_CASE("migration: adopted: a half that is left over at its target, and no jo
   CHECK(life.phase() == stranded);
 }
 
+TEST_CASE("migration: QEMU hangs in the switch, and libvirt says nothing: an operator is told") {
+  Life life = switched_one();
+  for (int second = 0; second < 600; ++second) {
+    if (life.after(1s, Tick{}).effects != kLooks) continue;
+    life.on(Looked{kSource, DomainState::paused_postcopy, true});
+    life.on(Looked{kTarget, DomainState::paused_migrating, true});
+  }
+  CHECK(life.phase() == stranded);
+  CHECK(life.migration.reason().code == ReasonCode::waits_for_nothing);
+}
+
 TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tried for a while") {
   for (const auto mode : {ports::MigrationMode::postcopy, ports::MigrationMode::precopy}) {
     Life life;
