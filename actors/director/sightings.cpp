@@ -142,15 +142,15 @@ void Sightings::vanished(const HostId& here, const ports::DomainLook& look) {
 // once, and then one every two minutes. Each search also uses one second of this budget.
 void Sightings::seek(const VmId& vm, Host& left) {
   constexpr Duration kJustNow{60'000}, kSearch{1'000}, kWake{120'000};
-  if (left.sought_until > stage_.now + kWake * 10) return;
-  left.sought_until = std::max(left.sought_until, stage_.now) + kSearch;
+  if (left.searches.debt(stage_.now) > kWake * 10) return;
+  left.searches.spend(stage_.now, kSearch);
   for (auto& [id, host] : pool_.hosts) {
     const HostState state = host.actor.state();
     const bool just = stage_.now - host.actor.since() < kJustNow;
     if (host.linked) stage_.ask(effect::LookAt{id, vm});
     if (state != HostState::suspending && (state != HostState::asleep || !just)) continue;
     stage_.may_run(vm, host);
-    left.sought_until += kWake;
+    left.searches.spend(stage_.now, kWake);
   }
 }
 

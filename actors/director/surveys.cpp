@@ -96,15 +96,17 @@ void Surveys::take(const input::Surveyed& event) {
       known->second.needs = needs;
       pool_.regroup(needs.vm);
     }
-  learn_cpus(event.host, event.survey->cpus);
+  learn_cpus(*host, event.survey->cpus);
   if (concerns_all) return judge_all();
   for (const ports::VmNeeds& needs : event.survey->vms)
     if (pool_.vms.contains(needs.vm)) judge(needs.vm);
 }
 
 // Checks a new CPU model on all connected hosts now, and on the others when they connect. Keeps
-// only the models of existing VMs, because a host could report any number of them.
-void Surveys::learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>& cpus) {
+// only the models of existing VMs, because a host could report any number of them. The checks
+// delay other calls to the hosts. So after its first models, a host may add only one a minute.
+void Surveys::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus) {
+  constexpr Duration kCost{60'000};
   if (std::ranges::all_of(cpus, [&](const auto& cpu) { return pool_.cpus.contains(cpu.id); }))
     return;
   std::set<CpuId> used, known_there;
@@ -112,20 +114,23 @@ void Surveys::learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>&
     if (!vm.needs || !vm.needs->cpu) continue;
     const CpuId& cpu = *vm.needs->cpu;
     used.insert(cpu);
-    if (vm.actor.host() == from && pool_.cpus.contains(cpu)) known_there.insert(cpu);
+    if (vm.actor.host() == from.plan.name && pool_.cpus.contains(cpu)) known_there.insert(cpu);
   }
   const auto is_unused = [&](const auto& known) { return !used.contains(known.first); };
   std::vector<ports::GuestCpu> fresh;
-  for (const ports::GuestCpu& cpu : cpus)
-    if (known_there.size() + fresh.size() < ports::kMostCpus && used.contains(cpu.id) &&
-        pool_.cpus.emplace(cpu.id, cpu).second)
-      fresh.push_back(cpu);
+  for (const ports::GuestCpu& cpu : cpus) {
+    const auto recent = static_cast<std::size_t>(from.new_cpus.debt(stage_.now) / kCost);
+    if (std::max(recent, known_there.size() + fresh.size()) >= ports::kMostCpus) break;
+    if (!used.contains(cpu.id) || !pool_.cpus.emplace(cpu.id, cpu).second) continue;
+    fresh.push_back(cpu);
+    from.new_cpus.spend(stage_.now, kCost);
+  }
   if (fresh.empty()) return;
   std::erase_if(pool_.cpus, is_unused);
   for (auto& [id, host] : pool_.hosts)
     std::erase_if(host.fits, is_unused);
   for (const auto& [id, host] : pool_.hosts)
-    if (host.linked && id != from) stage_.ask(effect::Survey{{id, {}, fresh}});
+    if (host.linked && &host != &from) stage_.ask(effect::Survey{{id, {}, fresh}});
 }
 
 bool Surveys::answered(const HostId& host) const {

@@ -32,7 +32,7 @@ class Surveys {
   void judge_all();
 
  private:
-  void learn_cpus(const HostId& from, const std::vector<ports::GuestCpu>& cpus);
+  void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
 
   Stage& stage_;
   Pool& pool_;

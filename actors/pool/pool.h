@@ -89,6 +89,17 @@ struct Part {
   }
 };
 
+/// Limits a rate. Each action adds its cost to a debt, which shrinks as time passes.
+struct Allowance {
+  reactor::Instant paid_at{};
+  Duration debt(reactor::Instant now) const { return std::max(paid_at, now) - now; }
+  void spend(reactor::Instant now, Duration cost) { paid_at = std::max(paid_at, now) + cost; }
+  template <class Archive, class Self>
+  static void fields(Archive& archive, Self& self) {
+    archive("paid_at", self.paid_at);
+  }
+};
+
 /// A migration that is saved in Redis and that nemuri does not follow now. Either an earlier
 /// controller started it, or its VM was lost or ended.
 struct Kept {
@@ -120,8 +131,10 @@ struct Host {
   /// Domains here that need more looks: parts of migrations that nemuri does not follow, remains of
   /// lost VMs, second copies, VMs with a running job, and VMs that may run here (state `absent`).
   std::map<VmId, Part> passing;
-  reactor::Instant look_again{};    ///< when to check these parts again
-  reactor::Instant sought_until{};  ///< limits the rate of Sightings::seek()
+  reactor::Instant look_again{};  ///< when to check these parts again
+  // What a false host can make the other hosts do.
+  Allowance searches;  ///< see Sightings::seek()
+  Allowance new_cpus;  ///< see Surveys::learn_cpus()
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
@@ -154,7 +167,7 @@ struct Host {
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);
-    archive("sought_until", self.sought_until);
+    archive("searches", self.searches)("new_cpus", self.new_cpus);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
     archive("survey_again", self.survey_again);
     archive("suspend_order", self.suspend_order)("record", self.record);

@@ -311,6 +311,22 @@ TEST_CASE("director: a false host: each of its VMs has its own CPU model: only a
   CHECK(names.pool().cpus.size() == ports::kMostCpus);
 }
 
+TEST_CASE("director: a false host: its VM has a new CPU model each time: few reach other hosts") {
+  Names names;
+  const VmId vm = vm_id("vm");
+  names.meet({"wh1"}, "pc1", {});
+  names.meet({"s1"}, "pc2", {vm});
+  std::size_t surveys = 0;
+  for (int i = 0; i < 200; ++i) {
+    const CpuId cpu{"model " + std::to_string(i)};
+    const ports::Survey survey{.vms = {{.vm = vm, .cpu = cpu}}, .cpus = {{.id = cpu}}};
+    for (const Effect& effect : names.turn({input::Surveyed{{"s1"}, survey}}).effects)
+      surveys += std::holds_alternative<effect::Survey>(effect) ? 1U : 0U;
+  }
+  CHECK(surveys >= ports::kMostCpus);
+  CHECK(surveys < 2 * ports::kMostCpus);
+}
+
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {
   World world{pool_of(1, 1)};
   world.host("s1").duties = {kCommand};
