@@ -204,7 +204,8 @@ class Ends(ByHand):
 
     def ends_on_its_target(self, *words):
         """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
-        self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"}})
+        self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"},
+                       "power": {"after_hand": "10m"}})
         self.settled()
         mark = self.tail.mark()  # a guest that has just booted may have migrated already
         self.lab.load("vm0", BUSY, 0)
