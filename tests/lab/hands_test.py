@@ -231,6 +231,9 @@ class Ends(ByHand):
         target = self.ends_on_its_target("managedsave", "vm0")
         self.assertEqual(self.seen()["host"], target)
         self.refuses(f"type `virsh start vm0` on {target}", "start", "vm0")
+        run(NEMURI, "wake", target, "--config", self.controller.config, env=self.lab.environment)
+        until(lambda: {host["name"]: host["state"] for host in self.controller.status()["hosts"]}[target] == "awake",
+              60, f"{target} is awake")
         self.virsh(target, "start", "vm0")
 
     def test_saved_then_started_elsewhere(self):
