@@ -324,17 +324,28 @@ class AtWork(ByHand):
         self.virsh(host, "resume", "vm0")
         self.stays("vm0", {host: "running"}, 1)
 
-    # As a backup script does. The `resume` waits until the migration is aborted.
+    # As a backup script does. The `resume` waits until the migration is aborted. It works only if nemuri pauses the
+    # VM again within the few milliseconds until libvirt ends the job (docs/libvirt.md). So nemuri may lose this race,
+    # but not always, and never without an error for the script.
     def test_paused_and_resumed_while_it_is_copied(self):
-        self.run_pool({"migration": {"mode": "precopy"}})
+        self.run_pool({"migration": {"mode": "precopy", "cool_down": "1s"}})
         self.settled()
         self.slow_link("h1", 100)
+        self.assertTrue(any(self.first_resume_works() for _ in range(5)))
+
+    def first_resume_works(self):
+        mark = self.tail.mark()
         self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="copying")
+        self.wait(actor="migration", name="vm0", to="copying", after=mark)
         self.virsh("h1", "suspend", "vm0")
-        self.virsh("h1", "resume", "vm0")
+        works = self.types("h1", "resume", "vm0").wait(60) == 0
+        if not works:
+            self.report("the first resume failed")
+            until(self.paused_for_good, 60, "it is paused")
+            self.virsh("h1", "resume", "vm0")
         self.lab.load("vm0", IDLE)
         self.stays("vm0", {"h1": "running"})
+        return works
 
     # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.
     def test_saved_while_a_precopy_fails(self):
