@@ -130,8 +130,8 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
 // Runs only with nemuri's own Redis. The slow log of any other Redis belongs to its operator.
 void RedisStream::look_for_slow_hosts() {
   if (!settings_.redis.url.empty() || !commands_.up()) return;
-  commands_.command({"SLOWLOG", "GET", "128"}, [this](const Result<Value>& log) {
-    if (!log.ok()) return;
+  commands_.command({"SLOWLOG", "GET", "-1"}, [this](const Result<Value>& log) {
+    if (!log.ok() || !std::exchange(slow_log_read_, true)) return;
     for (const HostId& host : slow_hosts_.take(loop_.now(), log.value()))
       if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
     const auto unknown = slow_hosts_.unknown();
@@ -141,6 +141,7 @@ void RedisStream::look_for_slow_hosts() {
       if (clients.ok()) slow_hosts_.locate(clients.value().text);
     });
   });
+  commands_.command({"SLOWLOG", "RESET"});
 }
 
 void RedisStream::banish(const HostId& host, const std::string& why) {

@@ -87,6 +87,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   StreamReader reader_;
   Trimmer trimmer_;
   SlowHosts slow_hosts_;
+  bool slow_log_read_ = false;  ///< the first answer does not count: its entries may be days old
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
   std::map<actors::HostId, reactor::Instant> shut_out_;  ///< disabled users, and until when

@@ -67,7 +67,9 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--appendonly", "yes"},
                       {"--save", ""},
                       {"--slowlog-log-slower-than", "2000"},  // us; see slow_hosts.h
-                      {"--acllog-max-len", "0"},              // user names in it can be huge
+                      // A host that pushes an entry out of the log needs 4 s for that.
+                      {"--slowlog-max-len", "2048"},
+                      {"--acllog-max-len", "0"},  // user names in it can be huge
                       {"--maxmemory-policy", "noeviction"},
                       {"--maxmemory-clients", "64mb"},
                       {"--maxclients", "32768"},
