@@ -29,10 +29,13 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
   return state == faulty && host.record.is_shut_off(vm);
 }
 
-// True if no host has the rest of this incomplete copy, not even a host that does not answer.
+// True if this incomplete copy is from an old migration, or if no host can have the rest of it. A
+// host in maintenance need not answer.
 bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
-  const auto may_have_rest = [&](const auto& host) {
-    return !host.second.linked && may_run_unseen(host.second, vm);
+  const auto may_have_rest = [&](const auto& entry) {
+    const Host& host = entry.second;
+    return !host.linked && may_run_unseen(host, vm) &&
+           (!host.record.in_maintenance() || lists(host, vm));
   };
   const bool alone = part.said && std::ranges::none_of(pool.hosts, may_have_rest);
   return (part.left_over || alone) && !has_both_parts(pool, vm);
