@@ -64,6 +64,9 @@ class Operator {
     virDomainFree(domain);
   }
 
+  /// The caller frees the domain.
+  virDomainPtr create(const std::string& xml) { return virDomainCreateXML(conn_, xml.c_str(), 0); }
+
   void restore(const std::string& file) { CHECK(virDomainRestore(conn_, file.c_str()) == 0); }
 
  private:
@@ -284,6 +287,29 @@ TEST_CASE_FIXTURE(
   });
   REQUIRE(migrated);
   CHECK(migrated->error().code == Errc::refused);
+}
+
+TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint is not migrated") {
+  const VmId vm = *VmId::parse("00000000-0000-0000-0000-00000000c4ec");
+  Operator somebody;
+  virDomainPtr domain = somebody.create(
+      "<domain type='test'><name>backed-up</name><uuid>" + vm.text() +
+      "</uuid><memory>1</memory><os><type>hvm</type></os><devices><disk type='file'><driver "
+      "type='qcow2'/><source file='/a'/><target dev='vda'/></disk></devices></domain>");
+  CHECK(virDomainCheckpointFree(virDomainCheckpointCreateXML(domain, "<domaincheckpoint/>", 0)) ==
+        0);
+  const auto migrated = world.answer<Unit>([&](auto done) {
+    hypervisor.migrate({.vm = vm,
+                        .source = kHost,
+                        .target = host(2),
+                        .target_uri = kTest,
+                        .migration_address = ""},
+                       done);
+  });
+  virDomainDestroy(domain);
+  virDomainFree(domain);
+  REQUIRE(migrated);
+  CHECK(migrated->error().detail.find("it has checkpoints") != std::string::npos);
 }
 
 TEST_CASE_FIXTURE(Linked,
