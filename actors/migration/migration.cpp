@@ -324,9 +324,9 @@ bool Migration::is_whole_at_source() const {
   return runs_here(*source_) || (paused && phase_ != clearing);
 }
 
-// The migration outlives the call that would have switched it, and a postcopy is very slow before
-// the switch. libvirt refuses if this is no postcopy or has not begun to copy, so try several
-// times. The driver never switches a paused VM, but then finds out whether its owner paused it.
+// The call that would have switched this migration is gone, and a postcopy is very slow before the
+// switch. libvirt refuses if this is no postcopy or has not begun to copy, so try several times.
+// For a paused VM, the driver does not switch. It only asks who paused the VM.
 void Migration::switch_unwatched(Turn& turn) {
   const bool slow = mode(turn.settings) == ports::MigrationMode::postcopy && switches_ < kSwitches;
   const bool paused = source_ == DomainState::paused_migrating && !owner_paused_;

@@ -48,9 +48,9 @@ std::string end_incoming(const Trouble& trouble) {
          " sport le :" + std::to_string(trouble.last_port);
 }
 
-/// For a lost VM: removes the remains on both hosts, so that it can be started again. If the
-/// migration is repaired, the VM keeps its id on the target. When it leaves again, it is `paused
-/// (post-copy)`.
+// For a lost VM: removes the remains on both hosts, so that it can be started again. A repaired VM
+// keeps its id on the target, and is `paused (post-copy)` there in its next migration. So on the
+// target, only a running domain counts.
 std::string destroy_both(const Trouble& trouble) {
   const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
   const std::string target =

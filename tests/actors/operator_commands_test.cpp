@@ -89,8 +89,8 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
     return said_by(virsh + commands + "; true");
   };
   CHECK(destroys("running (post-copy failed)").starts_with("destroy t\n"));
-  CHECK(destroys("paused (post-copy failed)") ==
-        "destroy s\n");  // on t: it arrived, and leaves again
+  // On the target, this state means a later migration.
+  CHECK(destroys("paused (post-copy failed)") == "destroy s\n");
   CHECK(destroys("paused (migrating)", 7,
                  "error: migration statistics are available only on the source host") ==
         "destroy t\ndestroy s\n");
