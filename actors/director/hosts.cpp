@@ -76,10 +76,11 @@ void Hosts::put_on_record(const Host& host, const HostChanged& change) {
               {}});
 }
 
+// A wake that began before a maintenance must not switch the host on during its repair.
 void Hosts::act(Host& host, const HostEffect& effect) {
   const HostId& id = host.plan.name;
   if (const auto* wake = std::get_if<Wake>(&effect)) {
-    stage_.ask(effect::WakeHost{id, wake->way, wake->attempt});
+    if (!host.record.in_maintenance()) stage_.ask(effect::WakeHost{id, wake->way, wake->attempt});
   } else if (const auto* order = std::get_if<TellAgent>(&effect)) {
     give(host, order->kind);
   } else {

@@ -203,6 +203,18 @@ TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs
   world.check_replays();
 }
 
+TEST_CASE("maintenance: a host that did not wake for its operator is not woken during its repair") {
+  World world{pool_of(1, 2)};
+  REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
+  world.fail("s1", FaultKind::wake_never);
+  world.give(input::HostWanted{{"s1"}});
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::faulty; }));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  const auto before = world.wakes("s1");
+  world.run(10min);
+  CHECK(world.wakes("s1") == before);
+}
+
 TEST_CASE(
     "maintenance: a host that its operator switches off is not woken, though nobody can tell") {
   Settings settings = pool_of(1, 2);
