@@ -125,6 +125,8 @@ void VmCommands::go_on(Host& host) {
       look_if_started(host, vm, start);
     } else if (!is_starting(host)) {
       step(host, vm, host.to_start.at(vm));
+    } else if (start.step == StartStep::checked) {
+      host.to_start.at(vm).step = StartStep::wanted;  // the check is too old when its turn comes
     }
 }
 
