@@ -174,13 +174,11 @@ class Ends(ByHand):
     def leaves(self, settings=None):
         self.run_pool({**OWN, **(settings or {})})
         self.settled()
-        self.lab.load("vm0", BUSY)
-        self.wait(actor="vm", name="vm0", to="waiting")
+        return self.busy_until(actor="vm", to="waiting")
 
     # Either is first, and libvirt has the other wait for it.
     def test_saved_as_its_move_begins(self):
-        self.leaves()
-        self.wait(actor="host", to="awake", after=self.tail.find(actor="host", to="waking")[-1])
+        self.wait(actor="host", to="awake", after=self.leaves())
         if self.types("h1", "managedsave", "vm0").wait(60) != 0:
             return self.stays("vm0", {"h2": "running"})
         self.stays("vm0", {"h1": "shut off"})
@@ -207,9 +205,7 @@ class Ends(ByHand):
         self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"},
                        "power": {"after_hand": "10m"}})
         self.settled()
-        mark = self.tail.mark()  # a guest that has just booted may have migrated already
-        self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="resumed", after=mark)
+        self.busy_until(0, actor="migration", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
         self.lab("kill-libvirtd", "h1")
         try:
@@ -312,8 +308,7 @@ class AtWork(ByHand):
     def is_paused_while_it_moves(self):
         self.settled()
         self.slow_link("h1", 100)
-        self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="copying")
+        self.busy_until(0, actor="migration", to="copying")
         self.virsh("h1", "suspend", "vm0")
         if "post-copy" in self.virsh("h1", "domstate", "--reason", "vm0", check=False):
             self.report("too late, typed again at the target")
@@ -334,9 +329,7 @@ class AtWork(ByHand):
         self.assertTrue(any(self.first_resume_works() for _ in range(5)))
 
     def first_resume_works(self):
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="copying", after=mark)
+        self.busy_until(0, actor="migration", to="copying")
         self.virsh("h1", "suspend", "vm0")
         works = self.types("h1", "resume", "vm0").wait(60) == 0
         if not works:
@@ -365,8 +358,7 @@ class AtWork(ByHand):
         self.run_pool()
         self.settled()
         self.slow_link("h1", 20)
-        self.lab.load("vm0", BUSY, 0)
-        self.wait(actor="migration", name="vm0", to="copying")
+        self.busy_until(0, actor="migration", to="copying")
         self.controller.end(signal.SIGKILL)
         self.virsh("h1", "suspend", "vm0")
         self.controller = self.start()

@@ -13,7 +13,7 @@ import subprocess
 import time
 import unittest
 
-from lab import IDLE, LAB_TOOL, NEMURI, Lab, content_of, merged, run, until
+from lab import BUSY, IDLE, LAB_TOOL, NEMURI, Lab, content_of, merged, run, until
 from tail import Tail
 
 
@@ -152,6 +152,12 @@ class PoolTest(unittest.TestCase):
 
     def wait(self, within=120, **wanted):
         return self.tail.wait(within, **wanted)
+
+    def busy_until(self, *dirty, **wanted):
+        """Makes vm0 busy, and waits for a new line about it. A guest that has just booted may have migrated before."""
+        mark = self.tail.mark()
+        self.lab.load("vm0", BUSY, *dirty)
+        return self.wait(name="vm0", after=mark, **wanted)
 
     def slow_link(self, host, mbit):
         """For the rest of the test; returns what ends it sooner."""

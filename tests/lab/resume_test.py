@@ -23,8 +23,7 @@ class Broken(PoolTest):
         self.run_pool(SETTINGS)
         self.settled()
         self.heal = self.slow_link("h1", LINK_MBIT)
-        self.lab.load("vm0", BUSY, DIRTY_MIB_S, WSS_MIB)
-        self.resumed = self.wait(actor="migration", name="vm0", to="resumed")
+        self.resumed = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="resumed")
         self.let_it_come(IN_ITS_STRIDE)
 
     def let_it_come(self, share):
@@ -95,8 +94,7 @@ class NobodyCanSave(PoolTest):
         self.run_pool({"migration": {**SETTINGS["migration"], "on_lost": "restart"}})
         self.settled()
         self.slow_link("h1", LINK_MBIT)
-        self.lab.load("vm0", BUSY, DIRTY_MIB_S, WSS_MIB)
-        switched = self.wait(actor="migration", name="vm0", to="switched")
+        switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
         self.virsh("h2", "destroy", "vm0", check=False)  # works, and may say that there is no such domain
         gone = self.wait(actor="vm", name="vm0", to="gone", after=switched)
         self.report(gone["text"])
@@ -118,8 +116,7 @@ class NobodyCanSave(PoolTest):
         self.settled()
         self.slow_link("h1", LINK_MBIT)  # some seconds between the switch and the resume
         kill = self.begin_fault(kind, host, "--for", str(seconds), "--when", "vm0", "switched")
-        self.lab.load("vm0", BUSY, DIRTY_MIB_S, WSS_MIB)
-        switched = self.wait(actor="migration", name="vm0", to="switched")
+        switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
         clearing = self.wait(actor="migration", name="vm0", to="clearing", after=switched)
         anew = self.wait(actor="migration", name="vm0", to="stayed", after=clearing)
         self.assertEqual(kill.wait(60), 0)
