@@ -142,13 +142,14 @@ void Links::note_machine(Host& host, const std::string& machine) {
 }
 
 // Call this when the name of `host` leads to the machine of `twin`. If `twin` is no longer in
-// conf.yaml, the host was renamed, and it takes over the record of `twin`.
+// conf.yaml, the host was renamed, and it takes over the record and the incomplete VMs of `twin`.
 void Links::refuse(Host& host, Host& twin, Duration retry) {
   const bool renamed = !twin.order && twin.use.moves == 0;
   if (renamed) {
     try_later(host, kHelloAgain);
     twin.machine.clear();
     host.record = twin.record;
+    host.passing.merge(std::exchange(twin.passing, {}));
     stage_.keep_record(host.plan.name);
     return went_down(twin);
   }

@@ -106,6 +106,21 @@ TEST_CASE("director: a host with VMs gets another name in conf.yaml: the VMs are
   CHECK_FALSE(names.pool().hosts.contains({"s1"}));
 }
 
+TEST_CASE(
+    "director: a host with the remains of a VM gets another name: the old name is forgotten") {
+  Names names;
+  names.meet({"s1"}, "pc1", {});
+  const ports::DomainLook remains{.vm = vm_id("a"),
+                                  .state = ports::DomainState::paused_postcopy_failed};
+  names.turn({input::Linked{{"s1"}, {remains}, "pc1"}});
+  Settings settings = pool_of(1, 1);
+  settings.hosts.back().name = {"s9"};
+  names.turn({input::NewSettings{settings, ""}});
+  names.meet({"s9"}, "pc1", {});
+  CHECK(names.pool().hosts.at({"s9"}).passing.contains(vm_id("a")));
+  CHECK_FALSE(names.pool().hosts.contains({"s1"}));
+}
+
 // Somebody has copied agent.ini.
 TEST_CASE("director: an agent with the name of another host, on a host that slept: no VM is gone") {
   Names names;
