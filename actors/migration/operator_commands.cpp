@@ -6,6 +6,8 @@ namespace actors {
 
 namespace {
 
+constexpr auto kFailed = "post-copy failed", kFailedOrNot = "post-copy";  // in `virsh domstate`
+
 std::string virsh(const std::string& uri, const std::string& command) {
   return "virsh -c " + shell_word(uri) + " " + command;
 }
@@ -22,8 +24,8 @@ std::string is_part(const std::string& state, const std::string& uri, const VmId
 }
 
 // Returns a command that destroys the domain only if `test` still holds: the VM may run or migrate
-// again before somebody pastes it. The command names the domain by its id, which no later domain
-// gets until the host reboots.
+// again before somebody pastes it. The command names the domain by its id. A later domain can get
+// this id only if libvirtd restarts.
 std::string destroy_if(const std::string& test, const std::string& uri, const VmId& vm,
                        std::int64_t run) {
   if (run == 0) return {};
@@ -31,8 +33,9 @@ std::string destroy_if(const std::string& test, const std::string& uri, const Vm
          " && " + virsh(uri, "destroy " + std::to_string(run));
 }
 
-std::string destroy_part(const std::string& uri, const VmId& vm, std::int64_t run) {
-  return destroy_if(is_part("post-copy", uri, vm), uri, vm, run);
+std::string destroy_at_source(const Trouble& trouble, const std::string& state) {
+  const std::string test = is_part(state, trouble.source_uri, trouble.vm);
+  return destroy_if(test, trouble.source_uri, trouble.vm, trouble.source_run);
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
@@ -51,11 +54,11 @@ std::string end_incoming(const Trouble& trouble) {
 // For a lost VM: removes the remains on both hosts, so that it can be started again. A repaired VM
 // keeps its id on the target, and is `paused (post-copy)` there in its next migration. So on the
 // target, only a running domain counts.
-std::string destroy_both(const Trouble& trouble) {
+std::string destroy_both(const Trouble& trouble, const std::string& on_source = kFailed) {
   const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
   const std::string target =
       destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_run);
-  const std::string source = destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
+  const std::string source = destroy_at_source(trouble, on_source);
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
@@ -78,13 +81,12 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
     case ReasonCode::waits_for_nothing:
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);
-    case ReasonCode::part_left_over:
-      return destroy_part(trouble.source_uri, trouble.vm, trouble.source_run);
+    case ReasonCode::part_left_over: return destroy_at_source(trouble, kFailedOrNot);
     case ReasonCode::runs_twice:
       return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -q running && " +
                             state_of(trouble.target_uri, trouble.vm) + " | grep -q paused",
                         trouble.target_uri, trouble.vm, trouble.target_run);
-    case ReasonCode::resume_stuck:
+    case ReasonCode::resume_stuck: return destroy_both(trouble, kFailedOrNot);
     case ReasonCode::lost: return destroy_both(trouble);
     default: return {};
   }

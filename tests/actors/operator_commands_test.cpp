@@ -100,7 +100,8 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
   CHECK(destroys("running (migrated)") == "");
   CHECK(destroys("running (booted)") == "");
   CHECK(destroys("shut off (saved)") == "");
-  CHECK(destroys("paused (post-copy)", 8) == "");  // it migrates again
+  CHECK(destroys("paused (post-copy failed)", 8) == "");  // a later migration broke
+  CHECK(destroys("paused (post-copy)") == "");            // it migrates again, and has the same id
 }
 
 TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {
