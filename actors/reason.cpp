@@ -188,7 +188,8 @@ constexpr auto kRows = std::to_array<Row>({
     {broken_in_postcopy,
      {"broken_in_postcopy",
       "the migration from {about} broke during or after its switch; both hosts may have memory of "
-      "the VM, so do not touch it on either host; nemuri repairs it, which can take some minutes; "
+      "the VM, so do not touch it on either host; nemuri tries to repair it, which can take some "
+      "minutes; "
       "{detail}"}},
     {lost, {"lost", "no host has a complete copy of it; {detail}"}},
     {may_run_elsewhere,
@@ -299,7 +300,7 @@ constexpr auto kRows = std::to_array<Row>({
     {waits_for_nothing,
      {"waits_for_nothing",
       "no progress for {0d}: a host or its QEMU does not answer, or only one host reports a "
-      "failure; NEEDS OPERATOR: {detail}"}},
+      "failure; see docs/failures.md; NEEDS OPERATOR: {detail}"}},
     {runs_twice,
      {"runs_twice",
       "ran on two hosts, because libvirt lost the target's last message; nemuri paused the copy on "
