@@ -240,6 +240,8 @@ TEST_CASE(
   CHECK(again.changes.empty());
   life.on(Heard{kSource, News::suspended_postcopy});
   CHECK(life.phase() == switched);
+  CHECK(life.after(20s, Tick{}).effects.empty());
+  life.on(Heard{kTarget, News::resumed_postcopy});
   CHECK(life.after(1h, Tick{}).effects.empty());
 }
 

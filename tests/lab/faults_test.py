@@ -87,7 +87,8 @@ class Crashed(Broken):
         lost = self.wait(actor="migration", name="vm0", to="lost", after=resumed)
         self.assertRegex(lost["text"], r"virsh -c \S+10\.77\.0\.1/system destroy ")
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
-        self.assertEqual(self.lab("in", "h1", "virsh", "-q", "domstate", "vm0"), "paused")
+        self.assertEqual(self.lab("in", "h1", "virsh", "-q", "domstate", "--reason", "vm0"),
+                         "paused (post-copy failed)")  # the printed command needs this state
 
 
 class SecondChoice(PoolTest):
