@@ -294,11 +294,12 @@ TEST_CASE("hands: an operator starts many VMs at once: libvirt gets one after th
   world.run(2s);
   for (const char* vm : {"c", "d", "e"})
     world.give(input::StartAsked{vm_id(vm), {"wh1"}});
+  std::size_t looks = 0;
   for (int started = 1; started <= 3; ++started) {
-    const auto looks = world.effects<effect::LookAt>("s1").size();
     world.run(1s);  // a start takes 2 s
     CHECK(world.acts(ports::DomainAct::start) == started);
-    CHECK(world.effects<effect::LookAt>("s1").size() > looks);  // each start asks the hosts again
+    const auto before = std::exchange(looks, world.effects<effect::LookAt>("s1").size());
+    CHECK(looks > before);  // each start asks the other hosts again
     REQUIRE(world.run_until([&] { return std::ssize(world.pool().vms) == 2 + started; }, 2s));
   }
 }
