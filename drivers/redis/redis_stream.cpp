@@ -128,20 +128,23 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
 }
 
 // Runs only with nemuri's own Redis. The slow log of any other Redis belongs to its operator.
-void RedisStream::look_for_slow_hosts() {
+// Usually the newest entries are enough.
+void RedisStream::look_for_slow_hosts(bool whole_log) {
   if (!settings_.redis.url.empty() || !commands_.up()) return;
-  commands_.command({"SLOWLOG", "GET", "-1"}, [this](const Result<Value>& log) {
-    if (!log.ok() || !std::exchange(slow_log_read_, true)) return;
-    for (const HostId& host : slow_hosts_.take(loop_.now(), log.value()))
-      if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
-    const auto unknown = slow_hosts_.unknown();
-    if (unknown.empty()) return;
-    log::warn("own redis-server: slow commands come from {}", *unknown.begin());
-    commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
-      if (clients.ok()) slow_hosts_.locate(clients.value().text);
-    });
-  });
-  commands_.command({"SLOWLOG", "RESET"});
+  commands_.command({"SLOWLOG", "GET", whole_log ? "-1" : "128"},
+                    [=, this](const Result<Value>& log) {
+                      if (!log.ok()) return;
+                      if (!whole_log && slow_hosts_.has_gap(log.value()))
+                        return look_for_slow_hosts(true);
+                      for (const HostId& host : slow_hosts_.take(loop_.now(), log.value()))
+                        if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
+                      const auto unknown = slow_hosts_.unknown();
+                      if (unknown.empty()) return;
+                      log::warn("own redis-server: slow commands come from {}", *unknown.begin());
+                      commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
+                        if (clients.ok()) slow_hosts_.locate(clients.value().text);
+                      });
+                    });
 }
 
 void RedisStream::banish(const HostId& host, const std::string& why) {

@@ -73,7 +73,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   void write(const std::string& key, std::int64_t most, const Fields& fields,
              actors::ports::Done<Id> done);
   void deleted(const actors::HostId& host, const std::string& why);
-  void look_for_slow_hosts();
+  void look_for_slow_hosts(bool whole_log = false);
   void banish(const actors::HostId& host, const std::string& why);
   void tell_deleted();
   void shut_out(const actors::HostId& host);
@@ -87,7 +87,6 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   StreamReader reader_;
   Trimmer trimmer_;
   SlowHosts slow_hosts_;
-  bool slow_log_read_ = false;  ///< the first answer does not count: its entries may be days old
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
   std::map<actors::HostId, reactor::Instant> shut_out_;  ///< disabled users, and until when

@@ -67,7 +67,7 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--appendonly", "yes"},
                       {"--save", ""},
                       {"--slowlog-log-slower-than", "2000"},  // us; see slow_hosts.h
-                      // A host that pushes an entry out of the log needs 4 s for that.
+                      // To push an entry out of the log, a host must keep Redis busy for 4 s.
                       {"--slowlog-max-len", "2048"},
                       {"--acllog-max-len", "0"},  // user names in it can be huge
                       {"--maxmemory-policy", "noeviction"},

@@ -45,9 +45,19 @@ HostId SlowHosts::host_of(const Value& entry) const {
   return {};
 }
 
+bool SlowHosts::has_gap(const Value& log) const {
+  if (last_ < 0 || log.items.empty() || log.items.back().items.empty()) return false;
+  return log.items.back().items[0].integer > last_ + 1;
+}
+
 std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
-  for (const Value& entry : log.items) {
-    if (entry.items.size() < kFields) continue;
+  const bool is_new = !log.items.empty() && !log.items[0].items.empty() &&
+                      log.items[0].items[0].integer < last_;  // Redis has restarted
+  if (is_new) last_ = -1;
+  const std::int64_t last = last_;
+  for (const Value& entry : log.items) {  // the newest first
+    if (entry.items.size() < kFields || entry.items[0].integer <= last) break;
+    last_ = std::max(last_, entry.items[0].integer);
     const Duration took{entry.items[2].integer / 1'000};
     const std::string& address = entry.items[kAddress].text;
     const bool own = address.ends_with(":0");  // the controller's unix socket, and its scripts

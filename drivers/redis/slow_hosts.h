@@ -16,10 +16,12 @@ class SlowHosts {
  public:
   explicit SlowHosts(Keys keys) : keys_(std::move(keys)) {}
 
-  /// Takes new entries of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of
-  /// the last 10 seconds. A command of 2 seconds or more counts as 2 seconds, and stays in the sum
-  /// for ten minutes.
+  /// Takes the answer of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of the
+  /// last 10 seconds. A command of 2 seconds or more counts as 2 seconds, and stays in the sum for
+  /// ten minutes.
   std::vector<actors::HostId> take(reactor::Instant now, const Value& log);
+  /// True if entries are missing between the last log that was taken and this one.
+  bool has_gap(const Value& log) const;
   /// Returns the IP addresses that exceed the same limit with commands of an unknown host. (The log
   /// has only the first 32 words of a command, so the key may be missing.) If the result is not
   /// empty, call locate().
@@ -38,6 +40,7 @@ class SlowHosts {
   actors::HostId host_of(const Value& entry) const;
 
   const Keys keys_;
+  std::int64_t last_ = -1;  ///< number of the newest entry that was taken
   std::vector<Slow> slow_;
 };
 

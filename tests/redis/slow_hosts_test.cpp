@@ -25,30 +25,48 @@ Value list(std::vector<Value> items) {
 }
 
 /// An entry of SLOWLOG GET: a command about the orders of h3.
-Value entry(std::int64_t ms, const char* address, const char* more = "") {
+Value entry(std::int64_t id, std::int64_t ms, const char* address, const char* more = "") {
   const std::string key = Keys{"default"}.orders({"h3"}) + more;
-  return list({number(0), number(1'700'000'000), number(ms * 1'000),
+  return list({number(id), number(1'700'000'000), number(ms * 1'000),
                list({text("XREAD"), text("STREAMS"), text(key), text(key)}), text(address),
                text("")});
 }
 
 }  // namespace
 
-TEST_CASE("slow hosts: busy for more than 3 of 10 seconds") {
+TEST_CASE("slow hosts: busy for more than 3 of 10 seconds, each command counted once") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
-  CHECK(slow.take(now, list({entry(1'600, kAgent), entry(1'000, kAgent)})).empty());
-  CHECK(slow.take(now + 2s, list({entry(1'600, kAgent)})) == std::vector{HostId{"h3"}});
-  CHECK(slow.take(now + 12s, {}).empty());
+  const Value log = list({entry(1, 1'600, kAgent), entry(0, 1'000, kAgent)});
+  CHECK(slow.take(now, log).empty());
+  CHECK(slow.take(now + 1s, log).empty());
+  const Value more = list({entry(2, 1'600, kAgent), entry(1, 1'600, kAgent)});
+  CHECK(slow.take(now + 2s, more) == std::vector{HostId{"h3"}});
+  CHECK(slow.take(now + 12s, more).empty());
 }
 
 TEST_CASE("slow hosts: each command takes more than 10 seconds: found at the second one") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
-  CHECK(slow.take(now, list({entry(20'000, kAgent)})).empty());
-  const Value log = list({entry(20'000, kAgent)});
+  CHECK(slow.take(now, list({entry(0, 20'000, kAgent)})).empty());
+  const Value log = list({entry(1, 20'000, kAgent)});
   CHECK(slow.take(now + 1min, log) == std::vector{HostId{"h3"}});
-  CHECK(slow.take(now + 11min, {}).empty());
+  CHECK(slow.take(now + 11min, log).empty());
+}
+
+TEST_CASE("slow hosts: Redis restarts, and its log counts from the beginning: found again") {
+  SlowHosts slow{Keys{"default"}};
+  const reactor::Instant now{1h};
+  CHECK(slow.take(now, list({entry(900, 10, kAgent)})).empty());
+  const Value log = list({entry(1, 1'600, kAgent), entry(0, 1'600, kAgent)});
+  CHECK(slow.take(now + 1s, log) == std::vector{HostId{"h3"}});
+}
+
+TEST_CASE("slow hosts: more new entries than were read: the gap is noticed") {
+  SlowHosts slow{Keys{"default"}};
+  slow.take(reactor::Instant{1h}, list({entry(4, 3, kAgent)}));
+  CHECK_FALSE(slow.has_gap(list({entry(6, 3, kAgent), entry(5, 3, kAgent)})));
+  CHECK(slow.has_gap(list({entry(7, 3, kAgent), entry(6, 3, kAgent)})));
 }
 
 // For example, of a PING that somebody else sends.
@@ -56,30 +74,31 @@ TEST_CASE("slow hosts: a word that Redis has cut is no key") {
   SlowHosts slow{Keys{"default"}};
   const char* more = "xxx... (20000000 more bytes)";
   CHECK(slow.take(reactor::Instant{1h},
-                  list({entry(9'000, kAgent, more), entry(9'000, kAgent, more)}))
+                  list({entry(1, 9'000, kAgent, more), entry(0, 9'000, kAgent, more)}))
             .empty());
 }
 
 TEST_CASE("slow hosts: not for commands of the controller, nor for a single one") {
   SlowHosts slow{Keys{"default"}};
   const char* own = "redis.sock:0";
-  CHECK(slow.take(reactor::Instant{1h}, list({entry(9'000, own), entry(9'000, own)})).empty());
-  CHECK(slow.take(reactor::Instant{1h}, list({entry(60'000, kAgent)})).empty());
+  CHECK(
+      slow.take(reactor::Instant{1h}, list({entry(1, 9'000, own), entry(0, 9'000, own)})).empty());
+  CHECK(slow.take(reactor::Instant{1h}, list({entry(2, 60'000, kAgent)})).empty());
 }
 
 TEST_CASE("slow hosts: commands without a key count for the only host at their address") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
   const char* cut = "... (9 more bytes)";
-  const Value log = list({entry(2'000, kAgent, cut), entry(2'000, kAgent, cut)});
+  const Value log = list({entry(1, 2'000, kAgent, cut), entry(0, 2'000, kAgent, cut)});
   CHECK(slow.take(now, log).empty());
   CHECK(slow.unknown() == std::set<std::string>{"10.0.0.3"});
   const std::string agents =
       "id=7 addr=10.0.0.2:4100 laddr=10.0.0.3:7379 user=agent-h2\n"
       "id=8 addr=10.0.0.3:4100 laddr=10.0.0.1:7379 user=agent-h3\n";
   slow.locate(agents + "id=9 addr=10.0.0.3:4101 laddr=10.0.0.1:7379 user=agent-h4\n");
-  CHECK(slow.take(now, {}).empty());
+  CHECK(slow.take(now, log).empty());
   slow.locate(agents);
-  CHECK(slow.take(now, {}) == std::vector{HostId{"h3"}});
+  CHECK(slow.take(now, log) == std::vector{HostId{"h3"}});
   CHECK(slow.unknown().empty());
 }
