@@ -76,11 +76,10 @@ void Hosts::put_on_record(const Host& host, const HostChanged& change) {
               {}});
 }
 
-// A wake that began before a maintenance must not switch the host on during its repair.
 void Hosts::act(Host& host, const HostEffect& effect) {
   const HostId& id = host.plan.name;
   if (const auto* wake = std::get_if<Wake>(&effect)) {
-    if (!host.record.in_maintenance()) stage_.ask(effect::WakeHost{id, wake->way, wake->attempt});
+    stage_.ask(effect::WakeHost{id, wake->way, wake->attempt});
   } else if (const auto* order = std::get_if<TellAgent>(&effect)) {
     give(host, order->kind);
   } else {
@@ -109,6 +108,8 @@ void Hosts::give(Host& host, ports::OrderKind kind) {
 void Hosts::feed(Host& host) {
   if (host.shunned_until && stage_.now >= *host.shunned_until) host.shunned_until.reset();
   if (host.shunned_until) stage_.agenda.look_again(host, *host.shunned_until);
+  const bool is_repaired = host.record.in_maintenance() && host.actor.state() == HostState::faulty;
+  if (is_repaired) tell(host, Released{});  // a failed wake is not repeated during the repair
   tell(host, Linked{host.linked});
   if (fresh(stage_.now, host, pool_.settings.power)) tell(host, Sampled{host.load.sampled_at()});
   const bool down = host.hello && host.hello->state == ports::AgentState::down;

@@ -107,6 +107,10 @@ void HostActor::note(const Turn& turn) {
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
   if (const auto* person = turn.get<UsedByHand>()) used(turn, *person);
+  if (turn.get<Released>() && state_ == faulty) {
+    wanted_ = false;
+    goodbye_at_.reset();
+  }
   std::visit(Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
                         [&](const Linked& link) {
                           if (linked_ && !link.up) unlinked_at_ = turn.now;

@@ -213,6 +213,7 @@ TEST_CASE("maintenance: a host that did not wake for its operator is not woken d
   const auto before = world.wakes("s1");
   world.run(10min);
   CHECK(world.wakes("s1") == before);
+  CHECK(world.state("s1") == HostState::asleep);
 }
 
 TEST_CASE(
