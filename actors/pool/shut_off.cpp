@@ -29,8 +29,8 @@ bool may_run_unseen(const Host& host, const VmId& vm) {
   return state == faulty && host.record.is_shut_off(vm);
 }
 
-// True if this incomplete copy is from an old migration, or if no host can have the rest of it. A
-// host in maintenance need not answer.
+// True if this incomplete copy is from an old migration, or if no host can have the rest of it. An
+// unreachable host in maintenance counts only if its agent listed the VM.
 bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
   const auto may_have_rest = [&](const auto& entry) {
     const Host& host = entry.second;

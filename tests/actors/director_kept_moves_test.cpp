@@ -301,7 +301,12 @@ TEST_CASE("director: no advice to destroy an incomplete copy while a host may ha
   REQUIRE(life.said(ReasonCode::other_end_missing) == 1);
   const auto advice = [&] { return why_it_may_run(life.seen(), kVm, kSource); };
   CHECK(advice().find("destroy") == std::string::npos);
-  life.meet(kTarget);
+  SUBCASE("that host answers") {
+    life.meet(kTarget);
+  }
+  SUBCASE("its operator says that it is off") {
+    life.turn({input::MaintenanceAsked{kTarget, true}});
+  }
   CHECK(advice().find("destroy") != std::string::npos);
 }
 

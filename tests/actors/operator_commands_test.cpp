@@ -78,9 +78,9 @@ TEST_CASE("commands: what can be tried says how it is given up, too") {
 
 // Whoever pastes it may do so an hour later, when the VM runs there again.
 TEST_CASE("commands: what is destroyed is only ever a part that a migration left") {
-  const std::string commands = commands_for(
-      ReasonCode::lost,
-      {.vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7});
+  const Trouble trouble{
+      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
+  std::string commands = commands_for(ReasonCode::lost, trouble);
   const auto destroys = [&](const std::string& state, int run = 7,
                             const std::string& job = "Job type: None") {
     const std::string virsh = "virsh() { case $3 in domstate) echo '" + state +
@@ -102,6 +102,8 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
   CHECK(destroys("shut off (saved)") == "");
   CHECK(destroys("paused (post-copy failed)", 8) == "");  // a later migration broke
   CHECK(destroys("paused (post-copy)") == "");            // it migrates again, and has the same id
+  commands = commands_for(ReasonCode::resume_stuck, trouble);
+  CHECK(destroys("paused (post-copy)") == "destroy s\n");  // the resume hangs
 }
 
 TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {
