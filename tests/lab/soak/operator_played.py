@@ -56,14 +56,16 @@ class Operator:
         self.asked_for[line["reason"]["code"]] += 1
         say(f"  {line['name']}: {line['text']}")
         first, _, else_lost = line["text"].split(NEEDS_OPERATOR)[1].partition(IF_IN_VAIN)
+        if line["reason"]["code"] == "resume_stuck":  # its commands destroy the VM, so look first
+            first, else_lost = "", first
         self.type_all(first, line)
         hangs = else_lost and self.pool.hangs(line["name"])
-        if hangs:
+        if hangs or not first:
             self.type_all(else_lost, line)
             self.lose(line, hangs)
 
     def type_all(self, commands, line):
-        for command in commands.split("; "):
+        for command in filter(None, commands.split("; ")):
             as_root = command.partition("as root: ")[2]
             self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
 
