@@ -327,7 +327,8 @@ void Migrations::vanish(const Migration& migration, Reason why) {
   for (auto& [id, host] : pool_.hosts) {
     const bool is_new =
         host.record.is_shut_off(plan.vm) && host.record.last_end(plan.vm) != kOldDefinition;
-    if (id == plan.target ? migration.may_have_ended_on_target() : is_new && id != plan.source)
+    const bool may_have_run = is_new && (id != plan.source || migration.started_again());
+    if (id == plan.target ? migration.may_have_ended_on_target() : may_have_run)
       perhaps.push_back(&host);
   }
   if (last == plan.target) pool_.vms.at(plan.vm).migrated_away = false;

@@ -81,6 +81,10 @@ TEST_CASE("chaos: the source crashes just before the target closes the connectio
   CHECK(joined(run_chaos({345'002'775, kRate}).unsettled) == "");
 }
 
+TEST_CASE("chaos: shut down on its target, then run on its source: no start from the target") {
+  CHECK(joined(run_chaos({347'182'790, kRate}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
