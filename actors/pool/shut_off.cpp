@@ -65,15 +65,21 @@ const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
 // `virsh start` would load that memory.
 std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
+  const std::string start = "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
+  const bool is_old = host.record.last_end(vm) == kOldDefinition;
   std::string why;
-  if (pool.kept.contains(vm) && host.record.last_end(vm) == kOldDefinition)
+  if (is_old && pool.kept.contains(vm))
     why =
         "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
         "one, see \"A VM is lost\" in docs/failures.md";
   else if (defined.perhaps)
     why = "it is also defined on " + defined.perhaps->plan.name.text +
-          ", and nemuri does not know where it ran last; on the right host, type " +
-          "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
+          ", and nemuri does not know where it ran last; on the right host, type " + start;
+  else if (is_old)
+    why =
+        "it has run on another host since, and may still run there or use other disks; if it "
+        "does neither, type " +
+        start + " on " + host.plan.name.text;
   const std::string memory = why_not_without_memory(pool, host, vm);
   return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
 }
@@ -193,7 +199,8 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
     if (saved == SavedMemory::in_file)
       return fmt::format(
           "somebody saved its memory to a file, or removed its saved memory; on {}, type "
-          "`virsh restore FILE`, or `virsh start {}` to boot it without that memory",
+          "`virsh restore FILE` only if the VM has not run since; `virsh start {}` boots it "
+          "without that memory",
           id.text, word);
     return fmt::format(
         "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "

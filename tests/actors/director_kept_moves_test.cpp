@@ -310,7 +310,7 @@ TEST_CASE("director: no advice to destroy an incomplete copy while a host may ha
   CHECK(advice().find("destroy") != std::string::npos);
 }
 
-TEST_CASE("director: a transient VM is lost, and a third host has an old definition: not offered") {
+TEST_CASE("director: only an old definition is left: not offered, as the VM may run elsewhere") {
   for (const bool lost : {true, false}) {
     Life life;
     life.recall_old_definition();
@@ -318,8 +318,8 @@ TEST_CASE("director: a transient VM is lost, and a third host has an old definit
     life.read(lost ? std::vector{move_of(KeptStage::lost)} : std::vector<ports::KeptMove>{});
     life.run(1s);
     const Json off = life.status()["shut_off"][0];
-    CHECK(off.contains("start") == !lost);
-    CHECK((off.value("why_not", "").find("old disks") != std::string::npos) == lost);
+    CHECK_FALSE(off.contains("start"));
+    CHECK(off.value("why_not", "").find(lost ? "Redis has" : "may still run") != std::string::npos);
   }
 }
 
