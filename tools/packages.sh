@@ -1,7 +1,7 @@
 # What nemuri is built and tested with: Debian 12 packages. Sourced by tools/run, tools/test and tools/package.
 # shellcheck shell=bash disable=SC2034
 readonly BUILD_PACKAGES=(
-  g++ cmake ninja-build pkg-config ccache
+  g++ cmake ninja-build pkg-config ccache procps
   libuv1-dev libvirt-dev libhiredis-dev libyaml-cpp-dev libssl-dev
   libcli11-dev nlohmann-json3-dev libspdlog-dev libfmt-dev libpugixml-dev zlib1g-dev
   libcurl4-openssl-dev libmicrohttpd-dev libopenipmi-dev libsystemd-dev doctest-dev
