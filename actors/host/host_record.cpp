@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "actors/ports/json.h"
 
@@ -66,6 +67,7 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   if (domain.state != ports::DomainState::shut_off) return forget(domain.vm);
   if (!shut_off_) shut_off_.emplace();
   (*shut_off_)[domain.vm] = domain.name;
+  note_ending(domain.vm, domain.ending);
   const Ending ending = likely_ending(domain);
   const std::int64_t last = last_end(domain.vm);
   if (is_meant(ending) && last < kSavedUnseen && last != kOldDefinition)
@@ -82,7 +84,17 @@ const HostRecord::Names& HostRecord::shut_off() const {
 void HostRecord::forget(const VmId& vm) {
   if (shut_off_) shut_off_->erase(vm);
   if (ends_) ends_->erase(vm);
+  if (endings_) endings_->erase(vm);
   if (saved_) saved_->erase(vm);
+}
+
+// If libvirt shows a new ending, the VM has run here again, and nemuri missed that run. So this
+// definition may no longer be old.
+void HostRecord::note_ending(const VmId& vm, Ending ending) {
+  if (!endings_) endings_.emplace();
+  Ending& known = endings_->try_emplace(vm, ending).first->second;
+  const bool ran_again = std::exchange(known, ending) != ending && is_meant(ending);
+  if (ran_again && last_end(vm) == kOldDefinition) ended(vm, kEndedUnseen);
 }
 
 void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> has_memory) {
@@ -120,6 +132,7 @@ bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
     looked(domain);
   const auto is_gone = [this](const auto& entry) { return !is_shut_off(entry.first); };
   if (ends_) std::erase_if(*ends_, is_gone);
+  if (endings_) std::erase_if(*endings_, is_gone);
   if (saved_) std::erase_if(*saved_, is_gone);
   return std::pair{saved_, ends_} != before;
 }
@@ -135,6 +148,8 @@ void HostRecord::take_shut_off(const HostRecord& newer) {
       note_memory(vm, mark || ended ? Ending::destroyed : Ending::unknown,
                   mark ? std::optional{true} : std::nullopt);
   }
+  for (const auto& [vm, ending] : newer.endings_.value_or(Endings{}))
+    note_ending(vm, ending);
   for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
     if (number == kOldDefinition ||
         number > (last_end(vm) == kOldDefinition ? kSavedUnseen : last_end(vm)))

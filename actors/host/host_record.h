@@ -137,13 +137,16 @@ class HostRecord {
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
     archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
     archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
+    archive("endings", self.endings_);
   }
 
  private:
   using Names = std::map<VmId, std::string>;
   using Ends = std::map<VmId, std::int64_t>;
+  using Endings = std::map<VmId, ports::Ending>;
 
   void shift(Duration by);
+  void note_ending(const VmId& vm, ports::Ending ending);
   void note_memory(const VmId& vm, ports::Ending ending, std::optional<bool> has_memory);
   void forget(const VmId& vm);
   void count(bool good);
@@ -160,6 +163,7 @@ class HostRecord {
   std::optional<bool> maintenance_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<Ends> ends_;
+  std::optional<Endings> endings_;  ///< what libvirt showed at the last look
   std::optional<std::map<VmId, SavedMemory>> saved_;
   std::optional<std::string> machine_;
   std::optional<BootId> boot_;

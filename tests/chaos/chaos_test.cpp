@@ -85,6 +85,11 @@ TEST_CASE("chaos: shut down on its target, then run on its source: no start from
   CHECK(joined(run_chaos({347'182'790, kRate}).unsettled) == "");
 }
 
+TEST_CASE("chaos: a short run from an old definition was not seen: no start from the other one") {
+  for (const std::int64_t number : {349'098'332, 349'127'897, 349'199'754})
+    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
