@@ -105,6 +105,8 @@ class HostActor {
   reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
   /// True if the agent refused an order to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
+  /// True if the last attempt to wake the host, or to put it to sleep, failed.
+  bool has_failed() const { return failures_ > 0; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
 

@@ -19,23 +19,28 @@ bool lists(const Host& host, const VmId& vm) {
   return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
-// True if the VM may run on a host whose libvirt does not answer. A host that a person has woken
-// counts as asleep until libvirt answers, but its agent already lists its VMs.
+// True if the VM may run on a host whose libvirt does not answer. A host that failed to wake may be
+// on, with a dead agent. A host that a person has woken counts as asleep until libvirt answers, but
+// its agent already lists its VMs.
 bool may_run_unseen(const Host& host, const VmId& vm) {
-  using enum HostState;
   const HostState state = host.actor.state();
-  if (!host.hello || state == awake || state == silent) return true;
-  if (host.hello->state == ports::AgentState::up) return state == faulty || lists(host, vm);
-  return state == faulty && host.record.is_shut_off(vm);
+  const bool sleeps =
+      state == HostState::suspending || (state == HostState::asleep && !host.actor.has_failed());
+  if (host.linked) return false;
+  return !host.hello || !sleeps || (host.hello->state == ports::AgentState::up && lists(host, vm));
 }
 
-// True if this incomplete copy is from an old migration, or if no host can have the rest of it. An
-// unreachable host in maintenance counts only if its agent listed the VM.
+// True if nemuri assumes that the VM is not on this host, although it cannot ask the host.
+bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
+  const HostState state = host.actor.state();
+  const bool away = state == HostState::silent || (state != HostState::awake && !host.linked);
+  return away && (host.record.in_maintenance() || (is_new && host.hello)) && !lists(host, vm);
+}
+
+// True if this incomplete copy is from an old migration, or if no host can have the rest of it.
 bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
   const auto may_have_rest = [&](const auto& entry) {
-    const Host& host = entry.second;
-    return !host.linked && may_run_unseen(host, vm) &&
-           (!host.record.in_maintenance() || lists(host, vm));
+    return may_run_unseen(entry.second, vm) && !is_skipped(entry.second, vm);
   };
   const bool alone = part.said && std::ranges::none_of(pool.hosts, may_have_rest);
   return (part.left_over || alone) && !has_both_parts(pool, vm);
@@ -122,20 +127,14 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 }
 
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
-  using enum HostState;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())
     return known->second.actor.host();
   const auto kept = pool.kept.find(vm);
   if (kept != pool.kept.end() && kept->second.told && !is_over(kept->second.move.stage))
     return kept->second.move.target;
-  for (const auto& [id, host] : pool.hosts) {
-    const HostState state = host.actor.state();
-    const bool trusted = host.record.in_maintenance()
-                             ? state == silent || (state != awake && !host.linked)
-                             : state == silent && is_new && host.hello;
-    if (trusted && !lists(host, vm)) continue;
-    if (host.passing.contains(vm) || (!host.linked && may_run_unseen(host, vm))) return id;
-  }
+  for (const auto& [id, host] : pool.hosts)
+    if (!is_skipped(host, vm, is_new) && (host.passing.contains(vm) || may_run_unseen(host, vm)))
+      return id;
   return std::nullopt;
 }
 
@@ -170,10 +169,10 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
            " is off, type `virsh start` on another host";
   if (host.refused)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
-  return "it may run on " + name +
-         (host.linked ? ""
-                      : ", which does not answer; if " + name +
-                            " is off, type `nemuri maintenance " + name + "`, then try again");
+  if (host.linked) return "it may run on " + name;
+  return fmt::format(
+      "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance {0}`, then try again",
+      name, host.actor.has_failed() ? "failed to wake or to sleep" : "does not answer");
 }
 
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
@@ -182,10 +181,10 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
   const Host& host = found->second;
   const auto here = host.passing.find(vm);
   const HostState state = host.actor.state();
+  if (here == host.passing.end()) return state == HostState::waking;
   const bool comes =
       state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  return here != host.passing.end() && here->second.state == DomainState::absent &&
-         (comes || host.linked);
+  return here->second.state == DomainState::absent && (comes || host.linked);
 }
 
 // nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM

@@ -19,7 +19,7 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 
 /// A host on which the VM runs or may run, because the host has a part of it or does not answer.
 /// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
-/// agent's last report lists the VM. If `is_new`, the same applies to every silent host that has
+/// agent's last report lists the VM. If `is_new`, the same applies to every host that has
 /// reported before.
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
 /// A host that does not answer, and had a VM with this name at its agent's last report.

@@ -124,6 +124,38 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
   world.check_replays();
 }
 
+TEST_CASE("hands: a host is woken and does not answer: it may be on, so no VM is started") {
+  World world = world_of_people();
+  world.shut_off("a");  // on wh1
+  world.fail("s1", FaultKind::wake_never);
+  world.give(input::HostWanted{{"s1"}});
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::faulty; }, 10min));
+  world.run(2s);
+  CHECK(world.count("a", ReasonCode::not_started) == 1);
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }, 10min));
+  world.run(1min);
+  CHECK(asleep(world));  // the failed wake is not repeated
+  CHECK(status(world)["shut_off"][0].value("why_not", "").starts_with("it may run on s1"));
+  CHECK(world.acts(ports::DomainAct::start) == 0);
+
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 10s));
+}
+
+TEST_CASE("hands: an operator starts a VM while another host wakes: started when it answers") {
+  World world = world_of_people();
+  world.shut_off("a");  // on wh1
+  world.give(input::HostWanted{{"s1"}});
+  world.run(100ms);
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  REQUIRE(world.run_until([&] { return world.acts(ports::DomainAct::start) == 1; }, 1min));
+  CHECK(world.state("s1") == HostState::awake);
+}
+
 TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it for a VM") {
   World world = with_active_vm();
   world.define("a", "wh1");
