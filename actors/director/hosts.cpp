@@ -108,8 +108,8 @@ void Hosts::give(Host& host, ports::OrderKind kind) {
 void Hosts::feed(Host& host) {
   if (host.shunned_until && stage_.now >= *host.shunned_until) host.shunned_until.reset();
   if (host.shunned_until) stage_.agenda.look_again(host, *host.shunned_until);
-  const bool is_repaired = host.record.in_maintenance() && host.actor.state() == HostState::faulty;
-  if (is_repaired) tell(host, Released{});  // a failed wake is not repeated during the repair
+  if (host.record.in_maintenance() && host.actor.state() == HostState::faulty)
+    tell(host, Released{});  // a failed wake is not repeated during the repair
   tell(host, Linked{host.linked});
   if (fresh(stage_.now, host, pool_.settings.power)) tell(host, Sampled{host.load.sampled_at()});
   const bool down = host.hello && host.hello->state == ports::AgentState::down;
@@ -143,7 +143,10 @@ void Hosts::take(const input::News& event) {
 }
 
 void Hosts::used(const HostId& id, UsedByHand how) {
-  if (Host* host = pool_.find(id)) tell(*host, std::move(how));
+  Host* host = pool_.find(id);
+  if (!host) return;
+  readiness_.cancel_drill(*host);
+  tell(*host, std::move(how));
 }
 
 void Hosts::release(const HostId& id) {

@@ -147,6 +147,13 @@ void Readiness::ask_drill(Host& host) {
   stage_.touch(host);
 }
 
+void Readiness::cancel_drill(const Host& host) {
+  const HostId& id = host.plan.name;
+  if (!drills_.asked(id) || drills_.runs(id)) return;
+  drills_.forget(id);
+  stage_.say_of(host, {.code = drill_impossible, .detail = "a person has begun to use the host"});
+}
+
 // Returns how many VMs need the host, and whether it may sleep, is tested, or is in the reserve.
 Needed Readiness::needs_of(Host& host) {
   if (host.record.in_maintenance()) return {};  // its operator may have switched it off

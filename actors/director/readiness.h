@@ -36,6 +36,8 @@ class Readiness {
   void sync_record(const Host& host);
   /// Saves until when a person uses the host, for the next controller.
   void note_use(Host& host);
+  /// Cancels a drill that an operator asked for and that has not begun: a person uses the host now.
+  void cancel_drill(const Host& host);
   void forget(const HostId& host) { drills_.forget(host); }
 
   template <class Archive, class Self>

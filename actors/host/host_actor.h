@@ -45,7 +45,7 @@ struct UsedByHand {   ///< a person or another tool uses the host
   bool wake = false;  ///< wants the host awake, also if it sleeps or falls asleep
   std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.after_hand
 };
-struct Released {};  ///< no person uses the host any more
+struct Released {};  ///< no person needs the host any more, so a failed wake is not repeated
 struct PowerSaid {
   std::optional<ports::Power> power;  ///< none: not known
 };

@@ -75,6 +75,21 @@ TEST_CASE("hands: a drill that is asked for does not wait until the host is left
   CHECK(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 1min));
 }
 
+TEST_CASE("hands: a sleep test waits for its turn, and somebody wakes the host: no test") {
+  World world = quiet_world(2);
+  Settings settings = world.settings();
+  settings.power.after_hand = 10min;
+  world.set(settings);
+  world.give(input::DrillAsked{{{"s1"}, {"s2"}}});
+  world.run(100ms);
+  world.give(input::HostWanted{{"s2"}});
+  world.run(5min);
+  CHECK(world.count("s1", ReasonCode::drill_passed) == 1);
+  CHECK(world.count("s2", ReasonCode::drill_impossible) == 1);
+  CHECK(world.count("s2", ReasonCode::drill_passed) == 0);
+  CHECK(world.state("s2") == HostState::awake);
+}
+
 TEST_CASE("hands: somebody works at a terminal: asked again after a while, no failure") {
   World world = world_of_people();
   world.host("s1").refuses = ports::RefusalKind::person;
