@@ -200,6 +200,7 @@ bool is_called(const Json& entry, const std::string& word) {
 
 Json wait_of(Instant now, const Reason& reason) {
   Json out = Json::object();
+  out["code"] = name_of(reason.code);
   out["why"] = to_text(reason);
   if (reason.clears_at) out["clears_in_ms"] = age(*reason.clears_at, now);
   return out;

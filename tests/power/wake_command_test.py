@@ -41,6 +41,7 @@ class Wake(unittest.TestCase):
         self.assertIn("s1: request sent by exec\n", done.stdout)
         self.assertIn("s2: request sent by exec\n", done.stdout)
         self.assertIn("2 of 2 requests sent", done.stdout)
+        self.assertIn("No controller answers", done.stdout)
         self.assertEqual(self.log(), ["s1.0", "s2.0"])
 
     def test_only_those_that_are_named(self):

@@ -51,7 +51,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   return out;
 }
 
-/// The hosts that do not sleep yet. Errors: refused (a VM needs one of them again).
+/// The hosts that do not sleep yet. Errors: refused (a VM or a person needs one again).
 Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& host : status["hosts"]) {
@@ -61,6 +61,9 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
       return Error{Errc::refused, fmt::format("{0} is faulty; see nemuri explain {0}", name)};
     if (host.value("needed_by", 0) > 0)
       return Error{Errc::refused, name + " is needed again, so it does not sleep"};
+    if (const Json waits = host.value("waits", Json{});
+        waits.contains("code") && waits["code"] == "used_by_hand")
+      return Error{Errc::refused, name + " " + waits.value("why", "")};
     out.push_back(fmt::format("{} is {}", name, state));
   }
   return out;

@@ -142,16 +142,16 @@ std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId
   return failed;
 }
 
-/// Asks the controller, if one runs, to keep these hosts awake. It may be about to put one to
-/// sleep.
-void leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
+/// Asks the controller to keep these hosts awake. It may be about to put one to sleep. False: no
+/// controller answers.
+bool leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
   constexpr std::chrono::seconds kPatience{2};  // the controller may hang
-  if (auto client = SocketClient::connect(command_socket(settings.tail_socket()), kPatience);
-      client.ok())
-    (void)std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
+  auto client = SocketClient::connect(command_socket(settings.tail_socket()), kPatience);
+  return client.ok() &&
+         std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}}).ok();
 }
 
 }  // namespace
@@ -164,10 +164,13 @@ int wake_them(const WakeOptions& options) {
   if (const std::string fault = unknown_host(options, *config); !fault.empty())
     return fail("wake", fault, kBadUsage);
   const auto hosts = chosen(options, *config);
-  leave_awake(config->drivers, hosts);
+  const bool is_known = leave_awake(config->drivers, hosts);
   const std::size_t failed = wake(config->drivers.wake, hosts, reactor::Duration{options.watch_ms});
   std::printf("%zu of %zu requests sent. `nemuri status` shows when a host is awake.\n",
               hosts.size() - failed, hosts.size());
+  if (!is_known)
+    std::puts(
+        "No controller answers. When one runs, repeat this command, or empty hosts sleep again.");
   return failed == 0 ? 0 : kFailed;
 }
 
