@@ -1,6 +1,7 @@
 #include "drivers/redis/redis_stream.h"
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "actors/ports/json.h"
@@ -100,7 +101,7 @@ RedisStream::RedisStream(Loop& loop, StreamSettings settings, StreamListener& li
                {settings_.redis.keep, settings_.redis.keep_bytes,
                 journal_bytes(settings_.redis.journal_keep_entries)},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
-      slow_hosts_(settings_.keys),
+      slow_hosts_(settings_.keys, std::time(nullptr)),
       looks_(loop, [this] {
         look_again();
         look_for_slow_hosts();
@@ -136,15 +137,19 @@ void RedisStream::look_for_slow_hosts(bool whole_log) {
                       if (!log.ok()) return;
                       if (!whole_log && slow_hosts_.has_gap(log.value()))
                         return look_for_slow_hosts(true);
-                      for (const HostId& host : slow_hosts_.take(loop_.now(), log.value()))
-                        if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
-                      const auto unknown = slow_hosts_.unknown();
-                      if (unknown.empty()) return;
-                      log::warn("own redis-server: slow commands come from {}", *unknown.begin());
-                      commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
-                        if (clients.ok()) slow_hosts_.locate(clients.value().text);
-                      });
+                      banish_slow_hosts(log.value());
                     });
+}
+
+void RedisStream::banish_slow_hosts(const Value& slow_log) {
+  for (const HostId& host : slow_hosts_.take(loop_.now(), slow_log))
+    if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
+  const auto unknown = slow_hosts_.unknown();
+  if (unknown.empty()) return;
+  log::warn("own redis-server: slow commands come from {}", *unknown.begin());
+  commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
+    if (clients.ok()) slow_hosts_.locate(clients.value().text);
+  });
 }
 
 void RedisStream::banish(const HostId& host, const std::string& why) {

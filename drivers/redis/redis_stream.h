@@ -74,6 +74,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
              actors::ports::Done<Id> done);
   void deleted(const actors::HostId& host, const std::string& why);
   void look_for_slow_hosts(bool whole_log = false);
+  void banish_slow_hosts(const Value& slow_log);
   void banish(const actors::HostId& host, const std::string& why);
   void tell_deleted();
   void shut_out(const actors::HostId& host);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <sstream>
+#include <utility>
 
 namespace drivers::redis {
 
@@ -15,7 +16,7 @@ constexpr Duration kPeriod{10'000}, kMost{3'000};
 constexpr Duration kMostOfOne{2'000};  // the machine may have stopped during the command
 constexpr Duration kLongPeriod{
     600'000};  // for such commands, because the next one can outlast kPeriod
-constexpr std::size_t kWords = 3, kAddress = 4, kFields = 5;
+constexpr std::size_t kTime = 1, kWords = 3, kAddress = 4, kFields = 5;
 
 std::string without_port(const std::string& address) {
   return address.substr(0, address.rfind(':'));
@@ -54,14 +55,14 @@ std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
   const bool is_new = !log.items.empty() && !log.items[0].items.empty() &&
                       log.items[0].items[0].integer < last_;  // Redis has restarted
   if (is_new) last_ = -1;
-  const std::int64_t last = last_;
+  const std::int64_t last = last_, started = std::exchange(started_, 0);
   for (const Value& entry : log.items) {  // the newest first
     if (entry.items.size() < kFields || entry.items[0].integer <= last) break;
     last_ = std::max(last_, entry.items[0].integer);
     const Duration took{entry.items[2].integer / 1'000};
     const std::string& address = entry.items[kAddress].text;
     const bool own = address.ends_with(":0");  // the controller's unix socket, and its scripts
-    if (!own)
+    if (!own && entry.items[kTime].integer >= started)
       slow_.push_back({now, host_of(entry), without_port(address), std::min(took, kMostOfOne)});
   }
   std::erase_if(slow_, [&](const Slow& slow) {

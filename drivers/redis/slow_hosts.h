@@ -14,7 +14,10 @@ namespace drivers::redis {
 
 class SlowHosts {
  public:
-  explicit SlowHosts(Keys keys) : keys_(std::move(keys)) {}
+  /// `started`: when this controller started, in seconds since 1970. Redis may be older, and the
+  /// first log may then have entries of many days. These do not count.
+  explicit SlowHosts(Keys keys, std::int64_t started = 0)
+      : keys_(std::move(keys)), started_(started) {}
 
   /// Takes the answer of SLOWLOG GET. Returns the hosts that kept Redis busy for more than 3 of the
   /// last 10 seconds. A command of 2 seconds or more counts as 2 seconds, and stays in the sum for
@@ -40,6 +43,7 @@ class SlowHosts {
   actors::HostId host_of(const Value& entry) const;
 
   const Keys keys_;
+  std::int64_t started_;    ///< 0 after the first log, because the clock may be set back
   std::int64_t last_ = -1;  ///< number of the newest entry that was taken
   std::vector<Slow> slow_;
 };

@@ -54,6 +54,14 @@ TEST_CASE("slow hosts: each command takes more than 10 seconds: found at the sec
   CHECK(slow.take(now + 11min, log).empty());
 }
 
+TEST_CASE("slow hosts: commands from before this controller started do not count") {
+  SlowHosts slow{Keys{"default"}, 1'700'000'001};
+  const reactor::Instant now{1h};
+  CHECK(slow.take(now, list({entry(1, 1'600, kAgent), entry(0, 1'600, kAgent)})).empty());
+  const Value later = list({entry(3, 1'600, kAgent), entry(2, 1'600, kAgent)});
+  CHECK(slow.take(now + 1s, later) == std::vector{HostId{"h3"}});
+}
+
 TEST_CASE("slow hosts: Redis restarts, and its log counts from the beginning: found again") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
