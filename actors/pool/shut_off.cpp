@@ -197,8 +197,9 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
         host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
     if (saved == SavedMemory::in_file)
       return fmt::format(
-          "somebody saved its memory to a file, or removed its saved memory; on {}, type "
-          "`virsh restore FILE` only if the VM has not run since; `virsh start {}` boots it "
+          "somebody saved its memory to a file, or removed its saved memory; type "
+          "`nemuri wake {0}`; then type `virsh restore FILE` on {0}, but only if the VM has not "
+          "run since; `virsh start {1}` boots it "
           "without that memory",
           id.text, word);
     return fmt::format(

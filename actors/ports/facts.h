@@ -43,6 +43,9 @@ struct HostSample {
 
 /// Why libvirt refuses to migrate a VM, although nothing ties it to its host.
 inline constexpr std::string_view kHasSnapshots = "it has snapshots";
+/// libvirt would migrate such a VM, so nemuri refuses.
+inline constexpr std::string_view kHasCheckpoints =
+    "it has checkpoints for backups, and a migration would lose them";
 
 /// One VM in the list that a host's agent reports.
 struct InventoryVm {

@@ -92,7 +92,7 @@ std::optional<InventoryVm> read_definition(virDomainPtr domain, unsigned flags) 
 std::optional<std::string> why_else_unmovable(virDomainPtr domain) {
   if (virDomainSnapshotNum(domain, 0) > 0) return std::string{actors::ports::kHasSnapshots};
   if (virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
-    return "it has checkpoints for backups, and a migration would lose them";
+    return std::string{actors::ports::kHasCheckpoints};
   const auto next = read_definition(domain, VIR_DOMAIN_XML_INACTIVE);
   if (next && next->unmovable) return "after its next start: " + *next->unmovable;
   return std::nullopt;
