@@ -130,8 +130,8 @@ void VmCommands::go_on(Host& host) {
     }
 }
 
-// Somebody else may have started the VM since the operator asked, or removed its saved memory. So
-// the hosts are asked just before the start.
+// Somebody else may have started the VM since the operator asked, or removed its saved memory. A
+// host that has woken meanwhile may show another definition. So we check again before the start.
 void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.record.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
   if (host.actor.state() != HostState::awake || !host.linked)
@@ -140,8 +140,8 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
     if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_it_may_run(pool_, vm, *other));
     return;
   }
-  const std::string memory = why_not_without_memory(pool_, host, vm);
-  if (start.step == StartStep::checked && !memory.empty()) return refuse(host, vm, memory);
+  const std::string why = start.step == StartStep::checked ? why_not_boot(pool_, host, vm) : "";
+  if (!why.empty()) return refuse(host, vm, why);
   const bool fits =
       pool_.memory_of(host) + host.desk.promised().memory <= host.terms.desk.most.memory;
   if (start.step != StartStep::wanted && !fits) return wait_for_room(host, vm, start);

@@ -69,8 +69,7 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   (*shut_off_)[domain.vm] = domain.name;
   note_ending(domain.vm, domain.ending);
   const Ending ending = likely_ending(domain);
-  const std::int64_t last = last_end(domain.vm);
-  if (is_meant(ending) && last < kSavedUnseen && last != kOldDefinition)
+  if (is_meant(ending) && last_end(domain.vm) < kSavedUnseen && !may_be_old(domain.vm))
     ended(domain.vm, ending == Ending::saved ? kSavedUnseen : kEndedUnseen);
   if (domain.ending == Ending::migrated) ended(domain.vm, kOldDefinition);
   note_memory(domain.vm, domain.ending, domain.has_memory);
@@ -94,7 +93,7 @@ void HostRecord::note_ending(const VmId& vm, Ending ending) {
   if (!endings_) endings_.emplace();
   Ending& known = endings_->try_emplace(vm, ending).first->second;
   const bool ran_again = std::exchange(known, ending) != ending && is_meant(ending);
-  if (ran_again && last_end(vm) == kOldDefinition) ended(vm, kEndedUnseen);
+  if (ran_again && last_end(vm) == kOldDefinition) ended(vm, kPerhapsOld);
 }
 
 void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> has_memory) {
@@ -151,8 +150,7 @@ void HostRecord::take_shut_off(const HostRecord& newer) {
   for (const auto& [vm, ending] : newer.endings_.value_or(Endings{}))
     note_ending(vm, ending);
   for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
-    if (number == kOldDefinition ||
-        number > (last_end(vm) == kOldDefinition ? kSavedUnseen : last_end(vm)))
+    if (number <= kOldDefinition || number > (may_be_old(vm) ? kSavedUnseen : last_end(vm)))
       ended(vm, number);
 }
 

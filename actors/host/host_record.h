@@ -19,6 +19,8 @@ namespace actors {
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;
+/// As kOldDefinition, but the VM also ran here again. nemuri does not know which run was later.
+constexpr std::int64_t kPerhapsOld = -3;
 
 /// Saved memory of a VM that is shut off.
 enum class SavedMemory {
@@ -81,6 +83,8 @@ class HostRecord {
   /// A number for comparing the hosts on which a VM is shut off. The VM probably ran last on the
   /// host with the highest number; see rival_of() for the doubts. -1: nothing is recorded.
   std::int64_t last_end(const VmId& vm) const;
+  /// True if this host's definition of the VM is old, or may be old.
+  bool may_be_old(const VmId& vm) const { return last_end(vm) <= kOldDefinition; }
   void ended(const VmId& vm, std::int64_t number);
   /// The VM runs on another host, or ended there. True if the record changed.
   bool ran_elsewhere(const VmId& vm);

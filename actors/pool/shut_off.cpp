@@ -66,29 +66,6 @@ const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
   return nullptr;
 }
 
-// If saved memory also forbids the start, the text names both reasons. Otherwise its advice to type
-// `virsh start` would load that memory.
-std::string why_not_boot(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const Host& host = *defined.last;
-  const std::string start = "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
-  const bool is_old = host.record.last_end(vm) == kOldDefinition;
-  std::string why;
-  if (is_old && pool.kept.contains(vm))
-    why =
-        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
-        "one, see \"A VM is lost\" in docs/failures.md";
-  else if (defined.perhaps)
-    why = "it is also defined on " + defined.perhaps->plan.name.text +
-          ", and nemuri does not know where it ran last; on the right host, type " + start;
-  else if (is_old)
-    why =
-        "it has run on another host since, and may still run there or use other disks; if it "
-        "does neither, type " +
-        start + " on " + host.plan.name.text;
-  const std::string memory = why_not_without_memory(pool, host, vm);
-  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
-}
-
 }  // namespace
 
 std::map<VmId, Defined> shut_off(const Pool& pool) {
@@ -123,7 +100,31 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
   if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
     return why_it_may_run(pool, vm, *other);
-  return why_not_boot(pool, vm, defined);
+  return why_not_boot(pool, host, vm);
+}
+
+// If saved memory also forbids the start, the text names both reasons. Otherwise its advice to type
+// `virsh start` would load that memory.
+std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
+  std::string memory = why_not_without_memory(pool, host, vm);
+  if (!host.record.is_shut_off(vm)) return memory;
+  const Host* rival = rival_of(pool, host, vm);
+  const std::string start = "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
+  const bool is_old = host.record.may_be_old(vm);
+  std::string why;
+  if (is_old && pool.kept.contains(vm))
+    why =
+        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
+        "one, see \"A VM is lost\" in docs/failures.md";
+  else if (rival)
+    why = "it is also defined on " + rival->plan.name.text +
+          ", and nemuri does not know where it ran last; on the right host, type " + start;
+  else if (is_old)
+    why =
+        "it has run on another host since, and may still run there or use other disks; if it "
+        "does neither, type " +
+        start + " on " + host.plan.name.text;
+  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
 }
 
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {

@@ -16,6 +16,9 @@ struct Defined {
 std::map<VmId, Defined> shut_off(const Pool& pool);
 /// For people: why `nemuri start` refuses the VM. Empty: it starts the VM on `defined.last`.
 std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined);
+/// The part of why_not_start() that is about old definitions and saved memory. Empty: the VM may
+/// boot on this host.
+std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm);
 
 /// A host on which the VM runs or may run, because the host has a part of it or does not answer.
 /// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its

@@ -114,12 +114,18 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
                           false);
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
   }
+  SUBCASE("another host shows a definition meanwhile, which may be newer: not started") {
+    world.define("a", "wh1");
+    CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
+    CHECK(world.place("a").empty());
+  }
   SUBCASE("the host does not wake: said, and not tried for ever") {
     world.fail("s1", FaultKind::wake_never);
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 10min));
     world.run(30min);
     CHECK(world.count("a", ReasonCode::not_started) == 1);
     CHECK(world.place("a").empty());
+    CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");  // this tries the wake again
   }
   world.check_replays();
 }

@@ -139,7 +139,7 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     saved.take_shut_off(seen);
     CHECK(record.listed({off(Ending::destroyed)}));
     for (const HostRecord& each : {record, saved})
-      CHECK(each.last_end(vm) == kEndedUnseen);
+      CHECK(each.last_end(vm) == kPerhapsOld);
   }
   SUBCASE("somebody started it without this memory, and ended it") {
     record.looked({.vm = vm, .state = DomainState::running, .name = "a"});
