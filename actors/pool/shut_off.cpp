@@ -98,8 +98,9 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
            "waits two minutes; if libvirtd hangs there, restart it";
   if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
-  if (const auto other = may_run_on(pool, vm); other && !is_asked(pool, *other, vm))
-    return why_it_may_run(pool, vm, *other);
+  const auto other = may_run_on(pool, vm);
+  const bool is_woken = other == host.plan.name && host.actor.state() == HostState::asleep;
+  if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
   return why_not_boot(pool, host, vm);
 }
 
@@ -141,8 +142,8 @@ std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) 
 
 std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name) {
   for (const auto& [id, host] : pool.hosts) {
-    const bool answers = host.linked || host.actor.state() != HostState::silent || !host.hello;
-    if (!answers && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
+    const bool unseen = !host.linked && host.actor.state() != HostState::asleep && host.hello;
+    if (unseen && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
       return id;
   }
   return std::nullopt;
@@ -173,7 +174,10 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   if (host.linked) return "it may run on " + name;
   return fmt::format(
       "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance {0}`, then try again",
-      name, host.actor.has_failed() ? "failed to wake or to sleep" : "does not answer");
+      name,
+      host.actor.has_failed() ? "has not answered since a failed wake or suspend; `nemuri wake " +
+                                    name + "` tries again"
+                              : "does not answer");
 }
 
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
