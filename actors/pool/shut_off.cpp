@@ -82,7 +82,6 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
     ++times[known.last->record.shut_off().at(vm)];
   for (auto& [vm, known] : out) {
     const std::string& name = known.last->record.shut_off().at(vm);
-    known.perhaps = rival_of(pool, *known.last, vm);
     known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
   }
   return out;

@@ -5,11 +5,10 @@
 
 namespace actors {
 
-/// The hosts that define a VM that is shut off.
+/// Where a VM that is shut off is defined.
 struct Defined {
-  const Host* last = nullptr;     ///< the VM ran last there; other definitions may be old
-  const Host* perhaps = nullptr;  ///< another host where the VM may have run last
-  bool named = false;             ///< `nemuri start` can identify the VM by its name
+  const Host* last = nullptr;  ///< the VM ran last there; other definitions may be old
+  bool named = false;          ///< `nemuri start` can identify the VM by its name
 };
 
 /// All VMs that a host defines, and that run nowhere.

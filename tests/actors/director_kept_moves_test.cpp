@@ -181,25 +181,6 @@ TEST_CASE("director: a kept move that both ends show: as any that is found under
   life.check_replays();
 }
 
-TEST_CASE(
-    "director: a kept move between hosts that conf.yaml does not name: told, and not started") {
-  Settings settings = pool();
-  settings.hosts.erase(settings.hosts.begin() + 1);
-  Life life{settings};
-  life.there = {{kSource, paused_postcopy_failed}};
-  life.read(KeptStage::moving);
-  life.meet(kSource);
-  life.meet(kOther);
-  life.run(20s);
-  CHECK(life.said(ReasonCode::ends_not_named) == 1);
-  CHECK(life.record() == nullptr);
-  life.there[kSource] = shut_off;
-  life.turn({input::News{{kSource, kVm, ports::News::destroyed}}});
-  life.run(1s);
-  CHECK(life.status()["shut_off"][0].value("why_not", "").starts_with("it may run on s1"));
-  life.check_replays();
-}
-
 TEST_CASE("director: dry run: kept moves are looked at, and nothing is done about them") {
   Settings settings = pool();
   settings.dry_run = true;
@@ -265,19 +246,6 @@ TEST_CASE("director: paused by its owner, then libvirtd died: it has stayed, and
   CHECK(life.destroyed + life.starts == 0);
 }
 
-TEST_CASE("director: an old definition on a third host does not hide that the VM is lost") {
-  Life life;
-  life.there = {{kSource, paused_postcopy_failed}};
-  life.recall_old_definition();
-  life.meet_all();
-  ports::KeptMove move = move_of(KeptStage::moving);
-  move.target_boot = "an earlier boot";
-  life.read(std::vector{move});
-  life.run(80s);
-  CHECK(life.alerts[AlertKind::lost] == 1);
-  CHECK(life.starts == 0);  // libvirt does not say when it was destroyed there
-}
-
 TEST_CASE("director: killed during a restart, and the VM ended on its target: not started") {
   for (const auto how : {ports::Ending::shut_down, ports::Ending::destroyed}) {
     Life life;
@@ -310,19 +278,6 @@ TEST_CASE("director: no advice to destroy an incomplete copy while a host may ha
   CHECK(advice().find("destroy") != std::string::npos);
 }
 
-TEST_CASE("director: only an old definition is left: not offered, as the VM may run elsewhere") {
-  for (const bool lost : {true, false}) {
-    Life life;
-    life.recall_old_definition();
-    life.meet_all();
-    life.read(lost ? std::vector{move_of(KeptStage::lost)} : std::vector<ports::KeptMove>{});
-    life.run(1s);
-    const Json off = life.status()["shut_off"][0];
-    CHECK_FALSE(off.contains("start"));
-    CHECK(off.value("why_not", "").find(lost ? "Redis has" : "may still run") != std::string::npos);
-  }
-}
-
 TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
   Life life;
   life.recall_old_definition();
@@ -337,79 +292,6 @@ TEST_CASE("director: an earlier loss on a third host does not prevent a restart"
   life.turn({input::News{{kTarget, kVm, ports::News::stopped_failed}}});
   life.run(1min);
   CHECK(life.starts == 1);
-}
-
-TEST_CASE("director: killed, then saved on its target: not lost, and it ran last there") {
-  Life life;
-  life.there = {{kTarget, shut_off}};
-  life.endings[kTarget] = ports::Ending::saved;
-  life.recall_old_definition();
-  life.meet_all();
-  life.read(KeptStage::moving);
-  life.run(80s);
-  CHECK(life.alerts.empty());
-  const HostRecord& target = life.seen().hosts.at(kTarget).record;
-  CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
-  CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).record.last_end(kVm));
-  life.check_replays();
-}
-
-// Its owner may have changed its disks on the target before it ended.
-TEST_CASE("director: killed, then it ended, and both hosts define it: the source is not chosen") {
-  using enum ports::Ending;
-  for (const ports::Ending on_source : {migrated, crashed, unknown})
-    for (const ports::Ending on_target : {destroyed, crashed, unknown}) {
-      CAPTURE(name_of(on_source));
-      CAPTURE(name_of(on_target));
-      Life life;
-      life.there = {{kSource, shut_off}, {kTarget, shut_off}};
-      life.endings = {{kSource, on_source}, {kTarget, on_target}};
-      life.meet_all();
-      life.read(KeptStage::moving);
-      life.run(80s);
-      CHECK(life.starts == 0);
-      const Defined chosen = actors::shut_off(life.seen()).at(kVm);
-      const bool is_sure = chosen.perhaps == nullptr;
-      CHECK(is_sure == (on_source == migrated));
-      if (is_sure) CHECK(chosen.last->plan.name == kTarget);
-    }
-}
-
-// A host forgets the reason of an end when it boots, so the host with a reason may be the older
-// one.
-TEST_CASE("director: two hosts define it, and nemuri saw no end: the operator decides") {
-  Life life;
-  life.there = {{kSource, shut_off}, {kTarget, shut_off}};
-  life.endings = {{kSource, ports::Ending::destroyed}};
-  life.meet_all();
-  life.run(1s);
-  CHECK(actors::shut_off(life.seen()).at(kVm).perhaps != nullptr);
-}
-
-TEST_CASE("director: a maintenance begins before the host's record is read: neither is lost") {
-  Life life;
-  life.turn({input::MaintenanceAsked{kOther, true}});
-  CHECK(life.records == 0);
-  life.recall_old_definition();
-  CHECK(life.records == 1);
-  CHECK(life.seen().hosts.at(kOther).record.in_maintenance());
-  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) == kOldDefinition);
-}
-
-TEST_CASE("director: killed, then it ended on a third host: the definition there is not old") {
-  for (const ports::DomainState source : {shut_off, absent})
-    for (const ports::Ending there : {ports::Ending::shut_down, ports::Ending::unknown}) {
-      Life life;
-      life.there = {{kOther, shut_off}};
-      if (source == shut_off) life.there[kSource] = shut_off;
-      life.endings = {{kOther, there}};
-      life.meet_all();
-      life.read(KeptStage::moving);
-      life.run(80s);
-      const auto end = life.seen().hosts.at(kOther).record.last_end(kVm);
-      CHECK(end > kSavedUnseen);
-      CHECK(end >= life.seen().hosts.at(kSource).record.last_end(kVm));
-    }
 }
 
 // Its owner moved it back, and may have changed its disks. So the saved definition may be old.

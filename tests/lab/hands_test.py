@@ -382,9 +382,6 @@ class AtWork(ByHand):
         self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
         self.virsh("h1", "resume", "vm0")
 
-    def is_copied(self):
-        return "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False)
-
     def paused_for_good(self):
         """The host on which it is, once its owner's pause is all that holds it."""
         return next((host for host in self.states("vm0")

@@ -181,6 +181,9 @@ class PoolTest(unittest.TestCase):
         """What a person types on the management node."""
         return run("virsh", "-q", "-c", self.lab("uri", host), *words, check=check, limit=limit).stdout.strip()
 
+    def is_copied(self):
+        return "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False)
+
     def states(self, vm):
         """{host: state} by libvirt, on all hosts that are awake and have the domain."""
         seen = {host: self.state_on(host, vm) for host in self.lab.names if self.lab.state_of(host) == "awake"}

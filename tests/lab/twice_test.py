@@ -51,9 +51,6 @@ class Twice(PoolTest):
         self.lab("fault", "libvirtd-stopped", "h2", "--for", str(HANGS_S))
         return copying
 
-    def is_copied(self):
-        return "Data processed" in self.virsh("h1", "domjobinfo", "vm0", check=False)
-
 
 if __name__ == "__main__":
     unittest.main()
