@@ -280,8 +280,7 @@ TEST_CASE("director: no advice to destroy an incomplete copy while a host may ha
 
 TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
   Life life;
-  life.recall_old_definition();
-  life.endings[kOther] = ports::Ending::crashed;
+  life.recall_old_definition(ports::Ending::crashed);
   life.there[kSource] = paused_postcopy_failed;
   life.there[kTarget] = running_postcopy_failed;
   life.read(KeptStage::moving);

@@ -67,10 +67,10 @@ class Life {
       meet(host);
   }
 
-  /// The last controller knew that the VM was destroyed on kOther before it ran elsewhere.
-  void recall_old_definition() {
+  /// The last controller knew that the VM ended on kOther before it ran elsewhere.
+  void recall_old_definition(ports::Ending ending = ports::Ending::destroyed) {
     there[kOther] = shut_off;
-    endings[kOther] = ports::Ending::destroyed;
+    endings[kOther] = ending;
     HostRecord record;
     record.looked(look(kOther));
     record.ran_elsewhere(kVm);

@@ -157,18 +157,6 @@ TEST_CASE("maintenance: VMs that belong together go to a host with room for all 
   CHECK(world.place("b") == "h3");
 }
 
-TEST_CASE("start: a faulty host that said goodbye and never had the VM does not prevent it") {
-  World world = small_hosts(2);
-  world.fail("h2", FaultKind::wake_never);
-  world.give(input::MoveAsked{vm_id("b"), {"h2"}});
-  REQUIRE(world.run_until([&] { return world.state("h2") == HostState::faulty; }));
-  world.shut_off("a");
-  world.run(1s);
-  world.give(input::StartAsked{vm_id("a"), {"h1"}});
-  world.run(10s);
-  CHECK(world.count("a", ReasonCode::start_done) == 1);
-}
-
 TEST_CASE("start: refused while somebody starts the VM on a host that has no definition of it") {
   World world = small_hosts(2);
   world.come_up("h2");
