@@ -103,13 +103,13 @@ void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> 
   if (!mark && saved_) saved_->erase(vm);
 }
 
-bool HostRecord::ran_elsewhere(const VmId& vm) {
+bool HostRecord::ran_elsewhere(const VmId& vm, std::int64_t mark) {
   if (!is_shut_off(vm)) return false;
   const auto known = saved_memory(vm);
   if (known == SavedMemory::fresh) (*saved_)[vm] = SavedMemory::outdated;
   if (known == SavedMemory::in_file) (*saved_)[vm] = SavedMemory::old_file;
-  const bool changed = last_end(vm) != kOldDefinition || saved_memory(vm) != known;
-  ended(vm, kOldDefinition);
+  const bool changed = last_end(vm) != mark || saved_memory(vm) != known;
+  ended(vm, mark);
   return changed;
 }
 

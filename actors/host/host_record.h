@@ -19,7 +19,7 @@ namespace actors {
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;
-/// As kOldDefinition, but the VM also ran here again. nemuri does not know which run was later.
+/// As kOldDefinition, but the VM may also have run here since, and nemuri could not see it.
 constexpr std::int64_t kPerhapsOld = -3;
 
 /// Saved memory of a VM that is shut off.
@@ -86,8 +86,9 @@ class HostRecord {
   /// True if this host's definition of the VM is old, or may be old.
   bool may_be_old(const VmId& vm) const { return last_end(vm) <= kOldDefinition; }
   void ended(const VmId& vm, std::int64_t number);
-  /// The VM runs on another host, or ended there. True if the record changed.
-  bool ran_elsewhere(const VmId& vm);
+  /// The VM runs on another host, or ended there. True if the record changed. `mark`:
+  /// kOldDefinition or kPerhapsOld.
+  bool ran_elsewhere(const VmId& vm, std::int64_t mark = kOldDefinition);
   /// Records that the VM now runs on another host, and that we did not see how it ended here. We
   /// assume that this host has outdated saved memory of the VM, until libvirt shows otherwise.
   void left_unseen(const VmId& vm);

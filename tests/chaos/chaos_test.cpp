@@ -90,6 +90,10 @@ TEST_CASE("chaos: a short run from an old definition was not seen: no start from
     CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
 }
 
+TEST_CASE("chaos: it left a host that crashed, and ended elsewhere unseen: no start from there") {
+  CHECK(joined(run_chaos({350'037'494, 25}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
