@@ -90,6 +90,10 @@ constexpr auto kRows = std::to_array<Row>({
       "sleep test failed: the host did not sleep, or it booted instead of resuming; it stays "
       "awake"}},
     {drill_impossible, {"drill_impossible", "no sleep test possible now: {detail}"}},
+    {may_be_on,
+     {"may_be_on",
+      "has not answered since nemuri tried to wake it, so it may be on; `nemuri wake {about}` "
+      "tries again"}},
     {reserve_wanted,
      {"reserve_wanted",
       "woken as a reserve (power.reserve_hosts, power.spare); no VM needs it yet"}},

@@ -73,6 +73,7 @@ enum class ReasonCode {
   drill_passed,
   drill_failed,
   drill_impossible,
+  may_be_on,
   reserve_wanted,
   came_up_anew,
   same_machine,

@@ -5,6 +5,7 @@
 #include "actors/controller/status.h"
 #include "actors/policy/places.h"
 #include "actors/policy/rooms.h"
+#include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
@@ -115,6 +116,7 @@ class Explanation {
   }
 
   void why_awake_now(const Host& host) {
+    if (const auto why = why_may_be_on(host)) return say("now", wait_of(now_, *why));
     if (host.actor.state() == HostState::asleep) return say("now", plain("no VM needs it"));
     if (host.actor.state() == HostState::silent)
       return say("now", plain(host.record.in_maintenance()

@@ -1,5 +1,6 @@
 #include "actors/controller/status.h"
 
+#include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
@@ -87,7 +88,9 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["libvirt"] = host.linked ? "linked" : host.link_uri.empty() ? "closed" : "connecting";
   out["power"] = power_status(now, pool, host);
   if (const auto& why = host.refused ? host.refused : host.said) out["waits"] = to_text(*why);
-  if (host.record.in_maintenance())
+  if (const auto why = why_may_be_on(host))
+    out["waits"] = wait_of(now, *why);
+  else if (host.record.in_maintenance())
     out["waits"] = maintenance_status(now, host.record);
   else if (host.shunned_until)
     out["waits"] =

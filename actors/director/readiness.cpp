@@ -64,6 +64,7 @@ void Readiness::take(const input::RecordRead& event) {
   if (event.record) {
     const HostRecord seen = std::exchange(host->record, *event.record);
     if (host->known) host->record.take_shut_off(seen);  // libvirt's list is newer
+    if (seen.may_be_on()) host->record.may_be_on(true);
     if (seen.in_maintenance()) host->record.maintain(true, seen.maintenance_until());
   }
   find_old_definitions(*host);
@@ -229,9 +230,19 @@ void Readiness::changed(Host& host, const HostChanged& change, reactor::Instant 
   if (slept) host.record.slept();
   if (change.to == HostState::asleep) host.slept_boot = host.hello ? host.hello->boot : BootId{};
   if (woke || failed || slept) sync_record(host);
+  note_power(host, change);
   if (!drills_.moved(host.plan.name, change.to)) return;
   if (woke) drill_ended(host, took, resumed);
   stage_.touch_all();  // the next host can be tested
+}
+
+// The record keeps the doubt, because the next controller would trust the agent's last goodbye.
+void Readiness::note_power(Host& host, const HostChanged& change) {
+  const bool doubts = change.to == HostState::waking || change.to == HostState::faulty;
+  const bool answered = change.to == HostState::awake || change.from == HostState::awake;
+  if (doubts == answered || doubts == host.record.may_be_on()) return;
+  host.record.may_be_on(doubts);
+  stage_.keep_record(host.plan.name);
 }
 
 // Reports the result of a drill. If the host did not resume from sleep (it was off or was reset),

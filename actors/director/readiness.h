@@ -48,6 +48,7 @@ class Readiness {
  private:
   void find_old_definitions(Host& host);
   void ask_drill(Host& host);
+  void note_power(Host& host, const HostChanged& change);
   void drill_ended(Host& host, Duration took, bool resumed);
   bool weighed(const Host& host) const;
   std::set<const Host*> best_empty(std::int64_t most) const;

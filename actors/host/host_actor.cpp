@@ -94,9 +94,8 @@ HostOutcome HostActor::on(Instant now, const HostPlan& plan, const PowerSettings
   state_ = next->to;  // only here, so that every change is checked and recorded
   since_ = now;
   if (state_ == asleep) down_ = true;
-  if (state_ == faulty) failed_ = true;
   if (state_ == awake) {
-    down_ = wanted_ = failed_ = false;
+    down_ = wanted_ = false;
     goodbye_at_.reset();
   }
   return std::move(turn.out);

@@ -105,8 +105,6 @@ class HostActor {
   reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
   /// True if the agent refused an order to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
-  /// True if a wake or a suspend failed, and the host has not been awake since.
-  bool has_failed() const { return failed_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
 
@@ -119,7 +117,7 @@ class HostActor {
     archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
     archive("stranger", self.stranger_)("drill", self.drill_)("reserve", self.reserve_);
     archive("doubt", self.doubt_)("hand", self.hand_)("refused", self.refused_);
-    archive("wanted", self.wanted_)("failed", self.failed_);
+    archive("wanted", self.wanted_);
   }
 
  private:
@@ -165,7 +163,6 @@ class HostActor {
   bool stranger_ = false, drill_ = false, reserve_ = false;
   std::optional<Reason> doubt_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;    ///< failures in a row
-  bool failed_ = false;          ///< see has_failed()
   Waking waking_;
   bool refused_ = false;                        ///< see refused_sleep()
   bool down_ = false;                           ///< was `asleep`, and has not been `awake` since

@@ -99,6 +99,11 @@ class HostRecord {
   void use(reactor::Instant until) { used_until_ = until; }
   reactor::Instant used_until() const { return used_until_.value_or(reactor::Instant{}); }
 
+  /// True if nemuri tried to wake the host or failed to suspend it, and the host has not answered
+  /// since. Such a host may be on, with a dead agent.
+  bool may_be_on() const { return may_be_on_.value_or(false); }
+  void may_be_on(bool may) { may_be_on_ = may; }
+
   /// An operator works on the host: no VM moves there, and nemuri neither wakes it nor puts it to
   /// sleep.
   void maintain(bool on, std::optional<reactor::Instant> until) {
@@ -142,7 +147,7 @@ class HostRecord {
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
     archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
     archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
-    archive("endings", self.endings_);
+    archive("endings", self.endings_)("may_be_on", self.may_be_on_);
   }
 
  private:
@@ -165,7 +170,7 @@ class HostRecord {
   std::vector<WayRecord> ways_;
   // These fields are none if they are not set, or if an older version saved the record.
   std::optional<Names> shut_off_;
-  std::optional<bool> maintenance_;
+  std::optional<bool> maintenance_, may_be_on_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<Ends> ends_;
   std::optional<Endings> endings_;  ///< what libvirt showed at the last look

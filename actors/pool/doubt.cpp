@@ -20,4 +20,9 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
                 .detail = as_name(pool.name_of_vm(*found))};
 }
 
+std::optional<Reason> why_may_be_on(const Host& host) {
+  if (host.actor.state() != HostState::asleep || !host.record.may_be_on()) return std::nullopt;
+  return Reason{.code = ReasonCode::may_be_on, .about = host.plan.name.text};
+}
+
 }  // namespace actors

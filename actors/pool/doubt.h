@@ -1,3 +1,5 @@
+// Hosts whose state is in doubt.
+//
 // While a migration is broken, no other VM moves from or to its source and target, and both hosts
 // stay awake. More load or a sleep on these hosts could destroy the migrating VM.
 #pragma once
@@ -9,5 +11,7 @@ namespace actors {
 /// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
 /// clearing). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
+/// Returns a reason if the host counts as asleep, but may be on.
+std::optional<Reason> why_may_be_on(const Host& host);
 
 }  // namespace actors

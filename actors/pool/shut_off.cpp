@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "actors/migration/operator_commands.h"
+#include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/text.h"
 
@@ -19,13 +20,12 @@ bool lists(const Host& host, const VmId& vm) {
   return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
-// True if the VM may run on a host whose libvirt does not answer. A host that failed to wake may be
-// on, with a dead agent. A host that a person has woken counts as asleep until libvirt answers, but
-// its agent already lists its VMs.
+// True if the VM may run on a host whose libvirt does not answer. A host that a person has woken
+// counts as asleep until libvirt answers, but its agent already lists its VMs.
 bool may_run_unseen(const Host& host, const VmId& vm) {
   const HostState state = host.actor.state();
   const bool sleeps =
-      state == HostState::suspending || (state == HostState::asleep && !host.actor.has_failed());
+      state == HostState::suspending || (state == HostState::asleep && !host.record.may_be_on());
   if (host.linked) return false;
   return !host.hello || !sleeps || (host.hello->state == ports::AgentState::up && lists(host, vm));
 }
@@ -171,12 +171,10 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   if (host.refused)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
   if (host.linked) return "it may run on " + name;
+  const auto doubt = why_may_be_on(host);
   return fmt::format(
       "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance {0}`, then try again",
-      name,
-      host.actor.has_failed() ? "has not answered since a failed wake or suspend; `nemuri wake " +
-                                    name + "` tries again"
-                              : "does not answer");
+      name, doubt ? to_text(*doubt) : "does not answer");
 }
 
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {

@@ -144,6 +144,13 @@ TEST_CASE("hands: a host is woken and does not answer: it may be on, so no VM is
   REQUIRE(world.run_until([&] { return asleep(world); }, 10min));
   world.run(1min);
   CHECK(asleep(world));  // the failed wake is not repeated
+  SUBCASE("this controller") {}
+  SUBCASE("the next controller") {
+    world.run_without_controller(1s);
+    world.run(20s);
+    REQUIRE(asleep(world));
+  }
+  CHECK(waits(world)["code"] == "may_be_on");
   CHECK(status(world)["shut_off"][0].value("why_not", "").starts_with("it may run on s1"));
   CHECK(world.acts(ports::DomainAct::start) == 0);
 

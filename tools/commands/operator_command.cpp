@@ -28,8 +28,15 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 using Left = reactor::Result<std::vector<std::string>>;
 using LeftIn = std::function<Left(const Json& status, const std::vector<std::string>& hosts)>;
 
+/// Why the host waits, if the reason has this code. Otherwise empty.
+std::string reason_if(const Json& host, const char* code) {
+  const Json waits = host.value("waits", Json{});
+  return waits.contains("code") && waits["code"] == code ? waits.value("why", "") : "";
+}
+
 /// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
-/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM.
+/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM. Errors:
+/// refused (a host counts as asleep, but may be on).
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
@@ -42,9 +49,13 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   }
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
+    if (std::ranges::count(hosts, name) == 0) continue;
+    if (const std::string why = reason_if(host, "may_be_on"); !why.empty())
+      return Error{Errc::refused,
+                   name + " is in maintenance now, but VMs may run there: it " + why};
     const bool rests = state == "awake" || state == "asleep";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
-    if (std::ranges::count(hosts, name) > 0 && (!rests || used))
+    if (!rests || used)
       out.push_back(rests ? name + " may still have a part of a VM; see nemuri status"
                           : fmt::format("{} is {}", name, state));
   }
@@ -61,9 +72,8 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
       return Error{Errc::refused, fmt::format("{0} is faulty; see nemuri explain {0}", name)};
     if (host.value("needed_by", 0) > 0)
       return Error{Errc::refused, name + " is needed again, so it does not sleep"};
-    if (const Json waits = host.value("waits", Json{});
-        waits.contains("code") && waits["code"] == "used_by_hand")
-      return Error{Errc::refused, name + " " + waits.value("why", "")};
+    if (const std::string why = reason_if(host, "used_by_hand"); !why.empty())
+      return Error{Errc::refused, fmt::format("{} {}", name, why)};
     out.push_back(fmt::format("{} is {}", name, state));
   }
   return out;
