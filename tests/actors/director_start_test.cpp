@@ -119,6 +119,14 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
     CHECK(world.place("a").empty());
   }
+  SUBCASE("the operator stops it meanwhile: not started") {
+    world.run(100ms);
+    REQUIRE(waits_to_start(world.pool(), "a") == vm_id("a"));
+    world.give(input::StopAsked{vm_id("a")});
+    world.run(1min);
+    CHECK(world.count("a", ReasonCode::not_started) == 1);
+    CHECK(world.acts(ports::DomainAct::start) == 0);
+  }
   SUBCASE("the host does not wake: said, and not tried for ever") {
     world.fail("s1", FaultKind::wake_never);
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 10min));

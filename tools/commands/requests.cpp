@@ -188,12 +188,14 @@ Requests::Answer Requests::place(const Request& request) {
 
 Requests::Answer Requests::stop(const Request& request) {
   const actors::Pool& pool = controller_.director().pool();
-  const auto vm = actors::find_vm(pool, request.name.value_or(""));
-  if (!vm.ok()) return vm.error();
-  if (const std::string why = actors::why_not_stop(pool, vm.value()); !why.empty())
+  const auto runs = actors::find_vm(pool, request.name.value_or(""));
+  const auto vm =
+      runs.ok() ? runs.value() : actors::waits_to_start(pool, request.name.value_or(""));
+  if (!vm) return runs.error();
+  if (const std::string why = runs.ok() ? actors::why_not_stop(pool, *vm) : ""; !why.empty())
     return Error{Errc::refused, why};
-  controller_.command(input::StopAsked{vm.value(), request.at_once.value_or(false)});
-  return Json{{"type", "stop"}, {"id", vm.value().text()}};
+  controller_.command(input::StopAsked{*vm, request.at_once.value_or(false)});
+  return Json{{"type", "stop"}, {"id", vm->text()}};
 }
 
 Requests::Answer Requests::start(const Request& request) {
