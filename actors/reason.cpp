@@ -92,7 +92,8 @@ constexpr auto kRows = std::to_array<Row>({
     {drill_impossible, {"drill_impossible", "no sleep test possible now: {detail}"}},
     {may_be_on,
      {"may_be_on",
-      "has not answered since nemuri tried to wake it, so it may be on; `nemuri wake {about}` "
+      "{detail}has not answered since nemuri tried to wake it, so it may be on; `nemuri wake "
+      "{about}` "
       "tries again"}},
     {reserve_wanted,
      {"reserve_wanted",

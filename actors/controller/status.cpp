@@ -88,8 +88,8 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["libvirt"] = host.linked ? "linked" : host.link_uri.empty() ? "closed" : "connecting";
   out["power"] = power_status(now, pool, host);
   if (const auto& why = host.refused ? host.refused : host.said) out["waits"] = to_text(*why);
-  if (const auto why = why_may_be_on(host))
-    out["waits"] = wait_of(now, *why);
+  if (auto doubt = why_may_be_on(host))
+    out["waits"] = wait_of(now, *doubt);
   else if (host.record.in_maintenance())
     out["waits"] = maintenance_status(now, host.record);
   else if (host.shunned_until)

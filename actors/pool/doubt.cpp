@@ -22,7 +22,9 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
 
 std::optional<Reason> why_may_be_on(const Host& host) {
   if (host.actor.state() != HostState::asleep || !host.record.may_be_on()) return std::nullopt;
-  return Reason{.code = ReasonCode::may_be_on, .about = host.plan.name.text};
+  return Reason{.code = ReasonCode::may_be_on,
+                .about = host.plan.name.text,
+                .detail = host.record.in_maintenance() ? "is in maintenance, and " : ""};
 }
 
 }  // namespace actors

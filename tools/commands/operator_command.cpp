@@ -51,8 +51,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
     if (std::ranges::count(hosts, name) == 0) continue;
     if (const std::string why = reason_if(host, "may_be_on"); !why.empty())
-      return Error{Errc::refused,
-                   name + " is in maintenance now, but VMs may run there: it " + why};
+      return Error{Errc::refused, fmt::format("VMs may run on {}, which {}", name, why)};
     const bool rests = state == "awake" || state == "asleep";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
     if (!rests || used)
