@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 #include <utility>
 
 #include "actors/ports/json.h"
@@ -125,7 +126,7 @@ std::optional<SavedMemory> HostRecord::saved_memory(const VmId& vm) const {
 }
 
 bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
-  const auto before = std::pair{saved_, ends_};
+  const auto before = std::tuple{shut_off_, saved_, ends_};
   shut_off_.reset();
   for (const ports::DomainLook& domain : domains)
     looked(domain);
@@ -133,7 +134,7 @@ bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
   if (ends_) std::erase_if(*ends_, is_gone);
   if (endings_) std::erase_if(*endings_, is_gone);
   if (saved_) std::erase_if(*saved_, is_gone);
-  return std::pair{saved_, ends_} != before;
+  return std::tie(shut_off_, saved_, ends_) != before;
 }
 
 void HostRecord::take_shut_off(const HostRecord& newer) {

@@ -94,6 +94,11 @@ TEST_CASE("chaos: it left a host that crashed, and ended elsewhere unseen: no st
   CHECK(joined(run_chaos({350'037'494, 25}).unsettled) == "");
 }
 
+TEST_CASE(
+    "chaos: a host crashes and falls asleep, then the controller is killed: its VMs are known") {
+  CHECK(joined(run_chaos({351'019'246, 25}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
