@@ -91,8 +91,10 @@ bool Migration::ended_on_target() const {
 // arrives. And if the migration was adopted, the VM may have arrived although the source still has
 // a part.
 bool Migration::may_have_ended_on_target() const {
-  return may_have_arrived() && target_ == DomainState::shut_off &&
-         (source_ == DomainState::shut_off || adopted_);
+  const auto may_be_off = [](const std::optional<DomainState>& state) {
+    return !state || state == DomainState::shut_off;  // none: a look is under way
+  };
+  return may_have_arrived() && may_be_off(target_) && (may_be_off(source_) || adopted_);
 }
 
 std::optional<std::string> Migration::why_not_again() const {

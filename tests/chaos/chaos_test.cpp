@@ -99,6 +99,10 @@ TEST_CASE(
   CHECK(joined(run_chaos({351'019'246, 25}).unsettled) == "");
 }
 
+TEST_CASE("chaos: it ran on its target, and its restart fails: no start from the source") {
+  CHECK(joined(run_chaos({351'020'712, 25}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
