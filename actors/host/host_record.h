@@ -72,8 +72,8 @@ class HostRecord {
 
   /// Updates the record from a look at one domain.
   void looked(const ports::DomainLook& domain);
-  /// Updates the record from the list of all domains. True if this changed what the record says
-  /// about saved memory, or about where a VM ran last.
+  /// Updates the record from the list of all domains. True if the record must be saved, because
+  /// its VMs, their saved memory or the places where they ran last have changed.
   bool listed(const std::vector<ports::DomainLook>& domains);
   void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
