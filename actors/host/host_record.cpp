@@ -151,7 +151,7 @@ void HostRecord::take_shut_off(const HostRecord& newer) {
   for (const auto& [vm, ending] : newer.endings_.value_or(Endings{}))
     note_ending(vm, ending);
   for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
-    if (number <= kOldDefinition || number > (may_be_old(vm) ? kSavedUnseen : last_end(vm)))
+    if (number <= kPerhapsOld || number > (may_be_old(vm) ? kSavedUnseen : last_end(vm)))
       ended(vm, number);
 }
 

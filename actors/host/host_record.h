@@ -18,9 +18,9 @@ namespace actors {
 /// Values of HostRecord::last_end() if nemuri did not see the VM end: it was saved, or it was not.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
-constexpr std::int64_t kOldDefinition = -2;
+constexpr std::int64_t kOldDefinition = -3;
 /// As kOldDefinition, but the VM may also have run here since, and nemuri could not see it.
-constexpr std::int64_t kPerhapsOld = -3;
+constexpr std::int64_t kPerhapsOld = -2;
 
 /// Saved memory of a VM that is shut off.
 enum class SavedMemory {
@@ -84,7 +84,7 @@ class HostRecord {
   /// host with the highest number; see rival_of() for the doubts. -1: nothing is recorded.
   std::int64_t last_end(const VmId& vm) const;
   /// True if this host's definition of the VM is old, or may be old.
-  bool may_be_old(const VmId& vm) const { return last_end(vm) <= kOldDefinition; }
+  bool may_be_old(const VmId& vm) const { return last_end(vm) <= kPerhapsOld; }
   void ended(const VmId& vm, std::int64_t number);
   /// The VM runs on another host, or ended there. True if the record changed. `mark`:
   /// kOldDefinition or kPerhapsOld.
