@@ -35,8 +35,7 @@ std::string reason_if(const Json& host, const char* code) {
 }
 
 /// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
-/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM. Errors:
-/// refused (a host counts as asleep, but may be on).
+/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM.
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
@@ -49,12 +48,9 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   }
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
-    if (std::ranges::count(hosts, name) == 0) continue;
-    if (const std::string why = reason_if(host, "may_be_on"); !why.empty())
-      return Error{Errc::refused, fmt::format("VMs may run on {}, which {}", name, why)};
     const bool rests = state == "awake" || state == "asleep";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
-    if (!rests || used)
+    if (std::ranges::count(hosts, name) > 0 && (!rests || used))
       out.push_back(rests ? name + " may still have a part of a VM; see nemuri status"
                           : fmt::format("{} is {}", name, state));
   }
@@ -94,6 +90,12 @@ int wait_until_done(const char* command, const HostOptions& options, const LeftI
   }
 }
 
+void say_if_empty(const Json& host) {
+  const std::string name = host.value("name", "");
+  if (reason_if(host, "may_be_on").empty()) return fmt::print("no VM runs on {} any more\n", name);
+  fmt::print("{} has not answered, so nemuri cannot see whether VMs run there\n", name);
+}
+
 }  // namespace
 
 std::optional<std::chrono::seconds> time_until(const std::string& clock) {
@@ -118,11 +120,13 @@ int maintain(const HostOptions& options) {
     fmt::print("{} is in maintenance already, and this command does not shorten it\n",
                host.get<std::string>());
   if (options.end || options.no_wait) return 0;
-  const int code = wait_until_done("maintenance", options, left_on);
-  if (code == 0)
-    fmt::print("no VM runs on {} any more. When you are done: nemuri maintenance --end {}\n",
-               fmt::join(options.hosts, " and "), fmt::join(options.hosts, " "));
-  return code;
+  if (const int code = wait_until_done("maintenance", options, left_on); code != 0) return code;
+  const auto status = ask(command_socket(options.socket), {{"op", "status"}});
+  if (!status.ok()) return fail("maintenance", status.error().detail);
+  for (const Json& host : status.value()["hosts"])
+    if (std::ranges::count(options.hosts, host.value("name", "")) > 0) say_if_empty(host);
+  fmt::print("When you are done: nemuri maintenance --end {}\n", fmt::join(options.hosts, " "));
+  return 0;
 }
 
 int let_sleep(const HostOptions& options) {
