@@ -92,9 +92,8 @@ constexpr auto kRows = std::to_array<Row>({
     {drill_impossible, {"drill_impossible", "no sleep test possible now: {detail}"}},
     {may_be_on,
      {"may_be_on",
-      "{detail}has not answered since nemuri tried to wake it, so it may be on; `nemuri wake "
-      "{about}` "
-      "tries again"}},
+      "{detail}may be on: nemuri tried to wake or suspend it, and it has not answered since; type "
+      "`nemuri wake {about}`"}},
     {reserve_wanted,
      {"reserve_wanted",
       "woken as a reserve (power.reserve_hosts, power.spare); no VM needs it yet"}},

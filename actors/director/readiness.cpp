@@ -100,7 +100,8 @@ void Readiness::take(const input::Linked& event) {
 }
 
 // Marks the definitions of VMs that run on another host as old. A VM that migrates to this host may
-// have arrived and ended already. So may a VM whose known host does not answer.
+// have arrived and ended already. If the VM's known host does not answer, the VM may also have
+// run here and stopped. Then the mark is only kPerhapsOld.
 void Readiness::find_old_definitions(Host& host) {
   for (const auto& [id, name] : host.record.shut_off()) {
     const auto vm = pool_.vms.find(id);
@@ -236,7 +237,8 @@ void Readiness::changed(Host& host, const HostChanged& change, reactor::Instant 
   stage_.touch_all();  // the next host can be tested
 }
 
-// The record keeps the doubt, because the next controller would trust the agent's last goodbye.
+// Saves that the host may be on. Otherwise the next controller would trust the agent's last report,
+// and assume that the host sleeps.
 void Readiness::note_power(Host& host, const HostChanged& change) {
   const bool doubts = change.to == HostState::waking || change.to == HostState::faulty;
   const bool answered = change.to == HostState::awake || change.from == HostState::awake;

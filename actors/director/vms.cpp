@@ -70,8 +70,9 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   pool_.forget(id);
 }
 
-// The VM runs here now, so its definitions and saved memory on other hosts are outdated. If its
-// host was silent, the VM may have ended there long ago, so a doubt about another host stays.
+// The VM runs here now, so its definitions and saved memory on other hosts are outdated. If this
+// host was silent, the VM may have stopped here long ago, and run elsewhere since. Then kPerhapsOld
+// stays.
 void Vms::note_run(const VmId& id) {
   const HostId& here = pool_.vms.at(id).actor.host();
   const Host* home = pool_.find(here);

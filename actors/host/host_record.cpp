@@ -88,8 +88,8 @@ void HostRecord::forget(const VmId& vm) {
   if (saved_) saved_->erase(vm);
 }
 
-// If libvirt shows a new ending, the VM has run here again, and nemuri missed that run. So this
-// definition may no longer be old.
+// If libvirt shows another shut-off reason, the VM has run here again, and nemuri missed that run.
+// So this definition may be the current one.
 void HostRecord::note_ending(const VmId& vm, Ending ending) {
   if (!endings_) endings_.emplace();
   Ending& known = endings_->try_emplace(vm, ending).first->second;

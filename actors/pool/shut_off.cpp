@@ -171,10 +171,10 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   if (host.refused)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
   if (host.linked) return "it may run on " + name;
-  const auto doubt = why_may_be_on(host);
+  const bool in_doubt = why_may_be_on(host).has_value();
   return fmt::format(
       "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance {0}`, then try again",
-      name, doubt ? to_text(*doubt) : "does not answer");
+      name, in_doubt ? "may be on; type `nemuri wake " + name + "`" : "does not answer");
 }
 
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
@@ -200,9 +200,8 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
     if (saved == SavedMemory::in_file)
       return fmt::format(
           "somebody saved its memory to a file, or removed its saved memory; type "
-          "`nemuri wake {0}`; then type `virsh restore FILE` on {0}, but only if the VM has not "
-          "run since; `virsh start {1}` boots it "
-          "without that memory",
+          "`nemuri wake {0}`; then type one of these commands on {0}: `virsh restore FILE` (only "
+          "if the VM has not run since), or `virsh start {1}` (boots it without that memory)",
           id.text, word);
     return fmt::format(
         "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "

@@ -43,7 +43,7 @@ struct HostSample {
 
 /// Why libvirt refuses to migrate a VM, although nothing ties it to its host.
 inline constexpr std::string_view kHasSnapshots = "it has snapshots";
-/// libvirt would migrate such a VM, so nemuri refuses.
+/// libvirt does not refuse to migrate a VM with checkpoints, so nemuri checks this itself.
 inline constexpr std::string_view kHasCheckpoints =
     "it has checkpoints for backups, and a migration would lose them";
 

@@ -14,8 +14,8 @@ namespace drivers::redis {
 
 class SlowHosts {
  public:
-  /// `started`: when this controller started, in seconds since 1970. Redis may be older, and the
-  /// first log may then have entries of many days. These do not count.
+  /// `started`: when this controller started, in seconds since 1970. Redis may have started
+  /// earlier, so older entries are ignored at the first read.
   explicit SlowHosts(Keys keys, std::int64_t started = 0)
       : keys_(std::move(keys)), started_(started) {}
 
@@ -43,7 +43,7 @@ class SlowHosts {
   actors::HostId host_of(const Value& entry) const;
 
   const Keys keys_;
-  std::int64_t started_;    ///< 0 after the first log, because the clock may be set back
+  std::int64_t started_;    ///< 0 after the first read, because the clock may be set back
   std::int64_t last_ = -1;  ///< number of the newest entry that was taken
   std::vector<Slow> slow_;
 };

@@ -170,7 +170,8 @@ int wake_them(const WakeOptions& options) {
               hosts.size() - failed, hosts.size());
   if (!is_known)
     std::puts(
-        "No controller answers. When one runs, repeat this command, or empty hosts sleep again.");
+        "No controller answers. Repeat this command when the controller runs. Otherwise it will "
+        "put empty hosts to sleep again.");
   return failed == 0 ? 0 : kFailed;
 }
 
