@@ -317,27 +317,11 @@ void Migrations::finish(const Migration& migration, Reason why) {
   look_where_it_is(migration);
 }
 
-// Somebody may have migrated the VM again and changed its disks while nemuri did not watch. So all
-// hosts on which it may have run last get the same HostRecord::last_end(). If several define it,
-// `nemuri start` asks the operator.
 void Migrations::vanish(const Migration& migration, Reason why) {
   const MigrationPlan& plan = migration.plan();
-  const HostId& last = migration.ended_on_target() ? plan.target : plan.source;
-  std::vector<Host*> perhaps;
-  for (auto& [id, host] : pool_.hosts) {
-    const bool is_new =
-        host.record.is_shut_off(plan.vm) && host.record.last_end(plan.vm) != kOldDefinition;
-    const bool may_have_run = is_new && (id != plan.source || migration.started_again());
-    if (id == plan.target ? migration.may_have_ended_on_target() : may_have_run)
-      perhaps.push_back(&host);
-  }
-  if (last == plan.target) pool_.vms.at(plan.vm).migrated_away = false;
-  vms_.tell(plan.vm,
-            Vanished{std::move(why), last == plan.target ? std::optional{last} : std::nullopt});
-  for (Host* host : perhaps) {
-    host->record.ended(plan.vm, pool_.hosts.at(last).record.last_end(plan.vm));
-    stage_.keep_record(host->plan.name);
-  }
+  const auto on = migration.ended_on_target() ? std::optional{plan.target} : std::nullopt;
+  if (on) pool_.vms.at(plan.vm).migrated_away = false;
+  vms_.tell(plan.vm, Vanished{std::move(why), on});
 }
 
 // The VM's owner may have paused it or started a job on it meanwhile. Only the migration's record
@@ -415,7 +399,7 @@ void Migrations::take(const input::Searched& event) {
       found.found_on = answer.host;
     const auto ending = answer.look ? likely_ending(*answer.look) : ports::Ending::unknown;
     if (!is_meant(ending)) continue;
-    if (host && host->record.last_end(answer.look->vm) == kOldDefinition) {
+    if (host && host->record.is_old(answer.look->vm)) {
       found.old_end = found.old_end || ending != ports::Ending::crashed;
     } else {
       found.ended_on = answer.host;

@@ -100,18 +100,13 @@ void Readiness::take(const input::Linked& event) {
 }
 
 // Marks the definitions of VMs that run on another host as old. A VM that migrates to this host may
-// have arrived and ended already. If the VM's known host does not answer, the VM may also have
-// run here and stopped. Then the mark is only kPerhapsOld.
+// have arrived and ended already.
 void Readiness::find_old_definitions(Host& host) {
   for (const auto& [id, name] : host.record.shut_off()) {
     const auto vm = pool_.vms.find(id);
     const bool elsewhere = vm != pool_.vms.end() && vm->second.actor.host() != host.plan.name &&
                            (!pool_.migration_of(id) || vm->second.actor.target() != host.plan.name);
-    if (!elsewhere) continue;
-    const Host* home = pool_.find(vm->second.actor.host());
-    const bool is_sure = (home && home->linked) || host.record.last_end(id) == kOldDefinition;
-    if (host.record.ran_elsewhere(id, is_sure ? kOldDefinition : kPerhapsOld))
-      stage_.keep_record(host.plan.name);
+    if (elsewhere && host.record.ran_elsewhere(id)) stage_.keep_record(host.plan.name);
   }
 }
 

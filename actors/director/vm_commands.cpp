@@ -93,16 +93,6 @@ void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   host->to_start.try_emplace(vm, start);
   stage_.touch_use(*host);
   say(*host, vm, {.code = ReasonCode::start_asked});
-  wake_hosts_that_define(*host, vm);
-}
-
-// Somebody may have started the VM on another host just as that host fell asleep. A host that
-// sleeps during its maintenance cannot be asked.
-void VmCommands::wake_hosts_that_define(const Host& starts, const VmId& vm) {
-  for (auto& [id, host] : pool_.hosts)
-    if (&host != &starts && !host.linked && !host.record.in_maintenance() &&
-        host.record.is_shut_off(vm))
-      stage_.may_run(vm, host);
 }
 
 // `virsh create` and `virsh restore` need no definition on the host, and libvirt sends no event

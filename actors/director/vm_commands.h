@@ -24,7 +24,6 @@ class VmCommands {
 
  private:
   void want(const HostId& on, const VmId& vm, const Start& start);
-  void wake_hosts_that_define(const Host& starts, const VmId& vm);
   void ask_hosts(const VmId& vm);
   void step(Host& host, const VmId& vm, Start& start);
   void wait_for_room(Host& host, const VmId& vm, Start& start);

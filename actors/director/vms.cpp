@@ -70,17 +70,11 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   pool_.forget(id);
 }
 
-// The VM runs here now, so its definitions and saved memory on other hosts are outdated. If this
-// host was silent, the VM may have stopped here long ago, and run elsewhere since. Then kPerhapsOld
-// stays.
+// The VM runs here now, so its definitions and saved memory on other hosts are outdated.
 void Vms::note_run(const VmId& id) {
   const HostId& here = pool_.vms.at(id).actor.host();
-  const Host* home = pool_.find(here);
-  const bool was_silent = home && home->actor.state() == HostState::silent;
-  for (auto& [name, host] : pool_.hosts) {
-    if (name == here || (was_silent && host.record.last_end(id) == kPerhapsOld)) continue;
-    if (host.record.ran_elsewhere(id)) stage_.keep_record(name);
-  }
+  for (auto& [name, host] : pool_.hosts)
+    if (name != here && host.record.ran_elsewhere(id)) stage_.keep_record(name);
 }
 
 void Vms::note_unseen_end(const VmId& id, const HostId& on) {

@@ -68,9 +68,8 @@ void HostRecord::looked(const ports::DomainLook& domain) {
   if (domain.state != ports::DomainState::shut_off) return forget(domain.vm);
   if (!shut_off_) shut_off_.emplace();
   (*shut_off_)[domain.vm] = domain.name;
-  note_ending(domain.vm, domain.ending);
   const Ending ending = likely_ending(domain);
-  if (is_meant(ending) && last_end(domain.vm) < kSavedUnseen && !may_be_old(domain.vm))
+  if (is_meant(ending) && last_end(domain.vm) < kSavedUnseen && !is_old(domain.vm))
     ended(domain.vm, ending == Ending::saved ? kSavedUnseen : kEndedUnseen);
   if (domain.ending == Ending::migrated) ended(domain.vm, kOldDefinition);
   note_memory(domain.vm, domain.ending, domain.has_memory);
@@ -84,17 +83,7 @@ const HostRecord::Names& HostRecord::shut_off() const {
 void HostRecord::forget(const VmId& vm) {
   if (shut_off_) shut_off_->erase(vm);
   if (ends_) ends_->erase(vm);
-  if (endings_) endings_->erase(vm);
   if (saved_) saved_->erase(vm);
-}
-
-// If libvirt shows another shut-off reason, the VM has run here again, and nemuri missed that run.
-// So this definition may be the current one.
-void HostRecord::note_ending(const VmId& vm, Ending ending) {
-  if (!endings_) endings_.emplace();
-  Ending& known = endings_->try_emplace(vm, ending).first->second;
-  const bool ran_again = std::exchange(known, ending) != ending && is_meant(ending);
-  if (ran_again && last_end(vm) == kOldDefinition) ended(vm, kPerhapsOld);
 }
 
 void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> has_memory) {
@@ -104,13 +93,13 @@ void HostRecord::note_memory(const VmId& vm, Ending ending, std::optional<bool> 
   if (!mark && saved_) saved_->erase(vm);
 }
 
-bool HostRecord::ran_elsewhere(const VmId& vm, std::int64_t mark) {
+bool HostRecord::ran_elsewhere(const VmId& vm) {
   if (!is_shut_off(vm)) return false;
   const auto known = saved_memory(vm);
   if (known == SavedMemory::fresh) (*saved_)[vm] = SavedMemory::outdated;
   if (known == SavedMemory::in_file) (*saved_)[vm] = SavedMemory::old_file;
-  const bool changed = last_end(vm) != mark || saved_memory(vm) != known;
-  ended(vm, mark);
+  const bool changed = !is_old(vm) || saved_memory(vm) != known;
+  ended(vm, kOldDefinition);
   return changed;
 }
 
@@ -132,7 +121,6 @@ bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
     looked(domain);
   const auto is_gone = [this](const auto& entry) { return !is_shut_off(entry.first); };
   if (ends_) std::erase_if(*ends_, is_gone);
-  if (endings_) std::erase_if(*endings_, is_gone);
   if (saved_) std::erase_if(*saved_, is_gone);
   return std::tie(shut_off_, saved_, ends_) != before;
 }
@@ -148,11 +136,8 @@ void HostRecord::take_shut_off(const HostRecord& newer) {
       note_memory(vm, mark || ended ? Ending::destroyed : Ending::unknown,
                   mark ? std::optional{true} : std::nullopt);
   }
-  for (const auto& [vm, ending] : newer.endings_.value_or(Endings{}))
-    note_ending(vm, ending);
   for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
-    if (number <= kPerhapsOld || number > (may_be_old(vm) ? kSavedUnseen : last_end(vm)))
-      ended(vm, number);
+    if (newer.is_old(vm) || number > (is_old(vm) ? kSavedUnseen : last_end(vm))) ended(vm, number);
 }
 
 std::int64_t HostRecord::last_end(const VmId& vm) const {

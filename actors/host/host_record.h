@@ -18,9 +18,7 @@ namespace actors {
 /// Values of HostRecord::last_end() if nemuri did not see the VM end: it was saved, or it was not.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
-constexpr std::int64_t kOldDefinition = -3;
-/// As kOldDefinition, but the VM may also have run here since, and nemuri could not see it.
-constexpr std::int64_t kPerhapsOld = -2;
+constexpr std::int64_t kOldDefinition = -2;
 
 /// Saved memory of a VM that is shut off.
 enum class SavedMemory {
@@ -81,14 +79,14 @@ class HostRecord {
   const std::map<VmId, std::string>& shut_off() const;
 
   /// A number for comparing the hosts on which a VM is shut off. The VM probably ran last on the
-  /// host with the highest number; see rival_of() for the doubts. -1: nothing is recorded.
+  /// host with the highest number. -1: nothing is recorded.
   std::int64_t last_end(const VmId& vm) const;
-  /// True if this host's definition of the VM is old, or may be old.
-  bool may_be_old(const VmId& vm) const { return last_end(vm) <= kPerhapsOld; }
+  /// True if the VM has run on another host since it ran here. An earlier version saved -3 for
+  /// this.
+  bool is_old(const VmId& vm) const { return last_end(vm) <= kOldDefinition; }
   void ended(const VmId& vm, std::int64_t number);
-  /// The VM runs on another host, or ended there. True if the record changed. `mark`:
-  /// kOldDefinition or kPerhapsOld.
-  bool ran_elsewhere(const VmId& vm, std::int64_t mark = kOldDefinition);
+  /// The VM runs on another host, or ended there. True if the record changed.
+  bool ran_elsewhere(const VmId& vm);
   /// Records that the VM now runs on another host, and that we did not see how it ended here. We
   /// assume that this host has outdated saved memory of the VM, until libvirt shows otherwise.
   void left_unseen(const VmId& vm);
@@ -147,16 +145,14 @@ class HostRecord {
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
     archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
     archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
-    archive("endings", self.endings_)("may_be_on", self.may_be_on_);
+    archive("may_be_on", self.may_be_on_);
   }
 
  private:
   using Names = std::map<VmId, std::string>;
   using Ends = std::map<VmId, std::int64_t>;
-  using Endings = std::map<VmId, ports::Ending>;
 
   void shift(Duration by);
-  void note_ending(const VmId& vm, ports::Ending ending);
   void note_memory(const VmId& vm, ports::Ending ending, std::optional<bool> has_memory);
   void forget(const VmId& vm);
   void count(bool good);
@@ -173,7 +169,6 @@ class HostRecord {
   std::optional<bool> maintenance_, may_be_on_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<Ends> ends_;
-  std::optional<Endings> endings_;  ///< what libvirt showed at the last look
   std::optional<std::map<VmId, SavedMemory>> saved_;
   std::optional<std::string> machine_;
   std::optional<BootId> boot_;

@@ -87,16 +87,6 @@ bool Migration::ended_on_target() const {
          (phase_ != ended || reason_.about == plan_.target.text);
 }
 
-// If a libvirtd dies during the migration, the source may keep its definition although the VM
-// arrives. And if the migration was adopted, the VM may have arrived although the source still has
-// a part.
-bool Migration::may_have_ended_on_target() const {
-  const auto may_be_off = [](const std::optional<DomainState>& state) {
-    return !state || state == DomainState::shut_off;  // none: a look is under way
-  };
-  return may_have_arrived() && may_be_off(target_) && (may_be_off(source_) || adopted_);
-}
-
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;

@@ -94,8 +94,6 @@ class Migration {
   bool may_be_meant() const { return may_be_meant_; }
   /// For a VM that runs nowhere: true if it had arrived on the target before it ended.
   bool ended_on_target() const;
-  /// For a VM that runs nowhere: true if it may have arrived, and so have a newer definition there.
-  bool may_have_ended_on_target() const;
   /// The VM was started on its source or target during the migration.
   bool started_again() const { return anew_.has_value(); }
   /// The host on which somebody else started the VM, or to or from which they migrated it.

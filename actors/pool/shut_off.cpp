@@ -55,14 +55,11 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
-// Returns another host whose definition may be newer than the one on `last`. We trust `last` only
-// if nemuri saw the VM stop there, and all other definitions are marked as old.
+// Returns another host that defines the VM. nemuri never chooses between definitions: it may have
+// missed a run, so it cannot know which one names the current disks.
 const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
-  const bool seen = last.record.last_end(vm) > kSavedUnseen;
   for (const auto& [id, host] : pool.hosts)
-    if (&host != &last && host.record.is_shut_off(vm) &&
-        (!seen || host.record.last_end(vm) != kOldDefinition))
-      return &host;
+    if (&host != &last && host.record.is_shut_off(vm)) return &host;
   return nullptr;
 }
 
@@ -110,7 +107,7 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
   if (!host.record.is_shut_off(vm)) return memory;
   const Host* rival = rival_of(pool, host, vm);
   const std::string start = "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
-  const bool is_old = host.record.may_be_old(vm);
+  const bool is_old = host.record.is_old(vm);
   std::string why;
   if (is_old && pool.kept.contains(vm))
     why =
@@ -118,10 +115,12 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
         "one, see \"A VM is lost\" in docs/failures.md";
   else if (rival)
     why = "it is also defined on " + rival->plan.name.text +
-          ", and nemuri does not know where it ran last; on the right host, type " + start;
+          ", and one definition may name old disks; on the host that has the current one, type " +
+          start;
   else if (is_old)
     why =
-        "it has run on another host since, and may still run there or use other disks; if it "
+        "it has probably run on another host since, and may still run there or use other disks; if "
+        "it "
         "does neither, type " +
         start + " on " + host.plan.name.text;
   return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;

@@ -66,27 +66,6 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   life.check_replays();
 }
 
-// Its owner may have changed its disks on the target before it ended.
-TEST_CASE("director: killed, then it ended, and both hosts define it: the source is not chosen") {
-  using enum ports::Ending;
-  for (const ports::Ending on_source : {migrated, crashed, unknown})
-    for (const ports::Ending on_target : {destroyed, crashed, unknown}) {
-      CAPTURE(name_of(on_source));
-      CAPTURE(name_of(on_target));
-      Life life;
-      life.there = {{kSource, shut_off}, {kTarget, shut_off}};
-      life.endings = {{kSource, on_source}, {kTarget, on_target}};
-      life.meet_all();
-      life.read(KeptStage::moving);
-      life.run(80s);
-      CHECK(life.starts == 0);
-      const Defined chosen = actors::shut_off(life.seen()).at(kVm);
-      const bool is_sure = why_not_boot(life.seen(), *chosen.last, kVm).empty();
-      CHECK(is_sure == (on_source == migrated));
-      if (is_sure) CHECK(chosen.last->plan.name == kTarget);
-    }
-}
-
 // A host forgets the reason of an end when it boots, so the host with a reason may be the older
 // one.
 TEST_CASE("director: two hosts define it, and nemuri saw no end: the operator decides") {
@@ -107,22 +86,6 @@ TEST_CASE("director: a maintenance begins before the host's record is read: neit
   CHECK(life.records == 1);
   CHECK(life.seen().hosts.at(kOther).record.in_maintenance());
   CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) == kOldDefinition);
-}
-
-TEST_CASE("director: killed, then it ended on a third host: the definition there is not old") {
-  for (const ports::DomainState source : {shut_off, absent})
-    for (const ports::Ending there : {ports::Ending::shut_down, ports::Ending::unknown}) {
-      Life life;
-      life.there = {{kOther, shut_off}};
-      if (source == shut_off) life.there[kSource] = shut_off;
-      life.endings = {{kOther, there}};
-      life.meet_all();
-      life.read(KeptStage::moving);
-      life.run(80s);
-      const auto end = life.seen().hosts.at(kOther).record.last_end(kVm);
-      CHECK(end > kSavedUnseen);
-      CHECK(end >= life.seen().hosts.at(kSource).record.last_end(kVm));
-    }
 }
 
 }  // namespace restarted

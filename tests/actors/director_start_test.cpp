@@ -31,7 +31,7 @@ TEST_CASE("hands: a VM is shut off: its host is left awake, and status says how 
   CHECK(status(world)["shut_off"].empty());
 }
 
-TEST_CASE("hands: shut off where it ran last: an older definition elsewhere is not offered") {
+TEST_CASE("hands: two hosts define a VM: status names the last one, and the operator decides") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -43,6 +43,10 @@ TEST_CASE("hands: shut off where it ran last: an older definition elsewhere is n
   const Json off = status(world)["shut_off"];
   REQUIRE(off.size() == 1);
   CHECK(off[0]["host"] == "wh1");
+  CHECK(off[0].value("why_not", "").starts_with("it is also defined on s1"));
+  world.give(
+      input::LookDone{{"s1"}, vm_id("a"), ports::DomainLook{.vm = vm_id("a")}});  // undefined
+  CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
 }
 
 // So a definition that is not marked after the migration has appeared since.
@@ -179,8 +183,6 @@ TEST_CASE("hands: an operator starts a VM while another host wakes: started when
 
 TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it for a VM") {
   World world = with_active_vm();
-  world.define("a", "wh1");
-  world.run(1s);
   world.shut_off("a");
   world.run(1s);
   world.give(input::MaintenanceAsked{{"wh1"}, true});
@@ -266,30 +268,6 @@ TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
   CHECK(world.kept_record("s1").last_end(vm_id("a")) < 0);
 }
 
-TEST_CASE("hands: two hosts define a VM, and it ended unseen: only the right one is offered") {
-  World world = with_active_vm();  // on s1
-  bool seen_running = true;
-  SUBCASE("a controller saw it run on s1") {}
-  SUBCASE("nobody knows") {
-    seen_running = false;
-  }
-  world.define("a", "wh1");
-  world.run(1s);
-  world.stop("a");
-  world.run(1s);
-  world.run_without_controller(1s);
-  if (!seen_running) {
-    world.fail("", FaultKind::redis_emptied);
-    world.mend("", FaultKind::redis_emptied);
-  }
-  world.define("a", "s1");
-  world.run(5s);
-  const Json off = status(world)["shut_off"];
-  REQUIRE(off.size() == 1);
-  CHECK(off[0].contains("start") == seen_running);
-  if (seen_running) CHECK(off[0]["host"] == "s1");
-}
-
 TEST_CASE("hands: old saved memory was removed, which libvirt does not report: started") {
   World world = with_active_vm();
   world.shut_off("a");
@@ -357,40 +335,20 @@ TEST_CASE("hands: an operator starts many VMs at once: libvirt gets one after th
   }
 }
 
-TEST_CASE("hands: an operator starts a VM that sleeps on another host: that host is asked first") {
-  World world = quiet_world(2);
-  Settings settings = world.settings();
-  settings.power.after_hand = 10s;
-  world.set(settings);
-  for (const char* host : {"s1", "s2"}) {
-    world.shut_off("a");
-    world.come_up(host);
-    REQUIRE(world.run_until([&] { return world.state(host) == HostState::awake; }, 20s));
-    world.add("a", host);
-    world.run(1s);
-  }
-  world.shut_off("a");
-  REQUIRE(world.run_until([&] { return asleep(world) && world.state("s2") == HostState::asleep; }));
-  bool runs_on_s1 = false;
-  SUBCASE("it runs there, as somebody started it just as that host fell asleep") {
-    runs_on_s1 = true;
-  }
-  SUBCASE("it does not run there") {}
-  SUBCASE("that host is in maintenance, so nobody can ask it") {
-    world.give(input::MaintenanceAsked{{"s1"}, true});
-  }
-  world.give(input::StartAsked{vm_id("a"), {"s2"}});
-  world.run(100ms);
-  CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");  // somebody may ask once more
-  if (runs_on_s1) {  // the models allow no VM on a sleeping host
-    REQUIRE(world.run_until([&] { return world.up("s1"); }, 10s));
-    world.add("a", "s1");
-  }
-  REQUIRE(world.run_until([&] { return world.pool().vms.contains(vm_id("a")); }, 30s));
+// Somebody may even have started it there, just as that host fell asleep.
+TEST_CASE("hands: a sleeping host has an old definition of a VM: not started") {
+  World world = with_active_vm();
+  world.load("a", 50);
+  REQUIRE(world.run_until([&] { return world.parked("a"); }));
+  world.define("a", "s1");
   world.run(1s);
-  CHECK(world.place("a") == (runs_on_s1 ? "s1" : "s2"));
-  CHECK(world.count("a", ReasonCode::not_started) == (runs_on_s1 ? 1 : 0));
-  world.check_replays();
+  world.give(input::HostReleased{{"s1"}});
+  REQUIRE(world.run_until([&] { return asleep(world); }));
+  world.shut_off("a");
+  world.run(1s);
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 10s));
+  CHECK(world.place("a").empty());
 }
 
 TEST_CASE("hands: another host has saved memory of a VM: it is not booted without this memory") {
@@ -406,26 +364,7 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
   world.give(unseen_save);
   world.run(1s);
-  CHECK(status(world)["shut_off"][0].contains("start"));
-}
-
-TEST_CASE(
-    "hands: a host that defines a VM does not wake: after its maintenance begins, it starts") {
-  World world = with_active_vm();
-  world.load("a", 50);
-  REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  world.define("a", "s1");
-  world.run(1s);
-  world.give(input::HostReleased{{"s1"}});
-  REQUIRE(world.run_until([&] { return asleep(world); }));
-  world.shut_off("a");
-  world.fail("s1", FaultKind::wake_never);
-  world.run(1s);
-  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
-  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }));
-  world.give(input::MaintenanceAsked{{"s1"}, true});
-  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
-  CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 10s));
+  CHECK(status(world)["shut_off"][0].value("why_not", "").starts_with("it is also defined on wh1"));
 }
 
 TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs are not started") {

@@ -130,17 +130,6 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     for (const HostRecord& each : {record, saved})
       CHECK(each.last_end(vm) == kOldDefinition);
   }
-  SUBCASE("its old definition shows a new ending: it ran again, whatever is read first") {
-    record.ran_elsewhere(vm);
-    record.listed({off(Ending::saved)});
-    CHECK(record.last_end(vm) == kOldDefinition);
-    HostRecord saved = *HostRecord::read(record.kept(0h), 0h), seen;
-    seen.listed({off(Ending::destroyed)});
-    saved.take_shut_off(seen);
-    CHECK(record.listed({off(Ending::destroyed)}));
-    for (const HostRecord& each : {record, saved})
-      CHECK(each.last_end(vm) == kPerhapsOld);
-  }
   SUBCASE("somebody started it without this memory, and ended it") {
     record.looked({.vm = vm, .state = DomainState::running, .name = "a"});
     auto again = off(Ending::destroyed);

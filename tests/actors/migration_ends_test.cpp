@@ -517,6 +517,5 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
     look_twice(life, source, DomainState::shut_off);
     REQUIRE(life.migration.over());
     CHECK_FALSE(life.migration.ended_on_target());
-    CHECK_FALSE(life.migration.may_have_ended_on_target());
   }
 }

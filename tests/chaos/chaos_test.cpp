@@ -85,8 +85,8 @@ TEST_CASE("chaos: shut down on its target, then run on its source: no start from
   CHECK(joined(run_chaos({347'182'790, kRate}).unsettled) == "");
 }
 
-TEST_CASE("chaos: a short run from an old definition was not seen: no start from the other one") {
-  for (const std::int64_t number : {349'098'332, 349'127'897, 349'199'754})
+TEST_CASE("chaos: nemuri missed where a VM ran last: no start from the old definition") {
+  for (const std::int64_t number : {349'098'332, 349'127'897, 349'199'754, 356'013'480})
     CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
 }
 

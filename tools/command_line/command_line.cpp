@@ -241,8 +241,9 @@ void add_start(CLI::App& app, int& exit_code) {
   CLI::App* command = add_for_vm(
       app, "start", "Starts a VM that is shut off",
       "Example: nemuri start web1\n"
-      "nemuri starts the VM on the host where it ran last, and wakes this host if it sleeps.\n"
-      "It refuses if the VM might be running, for example while a host does not answer.",
+      "nemuri starts the VM on the host that defines it, and wakes this host if it sleeps.\n"
+      "It refuses if several hosts define the VM. It also refuses if the VM might be running, for "
+      "example while a host does not answer.",
       *options);
   command->callback([options, &exit_code] { exit_code = start(*options); });
 }
