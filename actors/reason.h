@@ -204,8 +204,7 @@ struct Reason {
   std::string detail{};                ///< text from libvirt, an agent or a BMC
   std::optional<reactor::Instant>
       clears_at{};  ///< when the reason ends by itself; none: only an event ends it
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("code", self.code)("values", self.values)("about", self.about)("detail", self.detail);
     archive("clears_at", self.clears_at);
   }

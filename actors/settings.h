@@ -34,8 +34,7 @@ struct HostPlan {
   std::string libvirt_uri;             ///< empty: made from Settings::libvirt_uri
   std::vector<std::string> labels;     ///< words for power.never_sleep, such as "nfs"
   std::vector<std::string> wake_ways;  ///< names of its ways of waking, in order: "wol", "ipmi"
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("name", self.name)("role", self.role)("may_sleep", self.may_sleep);
     archive("sleeps_on_duty", self.sleeps_on_duty);
     archive("verify", self.verify)("libvirt_uri", self.libvirt_uri);
@@ -67,8 +66,7 @@ struct MigrationSettings {
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< after a failure; doubles up to cool_down_longest
   Duration cool_down_longest{1'800'000};
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
     archive("precopy_limit_per_gib_ms", self.precopy_limit_per_gib);
@@ -110,8 +108,7 @@ struct PowerSettings {
   std::vector<std::string> never_sleep;  ///< host names or labels
   bool rotate = false;                   ///< hosts sleep about equally often
   Duration dead_man{12LL * 3'600'000};   ///< a sleeping host wakes itself after this time; 0: off
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms", self.silent_after);
     archive("suspend_deadline_ms", self.suspend_deadline)("wake_each_ms", self.wake_each);
     archive("wake_deadline_ms", self.wake_deadline)("backoff_first_ms", self.backoff_first);
@@ -135,8 +132,7 @@ struct FlappingSettings {
   Duration window{3'600'000};
   Duration remember{86'400'000};    ///< earlier flapping within this time makes the pause longer
   std::int64_t moves_per_hour = 0;  ///< limit for the whole pool; 0: no limit
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("trips", self.trips)("window_ms", self.window)("remember_ms", self.remember);
     archive("moves_per_hour", self.moves_per_hour);
   }
@@ -147,8 +143,7 @@ struct AlertSettings {
   Duration every{900'000};      ///< an alert is repeated until it ends
   Duration held_after{10'000};  ///< no alert if the pool cannot act for less than this
   Duration lost_for{86'400'000};
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("every_ms", self.every)("held_after_ms", self.held_after);
     archive("lost_for_ms", self.lost_for);
   }
@@ -158,8 +153,7 @@ struct AlertSettings {
 struct GuardSettings {
   std::int64_t frozen_samples = 10;    ///< limit of identical samples in a row; 0: no check
   std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("frozen_samples", self.frozen_samples);
     archive("silent_share_pct", self.silent_share_pct);
   }
@@ -172,8 +166,7 @@ struct VmRule {
   std::int64_t at_most = 0;          ///< at most this many of these VMs on one host; 0: no limit
   bool together = false;             ///< all on one host
   bool postcopy = true;              ///< false: they move by precopy only
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vms", self.vms)("hosts", self.hosts)("at_most", self.at_most);
     archive("together", self.together)("postcopy", self.postcopy);
   }
@@ -219,8 +212,7 @@ struct Settings {
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
   std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("window_cover_pct", self.window_cover_pct);
     archive("distribution_threshold_pct", self.distribution_threshold_pct);

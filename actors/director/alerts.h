@@ -28,8 +28,7 @@ struct Alert {
   std::string host{};        ///< the VM's host; empty: the alert is not about a VM
   reactor::Instant since{};
   Reason reason{};  ///< the newest reason; if cleared: what ended the alert
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("alert", self.kind)("step", self.step)("times", self.times)("actor", self.actor);
     archive("id", self.id)("name", self.name)("host", self.host)("since", self.since);
     archive("reason", self.reason);
@@ -46,18 +45,14 @@ class Alerts {
   /// Alerts that have begun and not ended. `times` is 0 if nobody was told yet.
   std::vector<Alert> open() const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("open", self.open_);
-  }
+  static void fields(auto& archive, auto& self) { archive("open", self.open_); }
 
  private:
   struct Open {
     Alert alert;
     reactor::Instant next{};  ///< when to send the alert next
     bool over = false;
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("alert", self.alert)("next", self.next)("over", self.over);
     }
   };

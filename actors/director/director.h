@@ -36,8 +36,7 @@ class Director {
  private:
   Director() = default;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self);
+  static void fields(auto& archive, auto& self);
 
   // Gives each input to the part that handles it.
   void take(const input::Stats& event) { samples_.take(event); }

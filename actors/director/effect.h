@@ -14,27 +14,20 @@ using namespace std::string_view_literals;
 
 struct OfHost {
   HostId host;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host); }
 };
 
 struct OfDomain {
   HostId host;
   VmId vm;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("vm", self.vm);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("vm", self.vm); }
 };
 
 /// A migration, with the data that Redis stores about it.
 struct OfMove {
   MigrationId migration;
   ports::KeptMove move;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("move", self.move);
   }
 };
@@ -43,8 +36,7 @@ struct OfMove {
 struct OfCall {
   MigrationId migration;
   ports::MigrateCall call;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     auto& call = self.call;
     archive("migration", self.migration)("vm", call.vm)("source", call.source);
     archive("target", call.target)("mode", call.mode)("bandwidth_mib_s", call.bandwidth_mib_s);
@@ -63,10 +55,7 @@ struct OpenLink {
   static constexpr bool kConsequences = false;
   HostId host;
   std::string uri;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("uri", self.uri);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("uri", self.uri); }
 };
 
 struct CloseLink : OfHost {
@@ -86,8 +75,7 @@ struct Search {
   MigrationId migration;
   VmId vm;
   std::vector<HostId> hosts;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("vm", self.vm)("hosts", self.hosts);
   }
 };
@@ -96,8 +84,7 @@ struct Survey {
   static constexpr auto kKind = "survey"sv;
   static constexpr bool kConsequences = false;
   ports::SurveyCall call;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     auto& call = self.call;
     archive("host", call.host)("vms", call.vms)("cpus", call.cpus);
   }
@@ -125,10 +112,7 @@ struct DropDefinition {
   static constexpr auto kKind = "drop_definition"sv;
   static constexpr bool kConsequences = false;  // the VM runs completely on one host, or has ended
   VmId vm;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("vm", self.vm);
-  }
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm); }
 };
 
 struct Migrate : OfCall {
@@ -147,8 +131,7 @@ struct Act {
   HostId host;
   VmId vm;
   ports::DomainAct act = ports::DomainAct::suspend;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("act", self.act);
   }
 };
@@ -171,8 +154,7 @@ struct KeepRecord {
   static constexpr bool kConsequences = false;
   HostId host;
   HostRecord record;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("record", self.record);
   }
 };
@@ -186,8 +168,7 @@ struct ReadRecord : OfHost {
 struct ReadMoves {
   static constexpr auto kKind = "read_moves"sv;
   static constexpr bool kConsequences = false;
-  template <class Archive, class Self>
-  static void fields(Archive&, Self&) {}
+  static void fields(auto&, auto&) {}
 };
 
 struct GiveOrder {
@@ -195,10 +176,7 @@ struct GiveOrder {
   static constexpr bool kConsequences = true;
   HostId host;
   ports::Order order;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("order", self.order);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("order", self.order); }
 };
 
 /// Does not wait for the journal, because one more awake host does no harm (design.md §8, 5).
@@ -207,8 +185,7 @@ struct WakeHost {
   static constexpr bool kConsequences = false;
   HostId host;
   std::int64_t way = 0, attempt = 0;  ///< as in actors/host/waking.h
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("way", self.way)("attempt", self.attempt);
   }
 };
@@ -218,10 +195,7 @@ struct SendAlert {
   static constexpr auto kKind = "alert"sv;
   static constexpr bool kConsequences = false;
   Alert alert;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    Alert::fields(archive, self.alert);
-  }
+  static void fields(auto& archive, auto& self) { Alert::fields(archive, self.alert); }
 };
 
 }  // namespace actors::effect

@@ -17,8 +17,7 @@ using namespace std::string_view_literals;
 struct Failure {
   reactor::Errc code = reactor::Errc::unreachable;
   std::string detail;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("code", self.code)("detail", self.detail);
   }
 };
@@ -30,8 +29,7 @@ struct Stats {
   std::int64_t malformed = 0;
   std::vector<ports::HostSample> samples;  ///< not in the journal: a replay reads first..last
   std::optional<std::int64_t> count{};     ///< number of samples; lets a replay notice missing ones
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("first", self.first)("last", self.last);
     archive("malformed", self.malformed)("count", self.count);
   }
@@ -42,29 +40,20 @@ struct Deleted {
   static constexpr auto kKind = "deleted"sv;
   HostId host;
   std::string why;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("why", self.why);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
 };
 
 struct Hello {
   static constexpr auto kKind = "hello"sv;
   HostId host;
   std::optional<ports::HostHello> hello;  ///< none: the host never sent one, or reading failed
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("hello", self.hello);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("hello", self.hello); }
 };
 
 struct AgentReply {
   static constexpr auto kKind = "reply"sv;
   ports::Reply reply;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("reply", self.reply);
-  }
+  static void fields(auto& archive, auto& self) { archive("reply", self.reply); }
 };
 
 struct Linked {
@@ -72,8 +61,7 @@ struct Linked {
   HostId host;
   std::vector<ports::DomainLook> domains;
   std::string machine{};  ///< as in ports::HostLook
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("domains", self.domains)("machine", self.machine);
   }
 };
@@ -82,28 +70,19 @@ struct Unlinked {
   static constexpr auto kKind = "unlinked"sv;
   HostId host;
   std::string why;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("why", self.why);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
 };
 
 struct News {
   static constexpr auto kKind = "news"sv;
   ports::DomainNews news;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("news", self.news);
-  }
+  static void fields(auto& archive, auto& self) { archive("news", self.news); }
 };
 
 struct Counted {
   static constexpr auto kKind = "migration_stats"sv;
   ports::MigrationStats stats;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("stats", self.stats);
-  }
+  static void fields(auto& archive, auto& self) { archive("stats", self.stats); }
 };
 
 struct LookDone {
@@ -111,8 +90,7 @@ struct LookDone {
   HostId host;
   VmId vm;
   std::optional<ports::DomainLook> look;  ///< none: the host did not answer
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("look", self.look);
   }
 };
@@ -120,10 +98,7 @@ struct LookDone {
 struct HostAnswer {
   HostId host;
   std::optional<ports::DomainLook> look;  ///< none: the host did not answer
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("look", self.look);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("look", self.look); }
 };
 
 /// The answers of the hosts that effect::Search asked for the VM of a migration.
@@ -131,8 +106,7 @@ struct Searched {
   static constexpr auto kKind = "searched"sv;
   MigrationId migration;
   std::vector<HostAnswer> answers;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("answers", self.answers);
   }
 };
@@ -141,8 +115,7 @@ struct Surveyed {
   static constexpr auto kKind = "surveyed"sv;
   HostId host;
   std::optional<ports::Survey> survey;  ///< none: the host did not answer
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("survey", self.survey);
   }
 };
@@ -151,8 +124,7 @@ struct Surveyed {
 struct CallDone {
   MigrationId migration;
   std::optional<Failure> failure;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("failure", self.failure);
   }
 };
@@ -177,8 +149,7 @@ struct ActDone {
   VmId vm;
   ports::DomainAct act = ports::DomainAct::destroy;
   std::optional<Failure> failure;  ///< busy: the call was not made
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("act", self.act)("failure", self.failure);
   }
 };
@@ -190,8 +161,7 @@ struct OrderDone {
   std::optional<OrderId> id;  ///< none: the order may not have reached the stream
   std::string detail;
   std::optional<VmId> vm{};  ///< the VM that the order names
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("order", self.order)("id", self.id)("detail", self.detail);
     archive("vm", self.vm);
   }
@@ -202,8 +172,7 @@ struct WakeDone {
   HostId host;
   std::int64_t attempt = 0;
   std::optional<Failure> failure;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("attempt", self.attempt)("failure", self.failure);
   }
 };
@@ -214,8 +183,7 @@ struct RecordRead {
   HostId host;
   std::optional<HostRecord> record;  ///< none: no record is saved
   std::optional<Failure> failure;    ///< the record could not be read
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("record", self.record)("failure", self.failure);
   }
 };
@@ -225,8 +193,7 @@ struct MovesRead {
   static constexpr auto kKind = "moves_read"sv;
   std::vector<ports::KeptMove> moves;
   std::optional<Failure> failure;  ///< they could not be read
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("moves", self.moves)("failure", self.failure);
   }
 };
@@ -235,10 +202,7 @@ struct MovesRead {
 struct DrillAsked {
   static constexpr auto kKind = "drill_asked"sv;
   std::vector<HostId> hosts;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("hosts", self.hosts);
-  }
+  static void fields(auto& archive, auto& self) { archive("hosts", self.hosts); }
 };
 
 /// An operator starts a VM on the host that defines it.
@@ -246,10 +210,7 @@ struct StartAsked {
   static constexpr auto kKind = "start_asked"sv;
   VmId vm;
   HostId host;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("vm", self.vm)("host", self.host);
-  }
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("host", self.host); }
 };
 
 /// An operator creates a VM. Its definition may contain passwords, so it is not in the journal.
@@ -259,8 +220,7 @@ struct CreateAsked {
   HostId host;
   std::string name;
   Kib memory;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("host", self.host)("name", self.name)("memory_kib", self.memory);
   }
 };
@@ -270,10 +230,7 @@ struct StopAsked {
   static constexpr auto kKind = "stop_asked"sv;
   VmId vm;
   bool at_once = false;  ///< without asking the guest
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("vm", self.vm)("at_once", self.at_once);
-  }
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("at_once", self.at_once); }
 };
 
 /// An operator begins or ends the maintenance of a host.
@@ -282,8 +239,7 @@ struct MaintenanceAsked {
   HostId host;
   bool on = true;
   std::optional<reactor::Instant> until{};  ///< none: until an operator ends it
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("on", self.on)("until", self.until);
   }
 };
@@ -292,20 +248,14 @@ struct MaintenanceAsked {
 struct HostReleased {
   static constexpr auto kKind = "host_released"sv;
   HostId host;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host); }
 };
 
 /// An operator wants to use this host.
 struct HostWanted {
   static constexpr auto kKind = "host_wanted"sv;
   HostId host;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host); }
 };
 
 /// An operator pauses nemuri, or ends the pause.
@@ -313,10 +263,7 @@ struct PauseAsked {
   static constexpr auto kKind = "pause_asked"sv;
   bool on = true;
   std::optional<reactor::Instant> until;  ///< none: until an operator ends it
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("on", self.on)("until", self.until);
-  }
+  static void fields(auto& archive, auto& self) { archive("on", self.on)("until", self.until); }
 };
 
 /// An operator moves a VM.
@@ -324,19 +271,13 @@ struct MoveAsked {
   static constexpr auto kKind = "move_asked"sv;
   VmId vm;
   HostId to;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("vm", self.vm)("to", self.to);
-  }
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("to", self.to); }
 };
 
 struct AlertDone {
   static constexpr auto kKind = "alert_told"sv;
   std::optional<Failure> failure;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("failure", self.failure);
-  }
+  static void fields(auto& archive, auto& self) { archive("failure", self.failure); }
 };
 
 struct PowerDone {
@@ -344,8 +285,7 @@ struct PowerDone {
   HostId host;
   std::optional<ports::Power> power;
   std::string detail;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("power", self.power)("detail", self.detail);
   }
 };
@@ -353,35 +293,27 @@ struct PowerDone {
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("epoch", self.epoch);
-  }
+  static void fields(auto& archive, auto& self) { archive("epoch", self.epoch); }
 };
 
 struct Blind {
   static constexpr auto kKind = "blind"sv;
   std::string why;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("why", self.why);
-  }
+  static void fields(auto& archive, auto& self) { archive("why", self.why); }
 };
 
 struct NewSettings {
   static constexpr auto kKind = "settings"sv;
   Settings settings;
   std::string difference;  ///< for people: what changed
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("difference", self.difference);
   }
 };
 
 struct Ticked {
   static constexpr auto kKind = "tick"sv;
-  template <class Archive, class Self>
-  static void fields(Archive&, Self&) {}
+  static void fields(auto&, auto&) {}
 };
 
 }  // namespace actors::input

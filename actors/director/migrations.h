@@ -39,10 +39,7 @@ class Migrations {
   void take(const input::AgentReply& event);
   void take(const input::OrderDone& event);
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("migrations_begun", self.begun_);
-  }
+  static void fields(auto& archive, auto& self) { archive("migrations_begun", self.begun_); }
 
  private:
   MigrationId next_id() { return {"m" + std::to_string(++begun_)}; }

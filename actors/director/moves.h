@@ -32,8 +32,7 @@ class Moves {
   void follow_all(const std::vector<Proposal>& proposals);
   void start_ready();
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     MoveBudget::fields(archive, self.budget_);
     archive("drain_at", self.drain_at_)("unused_rules", self.unused_rules_)("bad_proposal",
                                                                             self.bad_proposal_);

@@ -37,8 +37,7 @@ class PoolGuard {
   void weigh_silence();
   void end_pause();
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("blind", self.blind_)("surveyed", self.surveyed_)("led_since", self.led_since_);
     archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
   }

@@ -40,8 +40,7 @@ class Readiness {
   void cancel_drill(const Host& host);
   void forget(const HostId& host) { drills_.forget(host); }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("drills", self.drills_)("reserve", self.reserve_)("reserved", self.reserved_);
   }
 

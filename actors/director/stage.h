@@ -57,8 +57,7 @@ struct Stage {
   /// Writes the host's record to Redis at the end of the turn.
   void keep_record(const HostId& host) { changed_records.insert(host); }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("epoch", self.epoch)("leads_since", self.leads_since);
   }
 };

@@ -4,8 +4,7 @@
 
 namespace actors {
 
-template <class Archive, class Self>
-void Director::fields(Archive& archive, Self& self) {
+void Director::fields(auto& archive, auto& self) {
   Stage::fields(archive, self.stage_);
   Migrations::fields(archive, self.migrations_);
   PoolGuard::fields(archive, self.guard_);

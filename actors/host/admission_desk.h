@@ -16,8 +16,7 @@ struct DeskLimits {
   Load most{};                        ///< CPU and memory for all VMs together
   std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
   Duration ticket_expiry{};  ///< for the migration to start; counts while the host is awake
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("tickets", self.tickets)("queue_limit", self.queue_limit);
     archive("most_cpu", self.most.cpu)("most_memory", self.most.memory)("vms", self.vms);
     archive("ticket_expiry_ms", self.ticket_expiry);
@@ -98,8 +97,7 @@ class AdmissionDesk {
   /// VMs that arrived, but were not measured for a full window yet.
   std::vector<VmId> newcomers() const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host_)("used_cpu", self.used_cpu_)("used_memory", self.used_memory_);
     archive("vms", self.vms_);
     archive("awake", self.awake_)("usable", self.usable_)("refuses", self.refuses_);
@@ -116,8 +114,7 @@ class AdmissionDesk {
     Reason why;  ///< reason for the move
     RequestState state = RequestState::asked;
     std::optional<reactor::Instant> expires_at{};  ///< set once the host is awake
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("cpu", self.cpu)("measured", self.measured)("memory", self.memory);
       archive("motive", self.motive)("why", self.why);
       archive("state", self.state)("expires_at", self.expires_at);

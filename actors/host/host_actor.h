@@ -108,8 +108,7 @@ class HostActor {
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
     archive("sampled", self.sampled_)("unlinked_at", self.unlinked_at_)("linked", self.linked_);
     archive("empty_since", self.empty_since_)("vms", self.vms_)("may_suspend", self.may_suspend_);

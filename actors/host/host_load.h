@@ -60,8 +60,7 @@ class HostLoad {
   /// Call this when the VM has arrived. `usual`: what it usually needed on its last host.
   void came(const VmId& vm, Mcores usual);
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_)("offset",
                                                                              self.offset_);
     archive("window", self.window_)("latest", self.latest_)("vms", self.vms_);
@@ -81,8 +80,7 @@ class HostLoad {
     void learn(reactor::Duration dt);
     void learn_wait(reactor::Duration dt, Mcores latest_wait);
     Mcores needed() const;
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("latest", self.latest)("memory_kib", self.memory);
       archive("window", self.window);
       archive("usual_ucores", self.usual_ucores)("learnt_ms", self.learnt);

@@ -39,10 +39,7 @@ class RecentTimes {
   /// Percentile of the durations (nearest rank); none: there are none yet.
   std::optional<Duration> percentile(std::int64_t pct) const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("took_ms", self.took_);
-  }
+  static void fields(auto& archive, auto& self) { archive("took_ms", self.took_); }
 
  private:
   std::vector<Duration> took_;  ///< newest last
@@ -52,8 +49,7 @@ struct WayRecord {
   std::string name;
   std::int64_t tried = 0, woke = 0;  ///< wakes that tried it; wakes that succeeded by it
   RecentTimes took;                  ///< from the way's first request to the hello
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("name", self.name)("tried", self.tried)("woke", self.woke)("took", self.took);
   }
 };
@@ -138,8 +134,7 @@ class HostRecord {
   /// Parses the result of kept(). None: the text is malformed.
   static std::optional<HostRecord> read(std::string_view text, Duration ahead);
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
     archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.ways_);
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);

@@ -37,8 +37,7 @@ class SampleGuard {
   /// What is wrong with the newest sample; none: it is good.
   const std::optional<Reason>& wrong() const { return wrong_; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("boot", self.boot_)("last", self.last_)("read_at", self.read_at_);
     archive("figures", self.figures_)("same", self.same_)("elsewhere", self.elsewhere_);
     archive("steady", self.steady_)("wrong", self.wrong_);
@@ -48,8 +47,7 @@ class SampleGuard {
   struct Mark {  ///< a sample's place in time
     std::int64_t seq = 0;
     Duration t{}, dt{};
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("seq", self.seq)("t_ms", self.t)("dt_ms", self.dt);
     }
   };

@@ -37,8 +37,7 @@ class Waking {
   std::int64_t requests() const { return last_.attempt + 1; }
   reactor::Instant turn_since() const { return turn_since_; }  ///< when that way began
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("way", self.last_.way)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
     archive("turn_since", self.turn_since_);
   }

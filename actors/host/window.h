@@ -30,8 +30,7 @@ class Window {
   /// a VM's share in the average of its host.
   Mcores share_of(reactor::Duration time) const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("slots", self.slots_)("covered_ms", self.covered_ms_)("mcore_ms", self.mcore_ms_);
   }
 
@@ -39,8 +38,7 @@ class Window {
   struct Slot {
     reactor::Duration t, dt;
     Mcores cpu;
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("t", self.t)("dt", self.dt)("cpu", self.cpu);
     }
   };

@@ -44,8 +44,7 @@ class Clearing {
   /// this host unnoticed. `how`: why the domain is shut off there.
   bool may_be_meant(End end, ports::DomainState state, ports::Ending how) const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("source", self.source_)("target", self.target_)("start", self.start_);
     archive("has_definition", self.has_definition_);
     archive("tries", self.tries_)("counts", self.counts_)("destroyed", self.destroyed_);
@@ -55,8 +54,7 @@ class Clearing {
   struct Side {
     bool was_empty = false;
     bool unheard = false;  ///< events may have been missed since the remains were last seen
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("was_empty", self.was_empty)("unheard", self.unheard);
     }
   };

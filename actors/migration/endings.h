@@ -36,10 +36,7 @@ class Endings {
   struct Meant {
     End end = End::source;
     ports::Ending how = ports::Ending::unknown;
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
-      archive("end", self.end)("how", self.how);
-    }
+    static void fields(auto& archive, auto& self) { archive("end", self.end)("how", self.how); }
   };
   const std::optional<Meant>& meant() const { return meant_; }
   /// Events of this host may have been missed.
@@ -50,8 +47,7 @@ class Endings {
   /// How the domain on this host ended, as far as is known.
   ports::Ending at(End end) const { return end == End::source ? source_ : target_; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("meant", self.meant_)("runs_on", self.runs_on_)("target_unheard", self.target_unheard_);
     archive("source", self.source_)("target", self.target_)("ran_at_target", self.ran_at_target_);
     archive("target_answered", self.target_answered_);

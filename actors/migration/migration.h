@@ -24,8 +24,7 @@ struct MigrationPlan {
   Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
   /// False: somebody else began the migration. nemuri repairs it if it breaks, but never stops it.
   bool ours = true;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     archive("mode", self.mode)("memory_kib", self.memory)("ours", self.ours);
   }
@@ -108,8 +107,7 @@ class Migration {
   Duration downtime() const;
   Duration total() const { return ended_at_ - began_at_; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("plan", self.plan_)("phase", self.phase_)("reason", self.reason_);
     archive("began_at", self.began_at_)("stopped_at", self.stopped_at_);
     archive("resumed_at", self.resumed_at_)("ended_at", self.ended_at_);

@@ -48,8 +48,7 @@ struct Finding {
   Check check = Check::device;
   Severity severity = Severity::warning;
   std::string what, mend;  ///< the problem and its fix, as text for people
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("check", self.check)("severity", self.severity)("what", self.what);
     archive("mend", self.mend);
   }

@@ -74,8 +74,7 @@ class Recovery {
   std::int64_t orders() const { return half_open_.orders; }
   bool operator_told() const { return half_open_.told; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("tries", self.tries_)("gave_up", self.gave_up_)("at_work", self.at_work_);
     archive("not_before", self.not_before_)("order_out_until", self.order_out_until_);
     archive("paused_at", self.paused_at_)("resuming_since", self.resuming_since_);
@@ -92,8 +91,7 @@ class Recovery {
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
     bool told = false;     ///< the tail asked an operator for help
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("since", self.since)("ordered_at", self.ordered_at)("orders", self.orders);
       archive("refused", self.refused)("told", self.told);
     }

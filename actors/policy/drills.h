@@ -31,8 +31,7 @@ class Drills {
   /// Hosts that can be tested now: they are empty and may sleep.
   static std::vector<HostId> empty_hosts(const Pool& pool);
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("running", self.running_)("asked", self.asked_);
   }
 

@@ -14,10 +14,7 @@ class MoveBudget {
   /// Why the policy may move no VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> spent(reactor::Instant now, const Pool& pool);
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("moves", self.moves_);
-  }
+  static void fields(auto& archive, auto& self) { archive("moves", self.moves_); }
 
  private:
   std::vector<reactor::Instant> moves_;  ///< begun in the last hour; empty without a limit

@@ -19,10 +19,7 @@ class Reserve {
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,
                       const PowerSettings& settings) const;
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("demands", self.demands_);
-  }
+  static void fields(auto& archive, auto& self) { archive("demands", self.demands_); }
 
  private:
   std::vector<reactor::Instant> demands_;  ///< newest last, within `reserve_window`; at most 1 024

@@ -35,8 +35,7 @@ struct Terms {
   StayTerms stay;
   DeskLimits desk;
   bool spare = true;  ///< may stay awake while empty, for power.reserve_hosts
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("stay", self.stay)("desk", self.desk)("spare", self.spare);
   }
 };
@@ -61,8 +60,7 @@ struct Start {
   bool is_new = false;  ///< no host defines the VM yet
   StartStep step = StartStep::wanted;
   reactor::Instant until{};  ///< time limit of no_room, late and started
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("name", self.name)("memory_kib", self.memory)("is_new", self.is_new);
     archive("step", self.step)("until", self.until);
   }
@@ -81,8 +79,7 @@ struct Part {
   std::optional<reactor::Instant> alone_since{};
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
   bool told = false;                 ///< the tail reported that the VM runs twice
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("state", self.state)("run", self.run)("migrates", self.migrates);
     archive("left_over", self.left_over)("name", self.name);
     archive("alone_since", self.alone_since)("said", self.said)("told", self.told);
@@ -94,10 +91,7 @@ struct Allowance {
   reactor::Instant paid_at{};
   Duration debt(reactor::Instant now) const { return std::max(paid_at, now) - now; }
   void spend(reactor::Instant now, Duration cost) { paid_at = std::max(paid_at, now) + cost; }
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("paid_at", self.paid_at);
-  }
+  static void fields(auto& archive, auto& self) { archive("paid_at", self.paid_at); }
 };
 
 /// A migration that is saved in Redis and that nemuri does not follow now. Either an earlier
@@ -105,10 +99,7 @@ struct Allowance {
 struct Kept {
   ports::KeptMove move;
   bool told = false;  ///< this controller reported that it is over, or cannot be followed
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("move", self.move)("told", self.told);
-  }
+  static void fields(auto& archive, auto& self) { archive("move", self.move)("told", self.told); }
 };
 
 struct Host {
@@ -158,8 +149,7 @@ struct Host {
   Occupancy use;
   std::optional<std::size_t> order;  ///< position in conf.yaml; none: it was removed
   reactor::Instant look_at = reactor::Instant::max();  ///< used by Agenda
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("plan", self.plan)("actor", self.actor)("guard", self.guard)("load", self.load);
     archive("terms", self.terms)("desk", self.desk);
     archive("hello", self.hello)("reading_hello", self.reading_hello);
@@ -212,8 +202,7 @@ struct Vm {
   std::int64_t unnamed = 0;             ///< number of samples in a row without this VM
   Mcores usual;                         ///< its usual CPU load, when its last migration began
   Place place;                          ///< derived
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("in_hands", self.in_hands)("needs", self.needs)("unnamed", self.unnamed);
@@ -242,8 +231,7 @@ struct Pool {
   std::map<VmId, Kept> kept;
   RuleGroups rules;  ///< see use() and regroup()
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
     archive("rules", self.rules);

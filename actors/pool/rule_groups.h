@@ -23,8 +23,7 @@ class RuleGroups {
     std::vector<VmId> vms{};  ///< sorted
 
     bool has(const VmId& vm) const;
-    template <class Archive, class Self>
-    static void fields(Archive& archive, Self& self) {
+    static void fields(auto& archive, auto& self) {
       archive("rule", self.rule)("from_label", self.from_label)("vms", self.vms);
     }
   };
@@ -37,10 +36,7 @@ class RuleGroups {
   /// The rules of conf.yaml come first.
   const std::vector<Group>& all() const { return groups_; }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("groups", self.groups_);
-  }
+  static void fields(auto& archive, auto& self) { archive("groups", self.groups_); }
 
  private:
   void join(const VmId& vm, const VmRule& rule_of_label);

@@ -54,8 +54,7 @@ struct InventoryVm {
   std::int32_t vcpus = 1;
   Kib max_memory;
   std::optional<std::string> unmovable;  ///< why it can't be moved; none: it can
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus)("max_memory_kib",
                                                                    self.max_memory);
     archive("unmovable", self.unmovable);
@@ -96,8 +95,7 @@ struct HostHello {
   std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in an order
   std::vector<InventoryVm> vms;
   std::optional<HostFacts> facts;  ///< none: an older agent does not report them
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
     archive("hello_ms", self.hello)("capacity_mcores", self.capacity);
     archive("cores", self.cores)("memory_kib", self.memory);
@@ -136,8 +134,7 @@ struct Reply {
   std::string detail;         ///< why the agent refused, for people
   reactor::Duration slept{};  ///< in `resumed`: how long the host slept
   std::optional<VmId> vm{};   ///< the VM that the order named, if any
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("order", self.order)("reply", self.kind)("refusal", self.refusal);
     archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm);
   }
@@ -189,8 +186,7 @@ struct DomainNews {
   HostId host;
   VmId vm;
   News news = News::changed;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vm", self.vm)("news", self.news);
   }
 };
@@ -286,8 +282,7 @@ struct DomainLook {
   std::string name{};  ///< this field and those below are empty or 0 if the domain is absent
   std::int32_t vcpus = 0;
   Kib max_memory{};
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("run", self.run)("state", self.state)("ending", self.ending);
     archive("has_memory", self.has_memory)("job", self.job)("name", self.name)("vcpus", self.vcpus)(
         "max_memory_kib", self.max_memory);
@@ -321,8 +316,7 @@ struct MigrationStats {
   std::int64_t page_requests = -1;  ///< of postcopy
   std::int64_t dirty_pages_s = -1;  ///< dirty rate of the last pass
   std::int64_t passes = -1;         ///< of precopy
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("source", self.source)("vm", self.vm)("total_ms", self.total)("bytes", self.bytes);
     archive("page_requests", self.page_requests)("dirty_pages_s", self.dirty_pages_s);
     archive("passes", self.passes);

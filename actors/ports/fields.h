@@ -1,9 +1,7 @@
 // Structs and enums list their names once. Both writing and reading use that list.
 //
 // A struct names its fields:
-//   template <class Archive, class Self>
-//   static void fields(Archive& archive, Self& self) { archive("host", self.host)("cpu", self.cpu);
-//   }
+//   static void fields(auto& archive, auto& self) { archive("host", self.host)("cpu", self.cpu); }
 // An enum names its values: `constexpr auto names(Power) { return std::array{"on"sv, ...}; }`.
 // json_text.h writes such structs and enums as JSON, and json.h reads them.
 #pragma once

@@ -34,8 +34,7 @@ struct Order {
   /// suspend: refuse it if somebody typed in a terminal of the host within this time
   std::optional<reactor::Duration> after_hand{};
   std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("after_hand_ms", self.after_hand);
     archive("vm", self.vm);

@@ -38,10 +38,7 @@ constexpr auto names(TieKind) {
 struct Tie {
   TieKind kind = TieKind::host_device;
   std::string what;  ///< for people: "host device (pci)"
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("tie", self.kind)("what", self.what);
-  }
+  static void fields(auto& archive, auto& self) { archive("tie", self.kind)("what", self.what); }
   friend bool operator==(const Tie&, const Tie&) = default;
 };
 
@@ -52,8 +49,7 @@ struct GuestCpu {
   std::string arch;
   std::string xml;       ///< <cpu>, as libvirt compares it
   bool of_host = false;  ///< the VM uses its host's CPU model (host-passthrough)
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("id", self.id)("virt", self.virt)("arch", self.arch)("xml", self.xml);
     archive("of_host", self.of_host);
   }
@@ -70,8 +66,7 @@ struct VmNeeds {
   std::vector<std::string> files;  ///< the VM's writable disk files; they must be on shared storage
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
     archive("page_sizes_kib", self.page_sizes)("files", self.files)("ties", self.ties);
@@ -84,8 +79,7 @@ struct GuestKind {
   std::string virt, arch;
   std::vector<std::string> machines;  ///< sorted, aliases too
   friend bool operator==(const GuestKind&, const GuestKind&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("virt", self.virt)("arch", self.arch)("machines", self.machines);
   }
 };
@@ -94,8 +88,7 @@ struct FreePages {
   Kib size;
   std::int64_t free = 0;
   friend bool operator==(const FreePages&, const FreePages&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("size_kib", self.size)("free", self.free);
   }
 };
@@ -106,8 +99,7 @@ struct DefinedDomain {
   bool persistent = true;  ///< false: not defined; left over from a start that never finished
   bool saved = false;      ///< the next start there loads the memory of an earlier run
   friend bool operator==(const DefinedDomain&, const DefinedDomain&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("persistent", self.persistent);
     archive("saved", self.saved);
   }
@@ -122,8 +114,7 @@ struct HostOffers {
   std::vector<FreePages> huge_pages;   ///< by size
   std::vector<DefinedDomain> defined;  ///< domains on the host that do not run
   friend bool operator==(const HostOffers&, const HostOffers&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("libvirt_version", self.libvirt_version)("qemu_version", self.qemu_version);
     archive("uuid", self.uuid)("memory_kib", self.memory)("free_kib", self.free);
     archive("guests", self.guests)("huge_pages", self.huge_pages)("defined", self.defined);
@@ -141,8 +132,7 @@ struct CpuVerdict {
   CpuFit fit = CpuFit::unknown;
   std::string why;  ///< libvirt's explanation, if the CPU does not fit
   friend bool operator==(const CpuVerdict&, const CpuVerdict&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("cpu", self.cpu)("fit", self.fit)("why", self.why);
   }
 };
@@ -152,8 +142,7 @@ struct SurveyCall {
   HostId host;
   std::vector<VmId> vms;
   std::vector<GuestCpu> cpus;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("vms", self.vms)("cpus", self.cpus);
   }
 };
@@ -167,8 +156,7 @@ struct Survey {
   std::vector<VmNeeds> vms;      ///< the requested VMs that are on the host
   std::vector<GuestCpu> cpus;    ///< CPU models of these VMs, each once
   std::vector<CpuVerdict> fits;  ///< one for each requested CPU
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("offers", self.offers)("vms", self.vms)("cpus", self.cpus)("fits", self.fits);
   }
 };
@@ -199,8 +187,7 @@ struct HostFacts {
   std::vector<std::string> duties{};
   /// The host's UUID, from the agent's own libvirt. None: an older agent does not report it.
   std::optional<std::string> machine{};
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);

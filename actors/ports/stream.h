@@ -58,8 +58,7 @@ struct KeptMove {
     return run != 0 && source_run.value_or(0) != 0 && run != source_run;
   }
   friend bool operator==(const KeptMove&, const KeptMove&) = default;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
     archive("stage", self.stage)("target_boot", self.target_boot)("source_run", self.source_run);

@@ -26,8 +26,7 @@ class Flapping {
   /// How often the VM moved out although it flapped, within `remember`.
   std::int64_t times() const { return std::ssize(flaps_); }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("trips", self.trips_)("flaps", self.flaps_)("ping_pong", self.ping_pong_);
   }
 

@@ -17,8 +17,7 @@ namespace actors {
 struct StayTerms {
   Duration hold{};                                ///< an arrived VM is left alone for so long
   std::optional<std::int64_t> leave_below_pct{};  ///< of its vCPUs; none: it never asks to leave
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("hold_ms", self.hold)("leave_below_pct", self.leave_below_pct);
   }
   friend bool operator==(const StayTerms&, const StayTerms&) = default;
@@ -123,8 +122,7 @@ class VmActor {
   /// True if the VM moves back and forth too often.
   bool ping_pong() const { return flapping_.ping_pong(); }
 
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("host", self.host_)("target", self.target_);
     archive("motive", self.motive_)("terms", self.terms_)("average", self.average_);
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);

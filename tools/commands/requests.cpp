@@ -35,8 +35,7 @@ struct Requests::Request {
   std::optional<Duration> time;    ///< none: until it is ended
   std::optional<std::string> xml;  ///< of a new VM
   std::optional<bool> at_once;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("op", self.op)("name", self.name)("to", self.to)("hosts", self.hosts);
     archive("all_empty", self.all_empty)("on", self.on)("time_ms", self.time);
     archive("xml", self.xml)("at_once", self.at_once);

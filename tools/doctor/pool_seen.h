@@ -40,8 +40,7 @@ struct Cell {
   HostId host;
   Answer answer = Answer::yes;
   std::vector<actors::preflight::Finding> findings;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("host", self.host)("answer", self.answer)("findings", self.findings);
   }
 };
@@ -51,8 +50,7 @@ struct Row {
   actors::VmId vm;
   HostId on;
   std::vector<Cell> cells;  ///< one for each host, in the pool's order
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
+  static void fields(auto& archive, auto& self) {
     archive("name", self.name)("vm", self.vm)("on", self.on)("hosts", self.cells);
   }
 };

@@ -19,10 +19,7 @@ constexpr std::size_t kGap = 2;
 struct Unseen {
   HostId host;
   std::string why;
-  template <class Archive, class Self>
-  static void fields(Archive& archive, Self& self) {
-    archive("host", self.host)("why", self.why);
-  }
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
 };
 
 std::string_view word_of(Answer answer) {
