@@ -77,10 +77,8 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
   std::map<std::string_view, int> times;
   for (const auto& [vm, known] : out)
     ++times[known.last->record.shut_off().at(vm)];
-  for (auto& [vm, known] : out) {
-    const std::string& name = known.last->record.shut_off().at(vm);
-    known.named = times[name] == 1 && !name.starts_with('-') && !VmId::parse(name);
-  }
+  for (auto& [vm, known] : out)
+    known.named = times[known.last->record.shut_off().at(vm)] == 1;
   return out;
 }
 
@@ -101,12 +99,12 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 }
 
 // If saved memory also forbids the start, the text names both reasons. Otherwise its advice to type
-// `virsh start` would load that memory.
+// `virsh start` would load that memory. A VM's name comes from one host, so only a command for that
+// host may use it.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
   std::string memory = why_not_without_memory(pool, host, vm);
   if (!host.record.is_shut_off(vm)) return memory;
   const Host* rival = rival_of(pool, host, vm);
-  const std::string start = "`virsh start " + vm_word(host.record.shut_off().at(vm), vm) + "`";
   const bool is_old = host.record.is_old(vm);
   std::string why;
   if (is_old && pool.kept.contains(vm))
@@ -114,15 +112,15 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
         "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
         "one, see \"A VM is lost\" in docs/failures.md";
   else if (rival)
-    why = "it is also defined on " + rival->plan.name.text +
-          ", and one definition may name old disks; on the host that has the current one, type " +
-          start;
+    why = fmt::format(
+        "it is also defined on {}, and one definition may name old disks; on the host that has the "
+        "current one, type `virsh start {}`",
+        rival->plan.name.text, vm.text());
   else if (is_old)
-    why =
+    why = fmt::format(
         "it has probably run on another host since, and may still run there or use other disks; if "
-        "it "
-        "does neither, type " +
-        start + " on " + host.plan.name.text;
+        "it does neither, type `virsh start {}` on {}",
+        vm_word(host.record.shut_off().at(vm), vm), host.plan.name.text);
   return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
 }
 
@@ -205,8 +203,8 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
     return fmt::format(
         "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
         "`nemuri wake {0}`; then, if the VM has run since it was saved, type `virsh "
-        "managedsave-remove {1}` on {0}, then `nemuri "
-        "start {1}`; if you are sure that it has not, type `virsh start {1}` on {0}",
+        "managedsave-remove {1}` on {0}, and try again; "
+        "if you are sure that it has not, type `virsh start {1}` on {0}",
         id.text, word);
   }
   return {};

@@ -100,7 +100,11 @@ std::string shell_word(std::string_view text) {
 }
 
 std::string vm_word(std::string_view name, const VmId& vm) {
-  return shell_word(name) == name && !name.starts_with('-') ? std::string{name} : vm.text();
+  // libvirt also reads a UUID without its dashes.
+  const bool like_uuid =
+      name.size() >= 32 && name.find_first_not_of("0123456789abcdefABCDEF-") == name.npos;
+  const bool is_safe = shell_word(name) == name && !name.starts_with('-') && !like_uuid;
+  return is_safe ? std::string{name} : vm.text();
 }
 
 // Counts keys by the colons outside of strings. A backslash always skips the next character,

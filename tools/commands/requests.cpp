@@ -219,8 +219,8 @@ Requests::Answer Requests::start(const Request& request) {
   const auto& hosts = controller_.director().pool().hosts;
   if (!why.empty() &&
       why != actors::why_not_without_memory(controller_.director().pool(), hosts.at(host), id))
-    return Error{Errc::refused, "'" + vm->value("name", "") + "' is defined on " + host.text +
-                                    ", but not started: " + why};
+    return Error{Errc::refused, actors::as_name(vm->value("name", "")) + " is defined on " +
+                                    host.text + ", but not started: " + why};
   controller_.command(input::StartAsked{id, host});
   return Json{{"type", "start"}, {"id", id.text()}, {"host", host.text}};
 }
