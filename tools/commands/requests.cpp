@@ -187,12 +187,16 @@ Requests::Answer Requests::place(const Request& request) {
 
 Requests::Answer Requests::stop(const Request& request) {
   const actors::Pool& pool = controller_.director().pool();
-  const auto runs = actors::find_vm(pool, request.name.value_or(""));
-  const auto vm =
-      runs.ok() ? runs.value() : actors::waits_to_start(pool, request.name.value_or(""));
-  if (!vm) return runs.error();
-  if (const std::string why = runs.ok() ? actors::why_not_stop(pool, *vm) : ""; !why.empty())
-    return Error{Errc::refused, why};
+  const std::string name = request.name.value_or("");
+  // A waiting start comes first, because any host can run another VM with the same name.
+  auto vm = actors::waits_to_start(pool, name);
+  if (!vm) {
+    const auto runs = actors::find_vm(pool, name);
+    if (!runs.ok()) return runs.error();
+    vm = runs.value();
+    if (const std::string why = actors::why_not_stop(pool, *vm); !why.empty())
+      return Error{Errc::refused, why};
+  }
   controller_.command(input::StopAsked{*vm, request.at_once.value_or(false)});
   return Json{{"type", "stop"}, {"id", vm->text()}};
 }
