@@ -16,6 +16,8 @@ namespace {
 constexpr Duration kStartTakes{120'000};  // a busy host may need long for a large VM
 // After its hold, a VM that fits on another host begins to leave within this time.
 constexpr Duration kLeavesWithin{15'000};
+// A libvirt that is connected says within this time whether it has a VM.
+constexpr Duration kAnswersWithin{30'000};
 
 bool is_starting(const Host& host) {
   return std::ranges::any_of(host.to_start,
@@ -137,8 +139,9 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.actor.state() != HostState::awake || !host.linked)
     return refuse(host, vm, "the host does not answer");
   if (const auto other = may_run_on(pool_, vm, start.is_new)) {
-    if (!is_asked(pool_, *other, vm)) refuse(host, vm, why_it_may_run(pool_, vm, *other));
-    return;
+    if (!is_asked(pool_, *other, vm)) return refuse(host, vm, why_it_may_run(pool_, vm, *other));
+    if (start.step == StartStep::checked || !pool_.hosts.at(*other).linked)
+      return wait_for_answer(host, vm, start, *other);
   }
   const std::string why = start.step == StartStep::checked ? why_not_boot(pool_, host, vm) : "";
   if (!why.empty()) return refuse(host, vm, why);
@@ -147,8 +150,22 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (start.step != StartStep::wanted && !fits) return wait_for_room(host, vm, start);
   if (start.step == StartStep::checked) return order(host, vm, start);
   start.step = StartStep::checked;
+  start.until = stage_.now + kAnswersWithin;
   ask_hosts(vm);
   stage_.touch_use(host);
+}
+
+// A wake has its own time limit. After it, all hosts are asked again.
+void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other) {
+  if (!pool_.hosts.at(other).linked)
+    start.step = StartStep::wanted;
+  else if (stage_.now < start.until)
+    stage_.agenda.look_again(host, start.until);
+  else
+    refuse(host, vm,
+           "it may run on " + other.text +
+               ", whose libvirt does not say whether it has this VM; restart libvirtd there, then "
+               "try again");
 }
 
 // Waits while evacuate() moves other VMs away. Refuses the start if no room appears in time.

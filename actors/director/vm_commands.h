@@ -26,6 +26,7 @@ class VmCommands {
   void want(const HostId& on, const VmId& vm, const Start& start);
   void ask_hosts(const VmId& vm);
   void step(Host& host, const VmId& vm, Start& start);
+  void wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other);
   void wait_for_room(Host& host, const VmId& vm, Start& start);
   void order(const Host& host, const VmId& vm, Start& start);
   void answered(Host& host, const VmId& vm, const std::optional<input::Failure>& failure);

@@ -59,7 +59,7 @@ struct Start {
   Kib memory{};         ///< maximum; 0: not known yet
   bool is_new = false;  ///< no host defines the VM yet
   StartStep step = StartStep::wanted;
-  reactor::Instant until{};  ///< time limit of no_room, late and started
+  reactor::Instant until{};  ///< time limit of checked, no_room, late and started
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("memory_kib", self.memory)("is_new", self.is_new);
     archive("step", self.step)("until", self.until);

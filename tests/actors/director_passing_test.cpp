@@ -60,9 +60,9 @@ class Life {
     for (const Effect& effect : director_.turn(now_, inputs).effects) {
       suspends += std::holds_alternative<effect::GiveOrder>(effect) ? 1 : 0;
       if (const auto* at = std::get_if<effect::LookAt>(&effect)) looked(at->host);
-      if (const auto* at = std::get_if<effect::Act>(&effect);
-          at && at->act == ports::DomainAct::suspend)
-        there[at->host] = ports::DomainState::paused;
+      const auto* at = std::get_if<effect::Act>(&effect);
+      if (at && at->act == ports::DomainAct::suspend) there[at->host] = ports::DomainState::paused;
+      if (at && at->act == ports::DomainAct::start) ++starts;
     }
   }
 
@@ -86,7 +86,7 @@ class Life {
   const Host& host(const HostId& id) const { return director_.pool().hosts.at(id); }
 
   std::string machine;  ///< that is behind the next link
-  int suspends = 0, looks = 0;
+  int suspends = 0, looks = 0, starts = 0;
   std::map<HostId, ports::DomainState> there;  ///< what looks find, once they are to be answered
 
  private:
@@ -106,6 +106,26 @@ class Life {
 };
 
 }  // namespace
+
+TEST_CASE("director: a host never says whether it has a VM: each start is refused in time") {
+  Life life{ports::DomainState::shut_off};
+  life.there[kHost] = ports::DomainState::shut_off;
+  life.meet({"wh1"}, {});
+  life.turn({input::HostWanted{kHost}});
+  life.run(2s);
+  for (int round = 0; round < 2; ++round) {
+    life.turn({input::StartAsked{kVm, kHost}});
+    life.run(25s);
+    CHECK(life.host(kHost).to_start.size() == 1);
+    life.run(10s);
+    CHECK(life.host(kHost).to_start.empty());
+  }
+  CHECK(life.starts == 0);
+  life.there[{"wh1"}] = ports::DomainState::absent;
+  life.turn({input::StartAsked{kVm, kHost}});
+  life.run(5s);
+  CHECK(life.starts == 1);
+}
 
 TEST_CASE(
     "director: a migration that is not ours: its host stays awake, is looked at, then sleeps") {
