@@ -55,12 +55,29 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
   return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
 }
 
-// Returns another host that defines the VM. nemuri never chooses between definitions: it may have
-// missed a run, so it cannot know which one names the current disks.
-const Host* rival_of(const Pool& pool, const Host& last, const VmId& vm) {
-  for (const auto& [id, host] : pool.hosts)
-    if (&host != &last && host.record.is_shut_off(vm)) return &host;
-  return nullptr;
+struct Outdated {
+  std::string why, advice;
+};
+
+// Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
+// may have missed a run, so it cannot know which one names the current disks. A VM's name comes
+// from one host, so only a command for that host may use it.
+std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm) {
+  if (!host.record.is_shut_off(vm)) return std::nullopt;
+  for (const auto& [id, other] : pool.hosts)
+    if (&other != &host && other.record.is_shut_off(vm))
+      return Outdated{
+          "it is also defined on " + id.text + ", and one definition may name old disks",
+          "wake both hosts; type `virsh start " + vm.text() +
+              "` on the one that has the current definition, and undefine the VM on the other"};
+  if (!host.record.is_old(vm)) return std::nullopt;
+  if (pool.kept.contains(vm))
+    return Outdated{"it has run elsewhere since, so this definition may name old disks",
+                    "Redis has a newer one, see \"A VM is lost\" in docs/failures.md"};
+  return Outdated{
+      "it has probably run on another host since, and may still run there or use other disks",
+      fmt::format("if it does neither, type `nemuri wake {0}`, then `virsh start {1}` on {0}",
+                  host.plan.name.text, vm_word(host.record.shut_off().at(vm), vm))};
 }
 
 }  // namespace
@@ -98,30 +115,13 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
   return why_not_boot(pool, host, vm);
 }
 
-// If saved memory also forbids the start, the text names both reasons. Otherwise its advice to type
-// `virsh start` would load that memory. A VM's name comes from one host, so only a command for that
-// host may use it.
+// If saved memory also forbids the start, the text names both reasons, but has only the advice
+// about that memory. The other advice is `virsh start`, which would load it.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
   std::string memory = why_not_without_memory(pool, host, vm);
-  if (!host.record.is_shut_off(vm)) return memory;
-  const Host* rival = rival_of(pool, host, vm);
-  const bool is_old = host.record.is_old(vm);
-  std::string why;
-  if (is_old && pool.kept.contains(vm))
-    why =
-        "it has run elsewhere since, so this definition may name old disks; Redis has a newer "
-        "one, see \"A VM is lost\" in docs/failures.md";
-  else if (rival)
-    why = fmt::format(
-        "it is also defined on {}, and one definition may name old disks; on the host that has the "
-        "current one, type `virsh start {}`",
-        rival->plan.name.text, vm.text());
-  else if (is_old)
-    why = fmt::format(
-        "it has probably run on another host since, and may still run there or use other disks; if "
-        "it does neither, type `virsh start {}` on {}",
-        vm_word(host.record.shut_off().at(vm), vm), host.plan.name.text);
-  return memory + (memory.empty() || why.empty() ? "" : "; besides, ") + why;
+  const auto doubt = doubt_of_definition(pool, host, vm);
+  if (!doubt) return memory;
+  return memory.empty() ? doubt->why + "; " + doubt->advice : memory + "; besides, " + doubt->why;
 }
 
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {

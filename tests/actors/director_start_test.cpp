@@ -45,7 +45,8 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
   CHECK(off[0]["host"] == "wh1");
   CHECK(off[0].value("why_not", "").starts_with("it is also defined on s1"));
   // On s1, the name from wh1 may belong to another VM.
-  CHECK(off[0].value("why_not", "").ends_with("`virsh start " + vm_id("a").text() + "`"));
+  CHECK(off[0].value("why_not", "").find("`virsh start " + vm_id("a").text() + "`") !=
+        std::string::npos);
   world.give(
       input::LookDone{{"s1"}, vm_id("a"), ports::DomainLook{.vm = vm_id("a")}});  // undefined
   CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
@@ -363,6 +364,8 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   const Json off = status(world)["shut_off"][0];
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
+  // No second advice follows, because its `virsh start` would load that memory.
+  CHECK(off.value("why_not", "").ends_with("one definition may name old disks"));
   unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
   world.give(unseen_save);
   world.run(1s);
