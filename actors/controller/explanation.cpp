@@ -197,8 +197,6 @@ class Explanation {
   Json lines_ = Json::array();
 };
 
-}  // namespace
-
 // A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 Result<VmId> find_vm(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
@@ -210,6 +208,24 @@ Result<VmId> find_vm(const Pool& pool, const std::string& name) {
   }
   if (found) return *found;
   return Error{Errc::refused, "no VM that runs is called '" + name + "'"};
+}
+
+}  // namespace
+
+// A start comes first, because any host can run another VM with the same name.
+Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
+  const auto uuid = VmId::parse(name);
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, start] : host.to_start) {
+      if (pool.vms.contains(vm) || (uuid ? vm != *uuid : start.name != name)) continue;
+      if (start.step < StartStep::ordered) return vm;
+      return Error{Errc::refused,
+                   "the VM is just starting on " + id.text + "; try again when it runs"};
+    }
+  auto runs = find_vm(pool, name);
+  if (const std::string why = runs.ok() ? why_not_stop(pool, runs.value()) : ""; !why.empty())
+    return Error{Errc::refused, why};
+  return runs;
 }
 
 Result<Json> explanation_of(Instant now, const Director& director, const std::string& name) {

@@ -5,8 +5,9 @@
 
 namespace actors {
 
-/// Finds a running VM by its name or UUID. Errors: refused (no such VM, or several).
-reactor::Result<VmId> find_vm(const Pool& pool, const std::string& name);
+/// Finds the VM that `nemuri stop` means by this name or UUID: it runs, or waits for its start.
+/// Errors: refused (no such VM, several, or it cannot be stopped now).
+reactor::Result<VmId> vm_to_stop(const Pool& pool, const std::string& name);
 
 /// {"type":"explanation","name":..,"state":..,"for_ms":..,"lines":[{"about":..,"why":..},..]}
 /// `name`: a host, or the name or UUID of a VM. Errors: refused (no such name, or several VMs).

@@ -64,13 +64,6 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
                 : "";
 }
 
-std::optional<VmId> waits_to_start(const Pool& pool, const std::string& name) {
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, start] : host.to_start)
-      if (start.step < StartStep::ordered && (start.name == name || vm.text() == name)) return vm;
-  return std::nullopt;
-}
-
 void VmCommands::take(const input::StopAsked& event) {
   for (auto& [id, host] : pool_.hosts)
     if (host.to_start.contains(event.vm) && host.to_start.at(event.vm).step < StartStep::ordered)

@@ -39,8 +39,6 @@ class VmCommands {
   Vms& vms_;
 };
 
-/// Finds a VM by its name or UUID, if its start still waits and so can be cancelled.
-std::optional<VmId> waits_to_start(const Pool& pool, const std::string& name);
 /// Why this VM of the pool must not be stopped now. Empty: it may.
 std::string why_not_stop(const Pool& pool, const VmId& vm);
 /// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.

@@ -1,4 +1,5 @@
 // VMs that are shut off: where nemuri lists them, and when `nemuri start` starts them.
+#include "actors/controller/explanation.h"
 #include "actors/pool/shut_off.h"
 #include "tests/actors/people.h"
 
@@ -126,9 +127,15 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
     CHECK(world.place("a").empty());
   }
+  SUBCASE("libvirt is starting it: `nemuri stop` says so") {
+    const auto& starts = world.pool().hosts.at({"s1"}).to_start;
+    for (int ms = 0; ms < 20'000 && starts.at(vm_id("a")).step < StartStep::ordered; ++ms)
+      world.run(1ms);
+    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("the VM is just starting"));
+  }
   SUBCASE("the operator stops it meanwhile: not started") {
     world.run(100ms);
-    REQUIRE(waits_to_start(world.pool(), "a") == vm_id("a"));
+    REQUIRE(vm_to_stop(world.pool(), "a").value() == vm_id("a"));
     world.give(input::StopAsked{vm_id("a")});
     world.run(1min);
     CHECK(world.count("a", ReasonCode::not_started) == 1);

@@ -143,8 +143,7 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
   world.give(junk);
   world.give(junk);
   world.run(100ms);
-  CHECK(find_vm(world.pool(), "a").ok());
-  CHECK(why_not_stop(world.pool(), vm_id("a")).starts_with("it runs on h1 and on h2"));
+  CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("it runs on h1 and on h2"));
 }
 
 TEST_CASE("maintenance: VMs that belong together go to a host with room for all of them") {

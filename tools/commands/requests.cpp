@@ -186,19 +186,10 @@ Requests::Answer Requests::place(const Request& request) {
 }
 
 Requests::Answer Requests::stop(const Request& request) {
-  const actors::Pool& pool = controller_.director().pool();
-  const std::string name = request.name.value_or("");
-  // A waiting start comes first, because any host can run another VM with the same name.
-  auto vm = actors::waits_to_start(pool, name);
-  if (!vm) {
-    const auto runs = actors::find_vm(pool, name);
-    if (!runs.ok()) return runs.error();
-    vm = runs.value();
-    if (const std::string why = actors::why_not_stop(pool, *vm); !why.empty())
-      return Error{Errc::refused, why};
-  }
-  controller_.command(input::StopAsked{*vm, request.at_once.value_or(false)});
-  return Json{{"type", "stop"}, {"id", vm->text()}};
+  const auto vm = actors::vm_to_stop(controller_.director().pool(), request.name.value_or(""));
+  if (!vm.ok()) return vm.error();
+  controller_.command(input::StopAsked{vm.value(), request.at_once.value_or(false)});
+  return Json{{"type", "stop"}, {"id", vm.value().text()}};
 }
 
 Requests::Answer Requests::start(const Request& request) {
