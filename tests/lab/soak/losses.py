@@ -74,6 +74,7 @@ DEADLY = (
 HANGS_EMULATOR = (
     Deadly("connection-broken", "source", "after the switch"),
     Deadly("connection-lost", "source", "after the switch"),
+    Deadly("connection-lost", "either", "after the switch", KEEPALIVES_S),
     Deadly("link-cut", "either", "after the switch", KEEPALIVES_S),
 )
 

@@ -102,6 +102,12 @@ class Losses(unittest.TestCase):
                          "its emulator on h2 hung: connection-lost h1")
         self.assertIsNone(self.explained(("libvirtd-killed", "h2", 113, 118), said=said, hung_on="h2"))
 
+    def test_an_emulator_that_hangs_as_its_own_host_is_cut_off(self):
+        said = copying(109), switched(110), resumed(112)
+        cut_off = "connection-lost", "h2", 113, 124
+        self.assertEqual(self.explained(cut_off, said=said, hung_on="h2"), "its emulator on h2 hung: connection-lost h2")
+        self.assertIsNone(self.explained(cut_off, said=said))
+
     # It may have switched, or have been begun, before the next controller said so.
     def test_what_the_next_controller_found(self):
         fault = "libvirtd-killed", "h2", 110, 113
