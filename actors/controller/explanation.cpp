@@ -212,7 +212,8 @@ Result<VmId> find_vm(const Pool& pool, const std::string& name) {
 
 }  // namespace
 
-// A start comes first, because any host can run another VM with the same name.
+// Looks at starts before running VMs. Otherwise a running VM with the same name would hide the
+// start.
 Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
   for (const auto& [id, host] : pool.hosts)
@@ -220,7 +221,7 @@ Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
       if (pool.vms.contains(vm) || (uuid ? vm != *uuid : start.name != name)) continue;
       if (start.step < StartStep::ordered) return vm;
       return Error{Errc::refused,
-                   "the VM is just starting on " + id.text + "; try again when it runs"};
+                   "libvirt is starting the VM on " + id.text + "; try again when the VM runs"};
     }
   auto runs = find_vm(pool, name);
   if (const std::string why = runs.ok() ? why_not_stop(pool, runs.value()) : ""; !why.empty())

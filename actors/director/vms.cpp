@@ -61,8 +61,8 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   if (vm.host() != host || gone) changed_place(id, host);
   const bool arrived = vm.host() != host && vm.state() != VmState::moving;
   if (arrived) note_unseen_end(id, host);
-  // Marks other definitions as old when a migration begins, too. Then any unmarked definition that
-  // we find after the migration must be new.
+  // Marks other definitions as old when a migration begins, too. Then a search for a lost VM knows
+  // that an unmarked definition is new.
   const bool begins = std::holds_alternative<MigrationBegan>(event);
   if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
   if (!gone) return;

@@ -59,25 +59,31 @@ struct Outdated {
   std::string why, advice;
 };
 
+// Hosts can have different names for a VM. So a command for an unknown host uses the UUID.
+Outdated defined_twice(const HostId& other, const VmId& vm) {
+  return {"it is also defined on " + other.text +
+              ", and nemuri cannot tell which definition is current",
+          fmt::format("wake both hosts, and check that the VM runs nowhere; then type `virsh start "
+                      "{0}` on the host whose definition names the current disks, and `virsh "
+                      "undefine --keep-nvram --keep-tpm {0}` on the other host",
+                      vm.text())};
+}
+
 // Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
-// may have missed a run, so it cannot know which one names the current disks. A VM's name comes
-// from one host, so only a command for that host may use it.
+// may have missed a run, so it cannot know which one names the current disks.
 std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm) {
   if (!host.record.is_shut_off(vm)) return std::nullopt;
+  if (host.record.is_old(vm) && pool.kept.contains(vm))
+    return Outdated{"it may have run elsewhere since, so this definition may name old disks",
+                    "Redis has the definition from its last migration; to compare them, see \"A VM "
+                    "is lost\" in docs/failures.md"};
   for (const auto& [id, other] : pool.hosts)
-    if (&other != &host && other.record.is_shut_off(vm))
-      return Outdated{
-          "it is also defined on " + id.text + ", and one definition may name old disks",
-          "wake both hosts; type `virsh start " + vm.text() +
-              "` on the one that has the current definition, and undefine the VM on the other"};
+    if (&other != &host && other.record.is_shut_off(vm)) return defined_twice(id, vm);
   if (!host.record.is_old(vm)) return std::nullopt;
-  if (pool.kept.contains(vm))
-    return Outdated{"it has run elsewhere since, so this definition may name old disks",
-                    "Redis has a newer one, see \"A VM is lost\" in docs/failures.md"};
-  return Outdated{
-      "it has probably run on another host since, and may still run there or use other disks",
-      fmt::format("if it does neither, type `nemuri wake {0}`, then `virsh start {1}` on {0}",
-                  host.plan.name.text, vm_word(host.record.shut_off().at(vm), vm))};
+  return Outdated{"it has probably run on another host since, and may still run there",
+                  fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "
+                              "{0}`, then `virsh start {1}` on {0}",
+                              host.plan.name.text, vm_word(host.record.shut_off().at(vm), vm))};
 }
 
 }  // namespace
@@ -115,8 +121,9 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
   return why_not_boot(pool, host, vm);
 }
 
-// If saved memory also forbids the start, the text names both reasons, but has only the advice
-// about that memory. The other advice is `virsh start`, which would load it.
+// If saved memory also forbids the start, the text names both reasons, but gives only the advice
+// about saved memory. The advice about definitions says `virsh start`, which would load that
+// memory.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
   std::string memory = why_not_without_memory(pool, host, vm);
   const auto doubt = doubt_of_definition(pool, host, vm);

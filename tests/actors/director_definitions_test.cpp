@@ -1,4 +1,4 @@
-// Which host has the newest definition of a VM, after a controller was killed or a migration broke.
+// Old definitions of a VM, after a controller was killed or a migration broke.
 #include <doctest/doctest.h>
 
 #include "actors/pool/shut_off.h"
@@ -64,18 +64,6 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
   CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).record.last_end(kVm));
   life.check_replays();
-}
-
-// A host forgets the reason of an end when it boots, so the host with a reason may be the older
-// one.
-TEST_CASE("director: two hosts define it, and nemuri saw no end: the operator decides") {
-  Life life;
-  life.there = {{kSource, shut_off}, {kTarget, shut_off}};
-  life.endings = {{kSource, ports::Ending::destroyed}};
-  life.meet_all();
-  life.run(1s);
-  const Host& last = *actors::shut_off(life.seen()).at(kVm).last;
-  CHECK(why_not_boot(life.seen(), last, kVm).starts_with("it is also defined on"));
 }
 
 TEST_CASE("director: a maintenance begins before the host's record is read: neither is lost") {

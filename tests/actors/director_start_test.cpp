@@ -131,7 +131,7 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
     const auto& starts = world.pool().hosts.at({"s1"}).to_start;
     for (int ms = 0; ms < 20'000 && starts.at(vm_id("a")).step < StartStep::ordered; ++ms)
       world.run(1ms);
-    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("the VM is just starting"));
+    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("libvirt is starting"));
   }
   SUBCASE("the operator stops it meanwhile: not started") {
     world.run(100ms);
@@ -356,6 +356,7 @@ TEST_CASE("hands: a sleeping host has an old definition of a VM: not started") {
   REQUIRE(world.run_until([&] { return asleep(world); }));
   world.shut_off("a");
   world.run(1s);
+  CHECK(status(world)["shut_off"][0].value("why_not", "").starts_with("it is also defined on s1"));
   world.give(input::StartAsked{vm_id("a"), {"wh1"}});
   CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 10s));
   CHECK(world.place("a").empty());
@@ -372,7 +373,7 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
   // No second advice follows, because its `virsh start` would load that memory.
-  CHECK(off.value("why_not", "").ends_with("one definition may name old disks"));
+  CHECK(off.value("why_not", "").ends_with("which definition is current"));
   unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
   world.give(unseen_save);
   world.run(1s);
