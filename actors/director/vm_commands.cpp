@@ -16,7 +16,7 @@ namespace {
 constexpr Duration kStartTakes{120'000};  // a busy host may need long for a large VM
 // After its hold, a VM that fits on another host begins to leave within this time.
 constexpr Duration kLeavesWithin{15'000};
-// A libvirt that is connected says within this time whether it has a VM.
+// How long a start waits for a connected host to say whether it has the VM.
 constexpr Duration kAnswersWithin{30'000};
 
 bool is_starting(const Host& host) {
@@ -133,8 +133,8 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
     return refuse(host, vm, "the host does not answer");
   if (const auto other = may_run_on(pool_, vm, start.is_new)) {
     if (!is_asked(pool_, *other, vm)) return refuse(host, vm, why_it_may_run(pool_, vm, *other));
-    if (start.step == StartStep::checked || !pool_.hosts.at(*other).linked)
-      return wait_for_answer(host, vm, start, *other);
+    if (start.step == StartStep::checked) return wait_for_answer(host, vm, start, *other);
+    if (!pool_.hosts.at(*other).linked) return;
   }
   const std::string why = start.step == StartStep::checked ? why_not_boot(pool_, host, vm) : "";
   if (!why.empty()) return refuse(host, vm, why);
@@ -148,17 +148,18 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   stage_.touch_use(host);
 }
 
-// A wake has its own time limit. After it, all hosts are asked again.
+// If `other` is waking, the time limit of its wake applies, and all hosts are asked again
+// afterwards.
 void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other) {
   if (!pool_.hosts.at(other).linked)
     start.step = StartStep::wanted;
   else if (stage_.now < start.until)
     stage_.agenda.look_again(host, start.until);
   else
-    refuse(host, vm,
-           "it may run on " + other.text +
-               ", whose libvirt does not say whether it has this VM; restart libvirtd there, then "
-               "try again");
+    refuse(
+        host, vm,
+        "it may run on " + other.text +
+            ", whose libvirt did not answer within 30 s; restart libvirtd there, then try again");
 }
 
 // Waits while evacuate() moves other VMs away. Refuses the start if no room appears in time.
