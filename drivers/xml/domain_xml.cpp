@@ -61,7 +61,7 @@ Tie tie(TieKind kind, std::string what) {
 }
 
 std::string target_of(const xml_node& disk) {
-  return attribute(disk.child("target"), "dev");
+  return as_name(attribute(disk.child("target"), "dev"));
 }
 
 // Disk files are only collected here. Only the host's agent can tell if they are on shared storage.

@@ -153,7 +153,7 @@ class Controller(unittest.TestCase):
             out.write("names of the columns\n" + f"{now},web 1,36000,0,0,0,0,0,0,0,0,0\n"
                       f"{now},db,108000,0,0,0,0,0,0,0,0,0\n")
         self.assertRegex(nemuri("energy", "--config", self.config, "--by", "vm").stdout,
-                         r"^db +30.0 Wh +75 %.*\nweb 1 +10.0 Wh +25 %.*\nThe current hour.*\n.* 100 % is estimated.\n$")
+                         r"^db +30.0 Wh +75 %.*\n\"web 1\" +10.0 Wh +25 %.*\nThe current hour.*\n.* 100 % is estimated.\n$")
         shown = nemuri("energy", "--config", self.config).stdout
         self.assertRegex(shown, r"all hosts awake +3.00 kWh  0.90 EUR  1.20 kg CO2\n")
         self.assertRegex(shown, r"saved +990.0 Wh  0.30 EUR  0.40 kg CO2  33 %\n")

@@ -106,7 +106,7 @@ void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySe
   }
   std::ranges::sort(most, std::greater{});
   for (const auto& [joules, vm] : most)
-    fmt::print("{:<32}{:>14} {:>4} %{}\n", actors::clean(vm), kwh(joules), share(joules, all),
+    fmt::print("{:<32}{:>14} {:>4} %{}\n", actors::as_name(vm), kwh(joules), share(joules, all),
                cost(joules, settings));
   fmt::print("The current hour is added when it ends.\n");
 }
