@@ -197,13 +197,17 @@ class Explanation {
   Json lines_ = Json::array();
 };
 
+Error several(const std::string& name) {
+  return {Errc::refused, "several VMs are called '" + name + "'; use the UUID"};
+}
+
 // A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 Result<VmId> find_vm(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
   std::optional<VmId> found;
   for (const auto& [id, vm] : pool.vms) {
     if (uuid ? id != *uuid : vm.name != name) continue;
-    if (found) return Error{Errc::refused, "several VMs are called '" + name + "'; use the UUID"};
+    if (found) return several(name);
     found = id;
   }
   if (found) return *found;
@@ -212,21 +216,22 @@ Result<VmId> find_vm(const Pool& pool, const std::string& name) {
 
 }  // namespace
 
-// Looks at starts before running VMs. Otherwise a running VM with the same name would hide the
-// start.
 Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
+  std::map<VmId, StartStep> starts;
   for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, start] : host.to_start) {
-      if (pool.vms.contains(vm) || (uuid ? vm != *uuid : start.name != name)) continue;
-      if (start.step < StartStep::ordered) return vm;
-      return Error{Errc::refused,
-                   "libvirt is starting the VM on " + id.text + "; try again when the VM runs"};
-    }
-  auto runs = find_vm(pool, name);
-  if (const std::string why = runs.ok() ? why_not_stop(pool, runs.value()) : ""; !why.empty())
-    return Error{Errc::refused, why};
-  return runs;
+    for (const auto& [vm, start] : host.to_start)
+      if (!pool.vms.contains(vm) && (uuid ? vm == *uuid : start.name == name))
+        starts.emplace(vm, start.step);
+  if (starts.empty()) {
+    auto runs = find_vm(pool, name);
+    const std::string why = runs.ok() ? why_not_stop(pool, runs.value()) : "";
+    return why.empty() ? runs : Error{Errc::refused, why};
+  }
+  const auto is_namesake = [&](const auto& vm) { return !uuid && vm.second.name == name; };
+  if (starts.size() > 1 || std::ranges::any_of(pool.vms, is_namesake)) return several(name);
+  if (starts.begin()->second < StartStep::ordered) return starts.begin()->first;
+  return Error{Errc::refused, "libvirt is starting the VM; try again when it runs"};
 }
 
 Result<Json> explanation_of(Instant now, const Director& director, const std::string& name) {

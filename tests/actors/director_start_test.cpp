@@ -133,6 +133,13 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
       world.run(1ms);
     CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("libvirt is starting"));
   }
+  SUBCASE("a VM with the same name runs: `nemuri stop` needs the UUID") {
+    const ports::DomainLook other{
+        .vm = vm_id("other"), .state = ports::DomainState::running, .name = "a"};
+    world.give(input::LookDone{{"wh1"}, other.vm, other});
+    CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("several VMs"));
+    CHECK(vm_to_stop(world.pool(), vm_id("a").text()).value() == vm_id("a"));
+  }
   SUBCASE("the operator stops it meanwhile: not started") {
     world.run(100ms);
     REQUIRE(vm_to_stop(world.pool(), "a").value() == vm_id("a"));

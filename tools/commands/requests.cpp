@@ -186,10 +186,13 @@ Requests::Answer Requests::place(const Request& request) {
 }
 
 Requests::Answer Requests::stop(const Request& request) {
-  const auto vm = actors::vm_to_stop(controller_.director().pool(), request.name.value_or(""));
+  const actors::Pool& pool = controller_.director().pool();
+  const auto vm = actors::vm_to_stop(pool, request.name.value_or(""));
   if (!vm.ok()) return vm.error();
+  Json out{{"type", "stop"}, {"id", vm.value().text()}};
+  if (pool.vms.contains(vm.value())) out["host"] = pool.vms.at(vm.value()).actor.host().text;
   controller_.command(input::StopAsked{vm.value(), request.at_once.value_or(false)});
-  return Json{{"type", "stop"}, {"id", vm.value().text()}};
+  return out;
 }
 
 Requests::Answer Requests::start(const Request& request) {

@@ -57,10 +57,13 @@ std::optional<int> has_started(const Json& line, const Json& /*answer*/) {
 }
 
 // A VM that somebody migrates is also gone from its host, but it still runs.
-std::optional<int> has_stopped(const Json& line, const Json& /*answer*/) {
+std::optional<int> has_stopped(const Json& line, const Json& answer) {
   const bool left = line["reason"]["detail"] == words_of(actors::ports::Ending::migrated);
   if (line["reason"]["code"] == "not_stopped" || left) return kFailed;
-  return line.value("to", "") == "gone" ? std::optional{0} : std::nullopt;
+  if (line.value("to", "") != "gone") return std::nullopt;
+  const std::string host = answer.value("host", "");  // empty: only a start was cancelled
+  if (host.empty() || line.value("host", "") == host) return 0;
+  return fail("stop", "a copy on another host has stopped, but the VM may still run on " + host);
 }
 
 std::string read_file(const std::string& path) {
