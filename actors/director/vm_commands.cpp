@@ -53,7 +53,7 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
     for (const auto& [other, start] : host.to_start)
       there.emplace(other, start.name);
     for (const auto& [other, part] : host.passing)
-      there.emplace(other, part.name);
+      if (part.state != ports::DomainState::absent) there.emplace(other, part.name);
     for (const auto& [other, its_name] : there)
       if (other == vm || its_name == name)
         return (its_name == name ? as_name(name) : "a VM with this UUID") + " exists already on " +

@@ -121,6 +121,9 @@ TEST_CASE("director: a host never says whether it has a VM: each start is refuse
     CHECK(life.host(kHost).to_start.empty());
   }
   CHECK(life.starts == 0);
+  life.turn({input::CreateAsked{vm_id("new"), kHost, "new", {1 << 20}}});
+  life.run(35s);
+  CHECK(why_not_create(life.seen(), vm_id("new"), "new") == "");  // one may try again
   life.there[{"wh1"}] = ports::DomainState::absent;
   life.turn({input::StartAsked{kVm, kHost}});
   life.run(5s);
