@@ -59,14 +59,17 @@ struct Outdated {
   std::string why, advice;
 };
 
-// Hosts can have different names for a VM. So a command for an unknown host uses the UUID.
+// Hosts can have different names for a VM. So a command for an unknown host uses the UUID. The
+// start comes last: a running VM may migrate to the other host, and would lose its only definition
+// there.
 Outdated defined_twice(const HostId& other, const VmId& vm) {
-  return {"it is also defined on " + other.text +
-              ", and nemuri cannot tell which definition is current",
-          fmt::format("wake both hosts, and check that the VM runs nowhere; then type `virsh start "
-                      "{0}` on the host whose definition names the current disks, and `virsh "
-                      "undefine --keep-nvram --keep-tpm {0}` on the other host",
-                      vm.text())};
+  return {
+      "it is also defined on " + other.text +
+          ", and nemuri cannot tell which definition is current",
+      fmt::format("wake both hosts, and check that the VM runs nowhere; keep the definition that "
+                  "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on "
+                  "the other host, then `virsh start {0}` on the host that still defines it",
+                  vm.text())};
 }
 
 // Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
