@@ -14,7 +14,7 @@ SETTINGS = {"migration": {"doubt_limit": "12s", "resume_wait": "2s", "resume_lim
             "redis": {"keep": "24h"},  # all of it is replayed
             "power": {"wake_each": "10s", "wake_deadline": "20s", "backoff_first": "5s",
                       "backoff_longest": "20s"}}
-QUERY = '{"execute":"query-status"}'
+PID_FILES = "/run/libvirt/qemu"
 
 
 def say(text):
@@ -124,13 +124,10 @@ class SoakedPool:
         return next((seen.get("target") for seen in vms if seen["name"] == vm), None)
 
     def hangs(self, vm):
-        """A host on which its emulator answers to nothing: it waits for a page with its lock held."""
-        for host in self.awake():
-            asks = ["in", host, "timeout", "10", "virsh", "-q", "qemu-monitor-command", vm, QUERY]
-            if self.lab("in", host, "virsh", "-q", "domstate", vm, check=False).startswith("running") \
-                    and not self.lab_does(*asks):
-                return host
-        return None
+        """The host on which QEMU's main thread waits for a lock or a page for three seconds (libvirt.md C6).
+        libvirt cannot tell: it blocks all questions to the target of a broken postcopy."""
+        look = f"for n in 1 2 3 4; do grep -qE 'futex|userfault' /proc/$(cat {PID_FILES}/{vm}.pid)/wchan || exit 1; sleep 1; done"
+        return next((host for host in self.awake() if self.lab_does("in", host, "sh", "-c", look)), None)
 
     def end(self):
         if self.controller and self.controller.process.poll() is None:
