@@ -10,8 +10,7 @@ from pool import PoolTest
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
 DIRTY_MIB_S, WSS_MIB = 20, 24
-# A guest without KVM whose connection breaks as it has just begun on the target may hang QEMU for good
-# (it waits for a page with the emulator's lock held), so it is given time to get into its stride.
+# A break right after the resume may hang QEMU (libvirt.md C6). So this share of the memory arrives first.
 IN_ITS_STRIDE = 0.3
 SETTINGS = {"migration": {"doubt_limit": "4s", "resume_wait": "1s", "half_open_after": "5s"}}
 

@@ -100,6 +100,7 @@ make_etc
 keep_one_driver
 install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
 echo 5 >/proc/sys/net/ipv4/tcp_retries2 # of this network namespace: a dead peer shows within 14 s
+echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat # a page that a guest needs must not wait long: libvirt.md §2
 echo "$ROOT_PID" >"$HOME_DIR/init.pid.new" && mv "$HOME_DIR/init.pid.new" "$HOME_DIR/init.pid"
 
 trap 'exit 0' TERM

@@ -51,6 +51,7 @@ lab_heal() {
   settle_link "$1"
 }
 
+# The queue is short, because each page that a guest needs in postcopy waits in it.
 lab_slow() {
   [[ "$# ${2:-}" =~ ^2\ ([1-9][0-9]*|off)$ ]] || bad_usage
   need_host "$1"
@@ -60,6 +61,6 @@ lab_slow() {
   tc qdisc del dev "$(veth_of "$1")" root 2>/dev/null
   in_network "$pid" tc qdisc del dev up0 root 2>/dev/null
   [ "$2" = off ] && return 0
-  tc qdisc add dev "$(veth_of "$1")" root tbf rate "$2mbit" burst 256kb latency 200ms &&
-    in_network "$pid" tc qdisc add dev up0 root tbf rate "$2mbit" burst 256kb latency 200ms
+  tc qdisc add dev "$(veth_of "$1")" root tbf rate "$2mbit" burst 64kb latency 10ms &&
+    in_network "$pid" tc qdisc add dev up0 root tbf rate "$2mbit" burst 64kb latency 10ms
 }
