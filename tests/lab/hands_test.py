@@ -3,6 +3,7 @@
 
 docs/by-hand.md tells operators what happens in each of these cases.
 """
+import re
 import shutil
 import signal
 import subprocess
@@ -76,7 +77,9 @@ class ByHand(PoolTest):
         done = subprocess.run([NEMURI, words[0], "--socket", self.controller.socket, *words[1:]],
                               capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 1)
-        self.assertIn(why, done.stdout + done.stderr)
+        said = done.stdout + done.stderr
+        self.assertIn(why, said)
+        return said
 
 
 class Places(ByHand):
@@ -120,6 +123,35 @@ class Places(ByHand):
         self.assertEqual(self.tail.find(text="virsh -c"), [])  # no command to paste: its owner decides
         self.virsh("h2", "destroy", "vm0")
         self.wait(name="vm1", to="resting", after=self.vm1_is_busy())  # all others go on
+
+    # The guest ignores the power button, so `stop` waits.
+    def test_a_second_one_ends_while_stop_waits(self):
+        self.run_pool({"power": {"never_sleep": ["h1", "h2"]}})
+        self.wait(actor="vm", name="vm0", to="resting")
+        mark = self.tail.mark()
+        stop = subprocess.Popen([NEMURI, "stop", "--socket", self.controller.socket, "vm0"],
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        self.addCleanup(stop.kill)
+        self.wait(actor="vm", name="vm0", after=mark)
+        self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        self.wait(name="vm0", text="h2", after=mark)
+        self.virsh("h2", "destroy", "vm0")
+        self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
+        self.assertEqual(stop.returncode, 1)
+        self.assertEqual(self.states("vm0"), {"h1": "running"})
+
+    def test_two_hosts_define_it(self):
+        self.run_pool({"power": {"never_sleep": ["h1", "h2"]}})
+        self.wait(actor="vm", name="vm0", to="resting")
+        self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        self.virsh("h1", "destroy", "vm0")
+        self.wait(actor="vm", name="vm0", to="gone")
+        said = self.refuses("also defined on h2", "start", "vm0")
+        self.assertEqual(self.states("vm0"), {"h1": "shut off", "h2": "shut off"})
+        undefine, start = (command.split() for command in re.findall("`virsh (.*?)`", said))
+        self.virsh("h2", *undefine)
+        self.virsh("h1", *start)
+        until(lambda: (self.seen() or {}).get("state") == "resting", 60, "nemuri manages vm0 again")
 
     def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
         self.run_pool({**OWN, "power": {"never_sleep": self.lab.names}})
