@@ -66,6 +66,7 @@ TEST_CASE("start: on a full host, another VM leaves first") {
   REQUIRE(world.run_until([&] { return world.acts(ports::DomainAct::start) > 0; }, 1min));
   CHECK(world.seen("h1").use.residents.size() == 1);
   world.run(5min);
+  CHECK(world.count("c", ReasonCode::start_needs_room) == 1);  // it keeps waiting while h2 wakes
   CHECK(world.count("c", ReasonCode::start_done) == 1);
   CHECK(world.migrations().size() == 1);
   world.check_replays();
