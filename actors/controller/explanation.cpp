@@ -156,13 +156,12 @@ class Explanation {
 
   Json why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
-    const Host* to = rooms_.place(vm, Partners::follow);
-    if (!to)
-      return plain("has no place on another host; for details: nemuri explain " +
-                   vm_word(pool_.name_of_vm(vm), vm));
-    return plain(
-        (!rooms_.of(*to).is_in_use() ? "has a place only on an empty host: " : "has a place on ") +
-        to->plan.name.text);
+    if (const Host* to = rooms_.place_in_use(vm))
+      return plain("has a place on " + to->plan.name.text);
+    if (const Host* to = rooms_.place(vm, Partners::follow))
+      return plain("has a place only on an empty host: " + to->plan.name.text);
+    return plain("has no place on another host; for details: nemuri explain " +
+                 vm_word(pool_.name_of_vm(vm), vm));
   }
 
   std::optional<Json> obstacle(const Host& host, const VmId& vm, Partners partners) const {

@@ -219,8 +219,8 @@ class Packer {
   bool move_all(const Host& host) {
     const Reason why{.code = ReasonCode::host_drained, .about = host.plan.name.text};
     for (const VmId& vm : largest_first(host)) {
-      const Host* to = rooms_.place(vm, Partners::follow);
-      if (!to || !rooms_.of(*to).is_in_use() || is_better_to_empty(*to, host)) return false;
+      const Host* to = rooms_.place_in_use(vm);
+      if (!to || is_better_to_empty(*to, host)) return false;
       move(vm, host, *to, Motive::drain, why);
     }
     return true;

@@ -91,16 +91,18 @@ class Planner {
     for (const Host* host : pool_.in_order()) {
       if (is_warehouse(*host) || taken_.contains(host->plan.name)) continue;
       if (why_not(pool_, *host, vm)) continue;
-      if (!best || merit(*host) < merit(*best)) best = host;
+      if (!best || merit(*host, vm) < merit(*best, vm)) best = host;
     }
     return best;
   }
 
   // Lower is better: awake hosts first, then those that wake more reliably, then the order of
   // conf.yaml. A host that refuses to sleep comes last: it is always awake, and would collect VMs.
-  std::array<std::int64_t, 4> merit(const Host& host) const {
+  // Only a host that the VM failed to reach is worse.
+  std::array<std::int64_t, 5> merit(const Host& host, const VmId& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
-    return {host.actor.refused_sleep() ? 1 : 0, *wait_for(host), awake ? 0 : host.record.grade(),
+    return {pool_.vms.at(vm).actor.failed_to_reach(host.plan.name) ? 1 : 0,
+            host.actor.refused_sleep() ? 1 : 0, *wait_for(host), awake ? 0 : host.record.grade(),
             !awake && pool_.settings.power.rotate ? host.record.sleeps() : 0};
   }
 

@@ -100,20 +100,29 @@ void Rooms::move(const VmId& vm, const Host& from, const Host& to) {
 }
 
 template <class May>
-const Host* Rooms::best(const Load& need, const May& may_go_to) const {
+const Host* Rooms::best(const Load& need, const VmActor* vm, const May& may_go_to) const {
   const Room* best = nullptr;
   for (const Room& room : rooms_) {
     if (!wait_for(*room.host) || !room.fits(need)) continue;
-    if (best && cost_of(*best, need) <= cost_of(room, need)) continue;
+    if (best && cost_of(*best, need, vm) <= cost_of(room, need, vm)) continue;
     if (may_go_to(*room.host)) best = &room;
   }
   return best ? best->host : nullptr;
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
+  return best_for(vm, partners, false);
+}
+
+const Host* Rooms::place_in_use(const VmId& vm) const {
+  return best_for(vm, Partners::follow, true);
+}
+
+const Host* Rooms::best_for(const VmId& vm, Partners partners, bool only_in_use) const {
   const std::set<VmId> group = group_of(vm);
   const Load all = need(group);
-  return best(all, [&](const Host& host) {
+  return best(all, &pool_->vms.at(vm).actor, [&](const Host& host) {
+    if (only_in_use && !of(host).is_in_use()) return false;
     if (group.size() > 1 && all.cpu > of(host).most.cpu) return false;  // even if the host is empty
     return !why_not(*pool_, host, vm, partners, planned_);
   });
@@ -127,8 +136,8 @@ const Host* Rooms::place(const ports::VmNeeds& vm) const {
            !rule_against(*pool_, vm, host);
   };
   const Kib memory = pool_->least_memory(vm.memory);
-  const Host* with_core = best({Mcores{1'000}, memory}, may_go_to);
-  return with_core ? with_core : best({{}, memory}, may_go_to);
+  const Host* with_core = best({Mcores{1'000}, memory}, nullptr, may_go_to);
+  return with_core ? with_core : best({{}, memory}, nullptr, may_go_to);
 }
 
 // Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.
@@ -162,11 +171,14 @@ std::vector<Kib> Rooms::vms_on(const std::set<HostId>& hosts) const {
   return out;
 }
 
-std::array<std::int64_t, 7> Rooms::cost_of(const Room& room, const Load& need) const {
+// `vm` is null for a VM that does not exist yet.
+std::array<std::int64_t, 8> Rooms::cost_of(const Room& room, const Load& need,
+                                           const VmActor* vm) const {
   const Host& host = *room.host;
   const bool awake = host.actor.state() == HostState::awake;
   const bool rotate = pool_->settings.power.rotate && !awake;
-  return {room.is_in_use() ? 0 : 1,
+  return {vm && vm->failed_to_reach(host.plan.name) ? 1 : 0,
+          room.is_in_use() ? 0 : 1,
           host.actor.refused_sleep() ? 1 : 0,  // it is always awake, and would collect VMs
           room.has_ticket() ? 0 : 1,
           *wait_for(host),

@@ -37,8 +37,10 @@ class Rooms {
   std::set<VmId> group_of(const VmId& vm) const { return with_partners(*pool_, vm, planned_); }
   void move(const VmId& vm, const Host& from, const Host& to);
   /// The fullest host in use that has room, so that others can be emptied. Otherwise the empty host
-  /// that is ready first. Null: no host can take the VM.
+  /// that is ready first. Hosts that the VM failed to reach come last. Null: no host can take it.
   const Host* place(const VmId& vm, Partners partners) const;
+  /// Like place(), but only among the hosts in use.
+  const Host* place_in_use(const VmId& vm) const;
   /// Like place() above, for a VM that does not exist yet.
   const Host* place(const ports::VmNeeds& vm) const;
   /// How many usable hosts must be awake: those with VMs, and empty ones for `power.spare`.
@@ -46,10 +48,11 @@ class Rooms {
 
  private:
   template <class May>
-  const Host* best(const Load& need, const May& may_go_to) const;
+  const Host* best(const Load& need, const VmActor* vm, const May& may_go_to) const;
+  const Host* best_for(const VmId& vm, Partners partners, bool only_in_use) const;
   std::vector<Kib> vms_on(const std::set<HostId>& hosts) const;
   void note_leaving();
-  std::array<std::int64_t, 7> cost_of(const Room& room, const Load& need) const;
+  std::array<std::int64_t, 8> cost_of(const Room& room, const Load& need, const VmActor* vm) const;
 
   const Pool* pool_;  // a pointer, so that it can be copied
   Planned planned_;

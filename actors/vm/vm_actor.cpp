@@ -249,6 +249,7 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   host_ = event.host;
   terms_ = event.terms;
   failures_ = 0;
+  failed_.clear();
   cool_until_ = {};
   average_.reset();
   hold(turn);
@@ -270,6 +271,7 @@ void VmActor::cool(const Turn& turn, std::int64_t before) {
 VmActor::Step VmActor::stayed(const Turn& turn, const Stayed& event) {
   cool(turn, failures_);
   failures_ = std::min(failures_ + 1, kMostFailures);
+  if (!failed_to_reach(target_)) failed_.push_back(target_);
   hold(turn);
   Reason reason = event.why;
   reason.clears_at = free_at();

@@ -119,6 +119,8 @@ class VmActor {
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
+  /// True if a migration to this host failed, and none has succeeded since.
+  bool failed_to_reach(const HostId& host) const { return std::ranges::count(failed_, host) > 0; }
   /// True if the VM moves back and forth too often.
   bool ping_pong() const { return flapping_.ping_pong(); }
 
@@ -128,6 +130,7 @@ class VmActor {
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
+    archive("failed", self.failed_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -176,6 +179,7 @@ class VmActor {
   reactor::Instant stop_until_{};  ///< its guest has time to shut down
   reactor::Instant retry_at_{};    ///< asks for a ticket again
   std::int64_t failures_ = 0;      ///< in a row
+  std::vector<HostId> failed_;     ///< the targets of these failures
   std::optional<ReasonCode> refused_;  ///< while it asks: why it did not get a ticket the last time
   Flapping flapping_;
   std::optional<Reason> unmovable_;

@@ -86,6 +86,13 @@ struct Bench {
     tell(name, Granted{target, Motive::overload, {}});
   }
 
+  /// Its migration failed long ago, so its cool-down is over.
+  void fail_to_reach(const std::string& name, const HostId& target) {
+    for (const VmEvent& event : {VmEvent{Granted{target, Motive::overload, {}}},
+                                 VmEvent{MigrationBegan{}}, VmEvent{Stayed{}}})
+      tell(name, event, {});
+  }
+
   void strand(const std::string& name, const HostId& target) {
     leave(name, target);
     tell(name, MigrationBegan{});

@@ -125,6 +125,27 @@ TEST_CASE("pack: a host that refused to sleep is the last choice, and is emptied
   CHECK(only<Move>(bench.plan()).to == kFirst);
 }
 
+TEST_CASE("pack: a host that the VM failed to reach is the last choice") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.vm("c", kSecond, 100);
+  bench.add(kThird, HostState::asleep);
+  bench.fail_to_reach("a", kSecond);
+  CHECK(only<Move>(bench.plan()).to == kThird);
+  bench.fail_to_reach("a", kThird);
+  CHECK(only<Move>(bench.plan()).to == kSecond);
+}
+
+TEST_CASE("pack: after a failed migration, a drain tries the only host in use again") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.add(kFirst).plan.may_sleep = false;
+  bench.add(kSecond);
+  bench.add(kThird, HostState::asleep);
+  bench.vm("c", kSecond, 10);
+  bench.fail_to_reach("c", kFirst);
+  CHECK(only<Move>(bench.plan()).to == kFirst);
+}
+
 TEST_CASE("pack: the more memory a drain copies, the longer the VMs must have stayed") {
   Bench bench{std::make_unique<Pack>()};
   bench.add(kFirst).plan.may_sleep = false;

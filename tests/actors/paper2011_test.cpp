@@ -35,6 +35,15 @@ TEST_CASE("paper2011: overloaded: the VM that uses most goes to a server node, w
   CHECK(intent.why.values == std::vector<std::int64_t>{95, 10'000, 90, 600});
 }
 
+TEST_CASE("paper2011: a server node that the VM failed to reach is the last choice") {
+  Bench bench = overloaded();
+  bench.add(kServer, Role::server);
+  bench.fail_to_reach("a", kServer);
+  CHECK(only<Move>(bench.plan()).to == kServer);
+  bench.add(kOther, Role::server, HostState::asleep);
+  CHECK(only<Move>(bench.plan()).to == kOther);
+}
+
 TEST_CASE("paper2011: below the threshold: nothing; at it: overloaded") {
   Bench bench{std::make_unique<Paper2011>()};
   bench.add(kWarehouse, Role::warehouse);
