@@ -158,7 +158,7 @@ migration:
   precopy_limit_per_gib: 800s
 
   # If the progress of a migration is unknown, nemuri checks both hosts every look_again [100ms..1m]. After
-  # doubt_limit [1s..1h] the VM is `stranded`.
+  # doubt_limit [1s..1h] the VM is `stranded`. The tail also reports a postcopy that has not switched after doubt_limit.
   look_again: 1s
   doubt_limit: 60s
 

@@ -261,6 +261,10 @@ constexpr auto kRows = std::to_array<Row>({
     {precopy_too_long, {"precopy_too_long", "precopy did not end within {0d} and was stopped"}},
     {switched_at_limit,
      {"switched_at_limit", "precopy did not end within {0d}: switched to postcopy"}},
+    {switch_late,
+     {"switch_late",
+      "has not switched to {about} after {0d}, and the VM is still on its source; check libvirtd, "
+      "the network and the storage of {about}"}},
     {migration_complete,
      {"migration_complete",
       "to {about} in {1d}, with {0d} downtime; {2k} sent, {3n page request}, {4n dirty page}/s"}},

@@ -149,6 +149,7 @@ enum class ReasonCode {
   looked,
   precopy_too_long,
   switched_at_limit,
+  switch_late,
   migration_complete,
   in_doubt,
   adopted,

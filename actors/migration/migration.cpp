@@ -90,6 +90,7 @@ void Migration::take(const CallEnded& event, Turn& turn) {
   const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
   const bool refused = event.error && event.error->code == reactor::Errc::refused;
   if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);
+  if (refused && phase_ == stranded && not_yet_switched() && !twice_) return stay(turn);
   if (not_begun)
     return taken(plan_.source, turn);  // the events came from somebody else's migration
   doubt(turn.now);
@@ -248,13 +249,23 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }
 
-// Aborts or switches a precopy that exceeds its time limit.
+// Aborts or switches a precopy that exceeds its time limit. A late postcopy is only reported:
+// libvirt cannot abort a migration while the source waits for the target's QEMU to start.
 void Migration::keep_to_limit(Turn& turn) {
-  if (phase_ != copying || left_ || is_switched(plan_.mode) || !plan_.ours) return;
-  const Duration limit = turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
+  if (phase_ != copying || left_ || !plan_.ours) return;
+  const Duration limit =
+      plan_.mode == ports::MigrationMode::postcopy
+          ? turn.settings.doubt_limit
+          : turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
   const Instant due = limit_at_.value_or(began_at_ + limit);
   if (turn.now < due) return;
   const bool first = !std::exchange(limit_at_, turn.now + kActAgain);
+  if (is_switched(plan_.mode)) {
+    const Reason late{
+        .code = Code::switch_late, .values = {limit.count()}, .about = plan_.target.text};
+    if (first) move_to(copying, late, turn);
+    return;
+  }
   if (mode(turn.settings) != ports::MigrationMode::precopy_then_postcopy)
     return give_up(limit, turn);
   turn.out.effects.push_back(MigrationEffect::switch_over);

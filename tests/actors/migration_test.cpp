@@ -245,6 +245,25 @@ TEST_CASE(
   CHECK(life.after(1h, Tick{}).effects.empty());
 }
 
+TEST_CASE("migration: postcopy: if the switch does not come, the tail says so once") {
+  Life life = copying_one();
+  CHECK(life.after(59s, Tick{}).changes.empty());
+  const auto late = life.after(1s, Tick{});
+  REQUIRE(late.changes.size() == 1);
+  CHECK(late.changes.front().reason.code == ReasonCode::switch_late);
+  CHECK(late.effects.empty());
+  CHECK(life.after(1h, Tick{}).changes.empty());
+}
+
+TEST_CASE("migration: the target is silent, and then libvirt refuses: the VM stays") {
+  Life life = copying_one();
+  life.on(EndUnlinked{kTarget});
+  life.after(70s, Tick{});
+  REQUIRE(life.phase() == stranded);
+  life.on(CallEnded{reactor::Error{reactor::Errc::refused, "no answer"}});
+  CHECK(life.phase() == stayed);
+}
+
 TEST_CASE("migration: postcopy: never aborted") {
   Life life = resumed_one();
   CHECK(life.after(24h, Tick{}).effects.empty());
