@@ -242,6 +242,14 @@ class Controller(unittest.TestCase):
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
 
+    # Other long lines end with commands to paste.
+    def test_the_tail_shows_a_long_line_whole(self):
+        process = self.start()
+        self.write(CONF + "".join(f"unknown_{'x' * 40}_{n}: 1\n" for n in range(5)))
+        process.send_signal(signal.SIGHUP)
+        line = next(line for line in self.tail().stdout if "x_0" in line)
+        self.assertGreater(line.find("x_4"), 1000, line)
+
     def test_a_request_may_hold_a_long_definition_but_no_deep_json(self):
         self.start()
         deep = '{"op":"tail","since_ms":' + "[" * 400_000 + "]" * 400_000 + ',"a":1}'

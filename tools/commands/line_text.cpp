@@ -14,12 +14,13 @@ using actors::Json;
 
 namespace {
 
-constexpr std::size_t kLongestJson = 100'000;
+constexpr std::size_t kLongest =
+    100'000;  // a text may end with long commands, which must stay whole
 
 std::string text(const Json& line, const char* key) {
   const auto found = line.find(key);
   if (found == line.end() || !found->is_string()) return {};
-  return actors::clean(found->get_ref<const std::string&>());
+  return actors::clean(found->get_ref<const std::string&>(), kLongest);
 }
 
 std::string clock_text(const Json& line) {
@@ -52,7 +53,7 @@ std::string to_line(const Json& json) {
 }
 
 std::string to_terminal(const Json& line, bool colour) {
-  if (text(line, "type") != "change") return actors::clean(line.dump(), kLongestJson);
+  if (text(line, "type") != "change") return actors::clean(line.dump(), kLongest);
   const std::string from = text(line, "from"), to = text(line, "to");
   const std::string states = from == to ? from : from + " -> " + to;
   const std::string who = text(line, "actor") + " " + actors::as_name(text(line, "name"));
