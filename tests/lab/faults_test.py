@@ -1,9 +1,10 @@
 #!/usr/bin/python3
 """Parts and whole hosts that go and come back, wakes that never come, migrations that are refused."""
+import pathlib
 import time
 import unittest
 
-from lab import BUSY, IDLE, fault
+from lab import ADDRESS, BUSY, IDLE, fault
 from pool import PoolTest
 
 NO_LIBVIRT, NO_SAMPLE = "libvirt has not answered", "no samples from its agent"
@@ -89,6 +90,32 @@ class Crashed(Broken):
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
         self.assertEqual(self.lab("in", "h1", "virsh", "-q", "domstate", "--reason", "vm0"),
                          "paused (post-copy failed)")  # the printed command needs this state
+
+
+class BadTarget(PoolTest):
+    """h2 is the first choice. A hook of its libvirtd holds up each migration to it."""
+    hosts, guests = 3, ["vm0", "vm1"]
+    HOOK = '#!/bin/sh\n[ "$2" = migrate ] || exit 0\nsleep 600\n'
+
+    def test_the_vm_goes_elsewhere(self):
+        hook = pathlib.Path(self.lab.folder, "hosts/h2/etc/hooks/qemu")
+        hook.parent.mkdir(exist_ok=True)
+        hook.write_text(self.HOOK, encoding="utf-8")
+        hook.chmod(0o755)
+        self.lab("restart-libvirtd", "h2")
+        self.run_pool({"migration": {"doubt_limit": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
+                       "exclude": ["vm1"]})
+        late = self.busy_until(actor="migration", text="has not switched to h2")
+        self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
+        stranded = self.wait(actor="migration", to="stranded", after=late)
+        self.lab("crash", "h2")
+        stayed = self.wait(actor="migration", to="stayed", after=stranded)
+        self.controller.command("pause")
+        self.lab("wake", "h2")
+        self.wait(actor="host", name="h2", to="awake", after=stayed)
+        self.controller.command("resume")
+        self.wait(actor="vm", name="vm0", text="migrated to h3", after=stayed)
+        self.assertEqual(len(self.tail.find(actor="migration", to="stayed")), 1)
 
 
 class SecondChoice(PoolTest):
