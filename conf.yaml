@@ -154,11 +154,12 @@ migration:
   postcopy_bandwidth: unlimited
 
   # Time limit of a precopy, for each GiB of the VM's memory. Then nemuri stops the migration, or switches to
-  # postcopy with `mode: precopy_then_postcopy`. [1s..1d]
+  # postcopy with `mode: precopy_then_postcopy`. With `postcopy_after_precopy`, the tail only reports it. [1s..1d]
   precopy_limit_per_gib: 800s
 
   # If the progress of a migration is unknown, nemuri checks both hosts every look_again [100ms..1m]. After
-  # doubt_limit [1s..1h] the VM is `stranded`. The tail also reports a postcopy that has not switched after doubt_limit.
+  # doubt_limit [1s..1h] the VM is `stranded`.
+  # With `mode: postcopy`, the tail also reports a migration that has not switched after doubt_limit.
   look_again: 1s
   doubt_limit: 60s
 

@@ -263,8 +263,8 @@ constexpr auto kRows = std::to_array<Row>({
      {"switched_at_limit", "precopy did not end within {0d}: switched to postcopy"}},
     {switch_late,
      {"switch_late",
-      "has not switched to {about} after {0d}, and the VM is still on its source; check libvirtd, "
-      "the network and the storage of {about}"}},
+      "nemuri has seen no switch to {about} within {0d}; check libvirtd, the network and the "
+      "storage on both hosts"}},
     {migration_complete,
      {"migration_complete",
       "to {about} in {1d}, with {0d} downtime; {2k} sent, {3n page request}, {4n dirty page}/s"}},

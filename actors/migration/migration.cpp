@@ -90,7 +90,9 @@ void Migration::take(const CallEnded& event, Turn& turn) {
   const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
   const bool refused = event.error && event.error->code == reactor::Errc::refused;
   if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);
-  if (refused && phase_ == stranded && not_yet_switched() && !twice_) return stay(turn);
+  // A refused call has moved nothing, so we need no answer from a silent target.
+  if (refused && phase_ == stranded && not_yet_switched() && !resumed_at_ && !twice_)
+    return stay(turn);
   if (not_begun)
     return taken(plan_.source, turn);  // the events came from somebody else's migration
   doubt(turn.now);
@@ -249,8 +251,9 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }
 
-// Aborts or switches a precopy that exceeds its time limit. A late postcopy is only reported:
-// libvirt cannot abort a migration while the source waits for the target's QEMU to start.
+// Aborts or switches a precopy that exceeds its time limit. If a postcopy does not switch in time,
+// we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
+// to start.
 void Migration::keep_to_limit(Turn& turn) {
   if (phase_ != copying || left_ || !plan_.ours) return;
   const Duration limit =

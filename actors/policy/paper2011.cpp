@@ -97,8 +97,8 @@ class Planner {
   }
 
   // Lower is better: awake hosts first, then those that wake more reliably, then the order of
-  // conf.yaml. A host that refuses to sleep comes last: it is always awake, and would collect VMs.
-  // Only a host that the VM failed to reach is worse.
+  // conf.yaml. Hosts that the VM failed to reach come last. Just before them come hosts that refuse
+  // to sleep: they are always awake, and would collect VMs.
   std::array<std::int64_t, 5> merit(const Host& host, const VmId& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
     return {pool_.vms.at(vm).actor.failed_to_reach(host.plan.name) ? 1 : 0,

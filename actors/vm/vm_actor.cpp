@@ -271,7 +271,7 @@ void VmActor::cool(const Turn& turn, std::int64_t before) {
 VmActor::Step VmActor::stayed(const Turn& turn, const Stayed& event) {
   cool(turn, failures_);
   failures_ = std::min(failures_ + 1, kMostFailures);
-  if (!failed_to_reach(target_)) failed_.push_back(target_);
+  if (event.why.code == migration_failed && !failed_to_reach(target_)) failed_.push_back(target_);
   hold(turn);
   Reason reason = event.why;
   reason.clears_at = free_at();

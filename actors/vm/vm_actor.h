@@ -119,7 +119,7 @@ class VmActor {
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
-  /// True if a migration to this host failed, and none has succeeded since.
+  /// True if a migration to this host failed, and the VM has not migrated anywhere since.
   bool failed_to_reach(const HostId& host) const { return std::ranges::count(failed_, host) > 0; }
   /// True if the VM moves back and forth too often.
   bool ping_pong() const { return flapping_.ping_pong(); }

@@ -87,9 +87,10 @@ struct Bench {
   }
 
   /// Its migration failed long ago, so its cool-down is over.
-  void fail_to_reach(const std::string& name, const HostId& target) {
+  void fail_to_reach(const std::string& name, const HostId& target,
+                     ReasonCode code = ReasonCode::migration_failed) {
     for (const VmEvent& event : {VmEvent{Granted{target, Motive::overload, {}}},
-                                 VmEvent{MigrationBegan{}}, VmEvent{Stayed{}}})
+                                 VmEvent{MigrationBegan{}}, VmEvent{Stayed{{.code = code}}}})
       tell(name, event, {});
   }
 

@@ -260,8 +260,12 @@ TEST_CASE("migration: the target is silent, and then libvirt refuses: the VM sta
   life.on(EndUnlinked{kTarget});
   life.after(70s, Tick{});
   REQUIRE(life.phase() == stranded);
-  life.on(CallEnded{reactor::Error{reactor::Errc::refused, "no answer"}});
+  Life resumed_there = life;
+  resumed_there.on(Heard{kTarget, News::resumed_postcopy});
+  for (Life* each : {&life, &resumed_there})
+    each->on(CallEnded{reactor::Error{reactor::Errc::refused, "no answer"}});
   CHECK(life.phase() == stayed);
+  CHECK(resumed_there.phase() == stranded);
 }
 
 TEST_CASE("migration: postcopy: never aborted") {

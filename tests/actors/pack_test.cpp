@@ -130,6 +130,8 @@ TEST_CASE("pack: a host that the VM failed to reach is the last choice") {
   bench.add(kSecond);
   bench.vm("c", kSecond, 100);
   bench.add(kThird, HostState::asleep);
+  bench.fail_to_reach("a", kSecond, ReasonCode::dry_run_only);  // no real failure
+  CHECK(only<Move>(bench.plan()).to == kSecond);
   bench.fail_to_reach("a", kSecond);
   CHECK(only<Move>(bench.plan()).to == kThird);
   bench.fail_to_reach("a", kThird);

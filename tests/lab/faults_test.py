@@ -105,7 +105,7 @@ class BadTarget(PoolTest):
         self.lab("restart-libvirtd", "h2")
         self.run_pool({"migration": {"doubt_limit": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
                        "exclude": ["vm1"]})
-        late = self.busy_until(actor="migration", text="has not switched to h2")
+        late = self.busy_until(actor="migration", text="no switch to h2")
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
         stranded = self.wait(actor="migration", to="stranded", after=late)
         self.lab("crash", "h2")

@@ -14,8 +14,8 @@ using actors::Json;
 
 namespace {
 
-constexpr std::size_t kLongest =
-    100'000;  // a text may end with long commands, which must stay whole
+// A text may end with long commands for the operator. They must stay whole.
+constexpr std::size_t kLongest = 100'000;
 
 std::string text(const Json& line, const char* key) {
   const auto found = line.find(key);
