@@ -11,8 +11,8 @@ class Links {
   Links(Stage& stage, Surveys& surveys) : stage_(stage), pool_(stage.pool), surveys_(surveys) {}
 
   void ask_hello(Host& host);
-  /// Call this when the host's agent has a newer hello. Reads it now, or after a pause: the larger
-  /// the last hello was, the longer the pause.
+  /// Call this when an agent has changed its hello, which describes its host and its VMs. The read
+  /// may be delayed, so that a host cannot fill the journal with long hellos.
   void want_hello(Host& host);
   /// Reads the hello if a retry is due.
   void ask_hello_again(Host& host);

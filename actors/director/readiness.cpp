@@ -82,8 +82,8 @@ void Readiness::sync_record(const Host& host) {
   }
 }
 
-// Saves the time only if it grew by over a tenth of power.after_hand, because each command of a
-// person extends it.
+// Saves until when the host stays awake for a person. Each command extends this time. To avoid
+// many writes, we save only an extension of more than a tenth of power.after_hand.
 void Readiness::note_use(Host& host) {
   const Duration step = pool_.settings.power.after_hand / 10;
   const reactor::Instant until = host.actor.used_until();

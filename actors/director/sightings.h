@@ -31,7 +31,7 @@ class Sightings {
         surveys_(surveys),
         migrations_(migrations) {}
 
-  /// Only after Links has accepted the connection.
+  /// Takes a host's list of domains. Call this only if Links has accepted the connection.
   void take(const input::Linked& event);
   void take(const input::Unlinked& event);
   void take(const input::News& event);

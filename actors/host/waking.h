@@ -25,7 +25,7 @@ class Waking {
  public:
   /// Starts the wake and returns its first request.
   Wake begin(reactor::Instant now);
-  /// The next request, if it is due.
+  /// Returns the next wake request if it is time to send it.
   std::optional<Wake> go_on(reactor::Instant now, const HostPlan& plan,
                             const PowerSettings& settings);
   /// The request `attempt` failed. Returns the request of the next way, if one is left to try.

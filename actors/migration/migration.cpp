@@ -412,8 +412,8 @@ void Migration::resume(Turn& turn) {
 }
 
 // Two running copies can destroy the VM's disk. libvirt continues with the copy on the source, so
-// suspend the one on the target. If somebody resumes that copy later, leave it alone. Only a
-// precopy can leave two copies. After a switch or a start, somebody else made the second copy.
+// suspend the one on the target. If somebody resumes that copy later, leave it alone. If the VM
+// has switched to postcopy, or was started again, our migration did not cause the second copy.
 void Migration::part(DomainState target, Turn& turn) {
   if (!twice_ && (left_ || anew_ || !plan_.ours)) return taken(plan_.target, turn);
   if (!std::exchange(twice_, true))

@@ -22,7 +22,7 @@ const HostId& host_of(const Pool& pool, const VmId& vm, const Planned& planned =
 /// The rule that forbids this move; none: it is allowed.
 std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const Host& to,
                                         Partners partners, const Planned& planned = {});
-/// The same for a VM that does not exist yet.
+/// The rule that forbids creating this VM on `to`; none: it is allowed.
 std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm, const Host& to);
 /// The VM itself, and those on its host that a rule keeps together with it.
 std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned = {});

@@ -18,9 +18,9 @@ struct PowerModel {
 };
 
 /// Milliwatts of an awake host that uses `used` of `capacity` (above 0), both in the same unit. A
-/// host can have more cores than its capacity says. For load above the capacity, the last step of
-/// the model is extended: the paper's line (footnote 1) has no end, and Figure 6 shows hosts at
-/// 140 %.
+/// host can have more cores than its capacity says, so `used` may exceed `capacity`. We then
+/// extrapolate from the last two points of the model. The paper also computes watts for loads of
+/// 140 % (footnote 1, Figure 6).
 std::int64_t awake_power(const PowerModel& model, std::int64_t used, std::int64_t capacity);
 
 }  // namespace actors::ports
