@@ -116,6 +116,7 @@ bool Links::accept(const input::Linked& event) {
   }
   note_machine(*host, event.machine);
   host->refused.reset();
+  host->accepted_uri = host->link_uri;
   host->linked = host->known = host->met = true;
   stage_.touch(*host);
   return true;

@@ -42,6 +42,11 @@ std::string address_of(const Host& host) {
   return ports::in_uri(hello.migration_address.empty() ? hello.address : hello.migration_address);
 }
 
+/// A new address counts only when nemuri has checked it: an agent may report that of another host.
+std::string checked_uri(const Pool& pool, const Host& host) {
+  return host.accepted_uri.empty() ? pool.libvirt_uri(host) : host.accepted_uri;
+}
+
 /// Collects the URIs, addresses and ports that an operator needs for virsh and ss commands.
 Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   const Migration& migration = pool.migrations.at(plan.id);
@@ -49,13 +54,13 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
               .source_run = migration.run_at(End::source),
               .target_run = migration.run_at(End::target)};
   if (const Host* source = pool.find(plan.source)) {
-    out.source_uri = pool.libvirt_uri(*source);
+    out.source_uri = checked_uri(pool, *source);
     out.source_address = address_of(*source);
   }
   if (const Host* target = pool.find(plan.target)) {
     const auto& hello = target->hello;
     const auto facts = hello && hello->facts ? *hello->facts : ports::HostFacts{};
-    out.target_uri = pool.libvirt_uri(*target);
+    out.target_uri = checked_uri(pool, *target);
     out.first_port = facts.first_port;
     out.last_port = facts.last_port;
   }
@@ -262,7 +267,7 @@ ports::MigrateCall Migrations::call_of(const MigrationPlan& plan) const {
           .mode = plan.mode,
           .bandwidth_mib_s = settings.bandwidth_mib_s,
           .postcopy_bandwidth_mib_s = settings.postcopy_bandwidth_mib_s,
-          .target_uri = pool_.libvirt_uri(target),
+          .target_uri = checked_uri(pool_, target),
           .migration_address = hello ? hello->migration_address : std::string{}};
 }
 

@@ -113,7 +113,8 @@ struct Host {
   reactor::Instant own_sample_at{};  ///< when the last sample of record.boot() arrived
   bool reading_hello = false;
   reactor::Instant read_hello_again{};
-  std::string link_uri;  ///< URI of the connection to its libvirt; empty: not connected
+  std::string link_uri;      ///< URI of the connection to its libvirt; empty: not connected
+  std::string accepted_uri;  ///< the last URI that led to the right machine; empty: none yet
   bool linked = false;
   std::optional<Reason> refused;  ///< why nemuri stays away: the name leads to the wrong machine
   std::string machine;            ///< the machine at the other end of the link; empty: not known
@@ -155,6 +156,7 @@ struct Host {
     archive("hello", self.hello)("reading_hello", self.reading_hello);
     archive("read_hello_again", self.read_hello_again)("own_sample_at", self.own_sample_at);
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
+    archive("accepted_uri", self.accepted_uri);
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);
     archive("searches", self.searches)("new_cpus", self.new_cpus);

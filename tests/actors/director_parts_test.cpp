@@ -24,6 +24,24 @@ TEST_CASE("director: half of somebody's migration, whose other end does not show
   }
 }
 
+TEST_CASE("director: a target reports the address of another host: no printed command goes there") {
+  Settings settings = pool();
+  settings.migration.on_lost = OnLost::leave;
+  Life life{settings};
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+  life.meet_all();
+  life.read(KeptStage::moving);
+  life.run(1s);
+  ports::HostHello hello = *life.seen().hosts.at(kTarget).hello;
+  hello.address = kOther.text;
+  life.turn({input::Hello{kTarget, hello}});
+  life.there.erase(kSource);
+  life.run(1min);
+  CAPTURE(life.tail());
+  CHECK(life.tail().find("//s1/system destroy") != std::string::npos);
+  CHECK(life.tail().find("//s2/") == std::string::npos);
+}
+
 TEST_CASE("director: half of a VM that runs elsewhere again: told once, and how to remove it") {
   HostId whole = kTarget, part = kSource;
   DomainState state = paused_postcopy_failed;

@@ -54,6 +54,7 @@ class Life {
     ports::HostHello hello;
     hello.host = host;
     hello.boot = {"boot of " + host.text};
+    hello.address = host.text;
     hello.capacity = {1'000};
     hello.memory = {1 << 22};
     linked_.insert(host);
