@@ -136,6 +136,7 @@ void Migration::take(const Heard& event, Turn& turn) {
 void Migration::source_says(News news, Turn& turn) {
   const bool stopped = news == News::suspended_migrating || news == News::suspended_postcopy;
   if (stopped && !stopped_at_) stopped_at_ = turn.now;
+  if (news == News::suspended_postcopy) source_switched_ = true;
   if (news == News::suspended_postcopy && phase_ == copying)
     move_to(switched, {.code = Code::news_heard, .about = plan_.source.text, .detail = "switched"},
             turn);
@@ -156,7 +157,7 @@ void Migration::source_says(News news, Turn& turn) {
 // pause as if the migration had caused it.
 void Migration::note_pause(News news, Turn& turn) {
   if (news == News::resumed || news == News::started) owner_paused_ = false;
-  if (news != News::suspended || left_ || phase_ == clearing) return;
+  if (news != News::suspended || source_switched_ || phase_ == clearing) return;
   aborted_ = true;
   detail_ = "its owner paused it";
   if (!std::exchange(owner_paused_, true)) turn.out.effects.push_back(MigrationEffect::abort);
@@ -212,8 +213,8 @@ void Migration::take(const Looked& event, Turn& turn) {
   (event.end == End::source ? source_ : target_) = event.state;
   note_run(event);
   (event.end == End::source ? source_job_ : target_job_) = event.job;
-  const bool in_part = target_ && runs_in_part(*target_);
-  left_ = left_ || in_part || (source_ && has_switched(*source_));
+  if (source_ && has_switched(*source_)) left_ = source_switched_ = true;
+  if (target_ && runs_in_part(*target_)) left_ = true;
   if (target_ == DomainState::running_postcopy && phase_ != clearing) endings_.runs_on(End::target);
   endings_.looked(event, was_complete(event.end));
   const bool rests = event.end == End::source && !event.job && phase_ != clearing;

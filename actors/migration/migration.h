@@ -118,7 +118,7 @@ class Migration {
                                                                           self.there_once_);
     archive("target_job", self.target_job_);
     archive("has_all", self.has_all_)("source_gone", self.source_gone_);
-    archive("left", self.left_)("rests", self.rests_);
+    archive("left", self.left_)("source_switched", self.source_switched_)("rests", self.rests_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
     archive("aborted", self.aborted_)("endings", self.endings_);
     archive("taken_to", self.taken_to_)("nowhere_else", self.nowhere_else_);
@@ -217,7 +217,8 @@ class Migration {
   std::optional<ports::MigrationStats> stats_;
   bool has_all_ = false;                      ///< the target has all memory
   bool source_gone_ = false;                  ///< the source has removed its copy
-  bool left_ = false;                         ///< the VM has switched, as far as we know
+  bool left_ = false;                         ///< source or target says that the VM has switched
+  bool source_switched_ = false;              ///< the source says so; a target may lie
   bool call_ended_ = false;                   ///< the migration call returned, or we made none
   bool aborted_ = false;                      ///< we aborted the migration
   std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again

@@ -73,7 +73,7 @@ TEST_CASE("director: killed, then its source died: half a guest at its target: l
   life.run(20s);
   CHECK(life.said(ReasonCode::lost) == 1);
   CHECK(life.alerts == std::map<AlertKind, int>{{AlertKind::lost, 1}});
-  CHECK(life.marks == std::vector{KeptStage::lost});
+  CHECK(life.marks == std::vector{KeptStage::vanished});  // only the target showed the switch
   CHECK(life.destroyed == 0);
   CHECK(life.seen().hosts.at(kTarget).passing.contains(kVm));
   life.run(20min);
@@ -97,8 +97,10 @@ TEST_CASE("director: killed during a restart, and somebody may have destroyed th
 
 TEST_CASE("director: killed, then lost, and a host does not speak: started once it does") {
   Life life;
-  life.there = {{kSource, shut_off}, {kTarget, running_postcopy_failed}};
-  life.read(KeptStage::moving);
+  life.there = {{kSource, paused_postcopy_failed}};
+  ports::KeptMove move = move_of(KeptStage::moving);
+  move.target_boot = "an earlier boot";
+  life.read(std::vector{move});
   life.meet(kSource);
   life.meet(kTarget);
   life.run(29s);
@@ -390,6 +392,7 @@ TEST_CASE("director: somebody ends and undefines the remains on the target: not 
   life.read(KeptStage::moving);
   life.meet_all();
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_postcopy}}});
+  life.run(1s);
   life.there[kSource] = shut_off;  // it has crashed
   for (int turn = 0; turn < 100 && life.record()->phase() != Phase::clearing; ++turn)
     life.run(100ms);

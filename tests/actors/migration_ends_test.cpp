@@ -297,10 +297,11 @@ TEST_CASE("migration: broken, and somebody destroys what is left of it: not star
   at_source.on(CallEnded{kBroken});
   looks(at_source, DomainState::absent, ports::Ending::destroyed);
   CHECK(at_source.phase() == lost);
-  // The source lost power before this controller began.
+  // The source loses power after this controller has found the migration.
   Life at_target;
   at_target.migration = Migration::adopted(plan(), Found::under_way, at_target.now);
   at_target = to_be_restarted(at_target);
+  at_target.look(DomainState::paused_postcopy, DomainState::running_postcopy);
   looks(at_target, DomainState::running_postcopy, ports::Ending::unknown);
   at_target.on(Heard{kTarget, News::destroyed});
   looks(at_target, DomainState::shut_off, ports::Ending::unknown);
@@ -487,27 +488,6 @@ TEST_CASE(
     look_twice(life, DomainState::absent, DomainState::absent);
     CHECK(life.phase() == ended);
   }
-}
-
-TEST_CASE("migration: only the source says that the VM is lost: the target is not blamed") {
-  const auto shuns = [](Life life) {
-    life.on(CallEnded{kBroken});
-    life.look(DomainState::paused_postcopy_failed, DomainState::absent);
-    const auto outcome = life.look(DomainState::paused_postcopy_failed, DomainState::absent);
-    return std::ranges::count(outcome.effects, MigrationEffect::shun_target);
-  };
-  CHECK(shuns(switched_one()) == 0);
-  CHECK(shuns(resumed_one()) == 1);
-}
-
-TEST_CASE("migration: started on the target: a start and a pause on the source do not pause it") {
-  Life life = copying_one();
-  life.on(Heard{kTarget, News::started});
-  for (const News news : {News::started, News::suspended, News::destroyed})
-    life.on(Heard{kSource, news});
-  for (int i = 0; i < 2; ++i)
-    CHECK(life.look(DomainState::absent, DomainState::running).effects.empty());
-  CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: the VM never ran on the target: an old definition there does not count") {

@@ -1,0 +1,49 @@
+// An attacker controls the source or the target of a migration, and lies about it.
+#include "tests/actors/migration_life.h"
+
+TEST_CASE("migration: only the source says that the VM is lost: the target is not blamed") {
+  const auto shuns = [](Life life) {
+    life.on(CallEnded{kBroken});
+    life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+    const auto outcome = life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+    return std::ranges::count(outcome.effects, MigrationEffect::shun_target);
+  };
+  CHECK(shuns(switched_one()) == 0);
+  CHECK(shuns(resumed_one()) == 1);
+}
+
+TEST_CASE("migration: started on the target: a start and a pause on the source do not pause it") {
+  Life life = copying_one();
+  life.on(Heard{kTarget, News::started});
+  for (const News news : {News::started, News::suspended, News::destroyed})
+    life.on(Heard{kSource, news});
+  for (int i = 0; i < 2; ++i)
+    CHECK(life.look(DomainState::absent, DomainState::running).effects.empty());
+  CHECK(life.phase() == ended);
+}
+
+TEST_CASE(
+    "migration: only the target says that the VM has switched: the owner's pause still counts") {
+  Life life = copying_one();
+  life.on(Heard{kTarget, News::resumed_postcopy});
+  life.on(Heard{kSource, News::suspended_migrating});
+  CHECK(life.on(Heard{kSource, News::suspended}).effects == std::vector{MigrationEffect::abort});
+  life.on(CallEnded{kBroken});
+  CHECK(life.look(DomainState::running_canceled, DomainState::absent).effects ==
+        std::vector{MigrationEffect::suspend_source});
+}
+
+// The owner has destroyed the VM on its source. libvirtd has restarted since, and forgot that.
+TEST_CASE("migration: only the target says that the VM has switched: it is not started again") {
+  Life life = to_be_restarted(copying_one());
+  SUBCASE("by an event") {
+    life.on(Heard{kTarget, News::resumed_postcopy});
+    life.on(CallEnded{kBroken});
+  }
+  SUBCASE("to the next controller") {
+    life.migration = Migration::adopted(plan(), Found::under_way, life.now);
+  }
+  look_twice(life, DomainState::shut_off, DomainState::running_postcopy);
+  CHECK(life.phase() == lost);
+  CHECK(life.migration.may_be_meant());
+}
