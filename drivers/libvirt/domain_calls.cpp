@@ -69,8 +69,7 @@ Job job_of(virDomainPtr domain) {
   return reported_job(domain);
 }
 
-// None: the domain or the connection is gone.
-std::optional<DomainLook> look(virDomainPtr domain) {
+std::optional<DomainLook> read_once(virDomainPtr domain) {
   int state = 0;
   int reason = 0;
   virDomainInfo info{};
@@ -92,6 +91,14 @@ std::optional<DomainLook> look(virDomainPtr domain) {
     out.job = migrates ? Job::migration : job_of(domain);
   }
   return out;
+}
+
+// None: the domain or the connection is gone. A domain may end between two of our calls. The source
+// of a migration would then show its old state without a job, like a second copy of the VM.
+std::optional<DomainLook> look(virDomainPtr domain) {
+  auto first = read_once(domain);
+  const bool rests = first && first->state != DomainState::shut_off && first->job == Job::none;
+  return rests && virDomainIsActive(domain) != 1 ? read_once(domain) : first;
 }
 
 /// The host's UUID in libvirt. Empty: there is none, or libvirt does not answer.

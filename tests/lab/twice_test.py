@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The target's last word of a migration is lost: libvirt has the source run on, and then the target."""
+"""A VM runs twice if the target's last message of a precopy is lost. After other migrations, it runs once."""
+import pathlib
 import unittest
 
 from lab import BUSY, IDLE, run, until
@@ -7,6 +8,8 @@ from pool import PoolTest
 
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
 HANGS_S = 10     # longer than keepalives wait (6 s)
+EMPTY_VM = """<domain type='qemu'><name>empty</name><memory unit='MiB'>32</memory>
+  <os><type arch='x86_64'>hvm</type></os><devices><controller type='usb' model='none'/></devices></domain>"""
 
 
 class Twice(PoolTest):
@@ -38,6 +41,24 @@ class Twice(PoolTest):
         self.lab.load("vm0", IDLE)
         self.settled()
         self.replay()
+
+    # The source may end the VM between two of nemuri's questions about it. That is a race, so try it often.
+    def test_a_migration_by_hand_is_no_second_copy(self):
+        self.run_pool({"migration": {"look_again": "100ms"}, "power": {"never_sleep": self.lab.names}})
+        definition = pathlib.Path(self.lab.folder, "empty.xml")
+        definition.write_text(EMPTY_VM)
+        self.virsh("h1", "define", str(definition))
+        self.virsh("h1", "start", "empty")
+        self.wait(actor="vm", name="empty", to="resting")
+        for source, target in [("h1", "h2"), ("h2", "h1")] * 10:
+            mark = self.tail.mark()
+            self.virsh(source, "migrate", "--live", "--p2p", "--persistent", "--undefinesource", "empty",
+                       self.lab("uri", target))
+            self.wait(actor="vm", name="empty", host=target, after=mark)
+        self.virsh("h1", "destroy", "empty")
+        self.wait(actor="vm", name="empty", text="destroyed")
+        self.virsh("h1", "undefine", "empty")
+        self.assertEqual(self.tail.find(name="empty", text="can destroy its disk"), [])
 
     def target_hangs(self, mode, then):
         """Before the copy ends, until libvirt has given up its connection to the target."""
