@@ -42,7 +42,7 @@ std::string address_of(const Host& host) {
   return ports::in_uri(hello.migration_address.empty() ? hello.address : hello.migration_address);
 }
 
-/// A new address counts only when nemuri has checked it: an agent may report that of another host.
+/// The last URI that led to this host, if there is one. An agent may report another host's address.
 std::string checked_uri(const Pool& pool, const Host& host) {
   return host.accepted_uri.empty() ? pool.libvirt_uri(host) : host.accepted_uri;
 }
