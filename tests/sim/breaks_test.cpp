@@ -245,16 +245,18 @@ TEST_CASE("breaks: the controller is killed between destroy and start: the VM st
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
-// If it is gone from its target, somebody may have ended it there.
+// If it is gone from its target, somebody may have ended it there. If it is gone from its source
+// (srv), only the target says that it had left, and a target may lie.
 TEST_CASE(
     "breaks: the controller is killed, then an end dies: told, or started anew if it is sure") {
   const std::string killed = "\n  - {kind: controller_killed, at: 10800ms, until: 40s}";
   const std::string unsure = "not started again, as somebody may have ended or paused it";
+  const std::string unconfirmed = "not started again, as its source did not confirm";
   const std::string anew_text = "started again on srv";
   for (const auto& [fault, then] :
        {std::pair{"{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}", unsure},
         std::pair{"{kind: host_crash, host: wh, at: 15s, until: 25s}", anew_text},
-        std::pair{"{kind: host_crash, host: srv, at: 15s, until: 25s}", anew_text}}) {
+        std::pair{"{kind: host_crash, host: srv, at: 15s, until: 25s}", unconfirmed}}) {
     CAPTURE(fault);
     const std::string tail = tail_of("postcopy", fault + killed);
     INFO(tail);
