@@ -83,8 +83,9 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
              state_of(trouble.target_uri, trouble.vm);
     case ReasonCode::part_left_over: return destroy_at_source(trouble, kFailedOrNot);
     case ReasonCode::runs_twice:
-      return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -q running && " +
-                            state_of(trouble.target_uri, trouble.vm) + " | grep -q paused",
+      // -w, because a resumed VM is `running (unpaused)`.
+      return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -qw running && " +
+                            state_of(trouble.target_uri, trouble.vm) + " | grep -qw paused",
                         trouble.target_uri, trouble.vm, trouble.target_run);
     case ReasonCode::resume_stuck: return destroy_both(trouble, kFailedOrNot);
     case ReasonCode::lost: return destroy_both(trouble);

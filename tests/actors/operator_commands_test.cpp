@@ -111,11 +111,12 @@ TEST_CASE("commands: of two copies, the paused one is destroyed only while the o
       ReasonCode::runs_twice,
       {.vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 9});
   const auto destroys = [&](const std::string& source, const std::string& target) {
-    return said_by("virsh() { case $2$3 in sdomstate) echo " + source + ";; tdomstate) echo " +
-                   target + ";; tdomid) echo 9;; *) echo $3 $2;; esac; }; " + commands + "; true");
+    return said_by("virsh() { case $2$3 in sdomstate) echo '" + source + "';; tdomstate) echo '" +
+                   target + "';; tdomid) echo 9;; *) echo $3 $2;; esac; }; " + commands + "; true");
   };
-  CHECK(destroys("running", "paused") == "destroy t\n");
-  CHECK(destroys("running", "running") == "");
-  CHECK(destroys("shut off", "paused") == "");
-  CHECK(destroys("", "paused") == "");
+  CHECK(destroys("running (booted)", "paused (user)") == "destroy t\n");
+  CHECK(destroys("running (booted)", "running (migrated)") == "");
+  CHECK(destroys("running (booted)", "running (unpaused)") == "");
+  CHECK(destroys("shut off (destroyed)", "paused (user)") == "");
+  CHECK(destroys("", "paused (user)") == "");
 }
