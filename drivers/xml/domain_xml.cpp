@@ -166,10 +166,18 @@ void keep_short(VmNeeds& needs) {
   needs = VmNeeds{needs};  // a copy has no spare capacity
 }
 
+// Whoever sets the labels chooses the prefix (`virsh metadata --key`). Only the namespace is fixed.
+bool has_labels(const xml_node& node) {
+  const std::string name = node.name();
+  const std::string declaration = "xmlns:" + name.substr(0, name.find(':'));
+  const bool ours = attribute(node, declaration.c_str()) == "urn:nemuri";
+  return name == "nemuri:labels" || (ours && name.ends_with(":labels"));
+}
+
 // Reads the VM's labels, which the operator's rules use. White space separates them.
 std::vector<std::string> read_labels(const xml_node& metadata) {
   constexpr std::size_t kMostBytes = 4'096;
-  const std::string_view text = metadata.child_value("nemuri:labels");
+  const std::string_view text = metadata.find_child(has_labels).child_value();
   std::istringstream words{std::string{text.substr(0, kMostBytes)}};
   return {std::istream_iterator<std::string>{words}, {}};
 }

@@ -49,6 +49,13 @@ TEST_CASE("domain XML: labels that a tool gave it") {
   CHECK(needs.labels == std::vector<std::string>{"db", "rack1"});
 }
 
+TEST_CASE("domain XML: labels count with any prefix, but not in the namespace of another tool") {
+  const VmNeeds needs = needs_of(
+      "<metadata><o:labels xmlns:o='urn:other'>web</o:labels>"
+      "<n:labels xmlns:n='urn:nemuri'>manage=no</n:labels></metadata>");
+  CHECK(needs.labels == std::vector<std::string>{"manage=no"});
+}
+
 TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
   const auto size_of_page = [](const std::string& size) {
     return needs_of("<memoryBacking><hugepages><page size='" + size +
