@@ -203,7 +203,7 @@ class Hands:
             self.wake(host)
         where = self.pool.states()[vm]
         assert self.pool.awake() == self.pool.lab.names, "a host fell asleep"
-        if not where or (RUNS in where.values() and self.wanted[vm] == RUNS):
+        if not where or (RUNS in where.values() and self.wanted[vm] in (RUNS, None)):
             return  # the operator starts a lost VM anew
         paused = next((host for host, state in where.items() if state == PAUSED), None)
         if paused and "post-copy" in self.virsh(paused, "domstate", "--reason", vm):
