@@ -136,12 +136,18 @@ class Places(ByHand):
         self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.wait(name="vm0", text="h2", after=mark)
         self.virsh("h2", "destroy", "vm0")
-        self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
-        self.assertEqual(stop.returncode, 1)
-        self.assertEqual(self.states("vm0"), {"h1": "running"})
+        self.stays("vm0", {"h1": "running"})
+        # If nemuri took the copy for the VM, `stop` fails when the copy ends. Otherwise it still waits.
+        if self.tail.find(name="vm0", host="h2", after=mark):
+            self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
+            self.assertEqual(stop.returncode, 1)
+        else:
+            self.assertIsNone(stop.poll())
 
     def test_two_hosts_define_it(self):
-        self.run_pool({"power": {"never_sleep": ["h1", "h2"]}})
+        self.run_pool({"power": {"never_sleep": self.lab.names}})
+        for host in self.lab.names:  # while a host is silent, `start` refuses for that reason
+            self.wait(actor="host", name=host, to="awake")
         self.wait(actor="vm", name="vm0", to="resting")
         self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.virsh("h1", "destroy", "vm0")
