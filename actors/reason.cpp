@@ -210,8 +210,8 @@ constexpr auto kRows = std::to_array<Row>({
      {"broken_by_owner",
       "a migration that nemuri did not start broke, so the VM does not run; repeat the `virsh "
       "migrate` command with --postcopy --postcopy-resume; if libvirt still monitors the "
-      "migration, "
-      "first type `virsh domjobabort --postcopy` on the source"}},
+      "migration, first type `virsh domjobabort --postcopy` on the source; if the target has not "
+      "noticed the break, also close the migration's connection there with `ss -K`"}},
     {not_started, {"not_started", "was not started on {about}: {detail}"}},
     {start_asked, {"start_asked", "will be started on {about}, as you asked"}},
     {start_needs_room,
