@@ -329,13 +329,15 @@ void Migrations::vanish(const Migration& migration, Reason why) {
   vms_.tell(plan.vm, Vanished{std::move(why), on});
 }
 
-// The VM's owner may have paused it or started a job on it meanwhile. Only the migration's record
-// got these events, so check the VM again.
+// The VM's owner may have paused it, started a job on it or changed its labels meanwhile. Only the
+// migration's record got these events, so check the VM and its definition again.
 void Migrations::look_where_it_is(const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   const HostId& end = migration.phase() == Phase::complete ? plan.target : plan.source;
-  if (pool_.vms.contains(plan.vm))
-    stage_.ask(effect::LookAt{migration.taken_to().value_or(end), plan.vm});
+  if (!pool_.vms.contains(plan.vm)) return;
+  const HostId host = migration.taken_to().value_or(end);
+  stage_.ask(effect::LookAt{host, plan.vm});
+  stage_.ask(effect::Survey{{host, {plan.vm}, {}}});
 }
 
 // A lost VM is reported once, even by several controllers. Its definition stays saved, so that it

@@ -78,6 +78,15 @@ TEST_CASE("director: stopped while it moves: gone, nothing is left of it") {
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }
 
+TEST_CASE("director: it gets a label while it moves: the label counts when it has arrived") {
+  World world = quiet_world(2, 1, 10s);
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
+  world.run(2s);
+  world.vm("a").labels = {"manage=no"};
+  CHECK(world.run_until([&] { return world.vm_state("a") == VmState::unmanaged; }, 20s));
+}
+
 TEST_CASE("director: stopped while it waits for a ticket, or has one: nobody waits behind it") {
   for (const VmState when : {VmState::asking, VmState::waiting}) {
     World world = two_active(5s);

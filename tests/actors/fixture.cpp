@@ -39,8 +39,10 @@ struct World::Run final : drivers::sim::AgentOutlet {
         if (!result.ok()) return answer(result);
         Survey found = result.value();
         found.offers.guests = {{"kvm", "x86_64", run.hosts[call.host].machines}};
-        for (VmNeeds& needs : found.vms)
+        for (VmNeeds& needs : found.vms) {
           needs.machine = run.vms[needs.vm].machine;
+          needs.labels = run.vms[needs.vm].labels;
+        }
         answer(found);
       });
     }

@@ -24,6 +24,7 @@ struct HostQuirks {
 struct VmQuirks {
   std::optional<std::string> unmovable;
   std::string machine = "pc";
+  std::vector<std::string> labels;
   bool hidden = false;  ///< from its host's samples
 };
 

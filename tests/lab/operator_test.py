@@ -40,6 +40,17 @@ class Operator(PoolTest):
         self.settled()
         self.replay()
 
+    # virsh waits until the VM has arrived, so the label is set just before the migration is complete.
+    def test_a_label_that_is_set_during_a_migration_counts(self):
+        self.run_pool({**NEVER, "migration": {"postcopy_bandwidth": "8MiB/s"}})
+        self.settled()
+        self.label("h1", "hosts=h2")
+        resumed = self.wait(actor="migration", name="vm0", to="resumed")
+        self.label("h2", "manage=no")
+        self.wait(actor="vm", name="vm0", to="unmanaged", after=resumed, within=60)
+        self.label("h2", "")
+        self.settled()
+
     def label(self, host, labels):
         self.virsh(host, "metadata", "vm0", "--uri", "urn:nemuri", "--key", "nemuri", "--live",
                    "--set", f"<labels>{labels}</labels>")
