@@ -146,7 +146,9 @@ void Migration::source_says(News news, Turn& turn) {
   if (ending) endings_.heard(End::source, *ending, was_complete(End::source));
   if (ending == Ending::saved) owner_paused_ = false;  // libvirt pauses a VM to save it
   if (news == News::started) note_start(End::source);
+  if (restarted_ && ending && ending != Ending::crashed) may_be_meant_ = true;
   const bool anew = news == News::started && phase_ == clearing;
+  restarted_ = restarted_ || anew;
   if (anew) endings_.runs_on(End::source);
   const bool unwatched = news == News::suspended_migrating && call_ended_;
   if (news == News::postcopy_failed_source || ending || anew || unwatched) doubt(turn.now);

@@ -116,7 +116,7 @@ class Migration {
     archive("source_run", self.source_run_)("target_run", self.target_run_);
     archive("source_job", self.source_job_)("lost_once", self.lost_once_)("there_once",
                                                                           self.there_once_);
-    archive("target_job", self.target_job_);
+    archive("target_job", self.target_job_)("restarted", self.restarted_);
     archive("has_all", self.has_all_)("source_gone", self.source_gone_);
     archive("left", self.left_)("source_switched", self.source_switched_)("rests", self.rests_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
@@ -234,6 +234,7 @@ class Migration {
   Recovery recovery_;
   bool seen_ = true;  ///< a host shows, or has shown, a part of the VM
   bool may_be_meant_ = false;
+  bool restarted_ = false;  ///< the lost VM was started on its source; its next end is final
   Clearing clearing_;
   std::string detail_;  ///< why the migration failed
 };

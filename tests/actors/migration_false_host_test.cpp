@@ -47,3 +47,13 @@ TEST_CASE("migration: only the target says that the VM has switched: it is not s
   CHECK(life.phase() == lost);
   CHECK(life.migration.may_be_meant());
 }
+
+TEST_CASE("migration: lost, started and destroyed by its owner: the target cannot get it started") {
+  Life life = cleared_one();
+  life.on(Heard{kSource, News::started});
+  life.on(Heard{kTarget, News::resumed_postcopy});
+  life.on(Heard{kSource, News::destroyed});
+  for (int i = 0; i < 3; ++i)
+    CHECK(life.look(DomainState::shut_off, DomainState::absent).effects.empty());
+  CHECK(life.phase() == lost);
+}
