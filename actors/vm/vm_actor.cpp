@@ -204,6 +204,7 @@ VmActor::Step VmActor::granted(const Granted& event) {
 // A VM that asks by itself does so again each second. The tail shows each reason once.
 VmActor::Next VmActor::refused(const Turn& turn, const Refused& event) {
   retry_at_ = turn.now + turn.settings.return_retry;
+  if (event.why.code == ticket_expired) avoid_target();
   if (state_ != asking || motive_ != Motive::idle) return Step{resting, event.why};
   target_ = {};
   if (std::exchange(refused_, event.why.code) == event.why.code) return {};
@@ -271,11 +272,15 @@ void VmActor::cool(const Turn& turn, std::int64_t before) {
 VmActor::Step VmActor::stayed(const Turn& turn, const Stayed& event) {
   cool(turn, failures_);
   failures_ = std::min(failures_ + 1, kMostFailures);
-  if (event.why.code == migration_failed && !failed_to_reach(target_)) failed_.push_back(target_);
+  if (event.why.code == migration_failed) avoid_target();
   hold(turn);
   Reason reason = event.why;
   reason.clears_at = free_at();
   return {home(), std::move(reason)};
+}
+
+void VmActor::avoid_target() {
+  if (!failed_to_reach(target_)) failed_.push_back(target_);
 }
 
 void VmActor::hold(const Turn& turn) {

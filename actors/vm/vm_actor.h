@@ -119,7 +119,7 @@ class VmActor {
   reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
-  /// True if a migration to this host failed, and the VM has not migrated anywhere since.
+  /// True if a migration to this host failed or never began, and the VM has not migrated since.
   bool failed_to_reach(const HostId& host) const { return std::ranges::count(failed_, host) > 0; }
   /// True if the VM moves back and forth too often.
   bool ping_pong() const { return flapping_.ping_pong(); }
@@ -162,6 +162,7 @@ class VmActor {
   Next to_and_fro(const Turn& turn);
   void cool(const Turn& turn, std::int64_t before);
   Reason cools() const;
+  void avoid_target();
   void hold(const Turn& turn);
   std::optional<std::int64_t> threshold() const;
   VmState home() const { return listed_ ? VmState::resting : VmState::unknown; }
@@ -179,7 +180,7 @@ class VmActor {
   reactor::Instant stop_until_{};  ///< its guest has time to shut down
   reactor::Instant retry_at_{};    ///< asks for a ticket again
   std::int64_t failures_ = 0;      ///< in a row
-  std::vector<HostId> failed_;     ///< the targets of these failures
+  std::vector<HostId> failed_;     ///< see failed_to_reach()
   std::optional<ReasonCode> refused_;  ///< while it asks: why it did not get a ticket the last time
   Flapping flapping_;
   std::optional<Reason> unmovable_;

@@ -237,6 +237,15 @@ TEST_CASE("vm: waiting: refused before it moved: at rest; not once it moves") {
   }
 }
 
+TEST_CASE("vm: waiting: its ticket expires: it prefers other hosts, but not after other refusals") {
+  for (const ReasonCode code : {ReasonCode::ticket_expired, ReasonCode::host_unusable}) {
+    Life life = waiting_vm();
+    const HostId target = life.actor.target();
+    life.on(Refused{{.code = code}});
+    CHECK(life.actor.failed_to_reach(target) == (code == ReasonCode::ticket_expired));
+  }
+}
+
 TEST_CASE("vm: in the queue for a move that the policy wants: refused: at rest") {
   Life life = resting_vm();
   CHECK(to(life.on(Queued{kOther, Motive::drain, kWhy})) == asking);
