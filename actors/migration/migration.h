@@ -234,7 +234,7 @@ class Migration {
   Recovery recovery_;
   bool seen_ = true;  ///< a host shows, or has shown, a part of the VM
   bool may_be_meant_ = false;
-  bool restarted_ = false;  ///< the lost VM was started on its source; its next end is final
+  bool restarted_ = false;  ///< the lost VM was started on its source
   Clearing clearing_;
   std::string detail_;  ///< why the migration failed
 };
