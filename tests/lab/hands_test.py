@@ -133,16 +133,20 @@ class Places(ByHand):
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(stop.kill)
         self.wait(actor="vm", name="vm0", after=mark)
+        # `stop` fails only if nemuri took the copy for the VM. That depends on when nemuri first sees the copy.
+        until(lambda: self.copy_comes_and_goes().get("host") == "h2", 60, "nemuri takes the copy for the VM")
+        self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
+        self.assertEqual(stop.returncode, 1)
+        self.assertEqual(self.states("vm0"), {"h1": "running"})
+
+    def copy_comes_and_goes(self):
+        """Starts and destroys a copy of vm0 on h2. Returns the first line of the tail about it."""
+        mark = self.tail.mark()
         self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        self.wait(name="vm0", text="h2", after=mark)
+        said = self.wait(name="vm0", text="h2", after=mark)
         self.virsh("h2", "destroy", "vm0")
-        self.stays("vm0", {"h1": "running"})
-        # If nemuri took the copy for the VM, `stop` fails when the copy ends. Otherwise it still waits.
-        if self.tail.find(name="vm0", host="h2", after=mark):
-            self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
-            self.assertEqual(stop.returncode, 1)
-        else:
-            self.assertIsNone(stop.poll())
+        self.wait(name="vm0", to="unknown", after=said)
+        return said
 
     def test_two_hosts_define_it(self):
         self.run_pool({"power": {"never_sleep": self.lab.names}})
