@@ -17,7 +17,7 @@ class Surveys {
 
   /// Asks about a newly connected host and its VMs.
   void ask(Host& host, const std::vector<ports::DomainLook>& domains);
-  /// Asks about one VM that started or was redefined.
+  /// Reads the VM's definition on this host again, for example after a start or an edit.
   void ask(const HostId& host, const VmId& vm);
   /// Repeats the survey if a saved or transient domain is there. Call it for each host on the
   /// agenda.

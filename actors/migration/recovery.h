@@ -87,7 +87,7 @@ class Recovery {
   /// A target that waits for a source that is gone.
   struct HalfOpen {
     std::optional<reactor::Instant> since;       ///< none: the target does not wait
-    std::optional<reactor::Instant> ordered_at;  ///< when its agent got the last order
+    std::optional<reactor::Instant> ordered_at;  ///< when its agent was last told to disconnect
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
     bool told = false;     ///< the tail asked an operator for help

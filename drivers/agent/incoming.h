@@ -55,8 +55,8 @@ reactor::Result<std::set<std::uint64_t>> sockets_of(const AgentSettings& setting
                                                     const actors::VmId& vm);
 
 /// Finds the connections of an incoming migration: those that use one of `sockets` and a port of
-/// `ports`. Pure. Errors: refused (there are none, data still arrives, or they use more than one
-/// port, so some of them are something else).
+/// `ports`. Returns `refused` if no connection matches, or if data still arrives. Also refuses if
+/// the connections use several ports, because then some do not belong to this migration.
 reactor::Result<std::vector<TcpConnection>> quiet_incoming(
     const std::vector<TcpConnection>& connections, const std::set<std::uint64_t>& sockets,
     PortRange ports);

@@ -1,10 +1,10 @@
-// A queue of data for Redis: first the host's hash, then replies, then the samples of the last
-// minute.
+// A queue of data for Redis: first the host's description (a Redis hash), then replies to orders,
+// then the samples of the last minute.
 //
 // It sends one command at a time, so that the order is kept when a connection breaks. If it is not
 // known whether Redis has executed a command, the command is sent again. This does no harm: the
-// hash is replaced, and readers recognise a sample by its boot and seq. If the queue is full, the
-// oldest data is dropped. Source: design.md §5.
+// description is replaced, and readers recognise a sample by its boot id and sequence number. If
+// the queue is full, the oldest data is dropped. Source: design.md §5.
 #pragma once
 
 #include <deque>
