@@ -1,5 +1,9 @@
 #include "drivers/xml/domain_xml.h"
 
+#include <fmt/format.h>
+#include <openssl/evp.h>
+#include <openssl/sha.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
@@ -10,7 +14,7 @@
 
 #include "actors/ports/text.h"
 #include "drivers/xml/node_text.h"
-#include "reactor/fingerprint.h"
+#include "reactor/invariant.h"
 
 namespace drivers::xml {
 
@@ -182,17 +186,12 @@ std::vector<std::string> read_labels(const xml_node& metadata) {
   return {std::istream_iterator<std::string>{words}, {}};
 }
 
-// Equal CPUs must get the same id in every run and on every machine.
+// All hosts share these ids. So no host must be able to invent a CPU with the id of another one.
 CpuId id_of(const GuestCpu& cpu) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  reactor::Fingerprint sum;
-  for (const std::string_view part : {std::string_view{cpu.virt}, std::string_view{cpu.arch},
-                                      std::string_view{cpu.xml}, cpu.of_host ? "h"sv : "g"sv})
-    sum.add(part);
-  CpuId id;
-  for (int shift = 60; shift >= 0; shift -= 4)
-    id.text += kDigits[(sum.value() >> shift) & 15];
-  return id;
+  const std::string text = cpu.virt + '\0' + cpu.arch + '\0' + cpu.xml + (cpu.of_host ? 'h' : 'g');
+  std::array<unsigned char, SHA256_DIGEST_LENGTH> sum{};
+  INVARIANT(EVP_Digest(text.data(), text.size(), sum.data(), nullptr, EVP_sha256(), nullptr) == 1);
+  return {fmt::format("{:02x}", fmt::join(sum, ""))};
 }
 
 // In modes host-passthrough and maximum, the VM's XML names no CPU model, so `host_cpu` is used.

@@ -102,7 +102,16 @@ TEST_CASE("domain XML: CPUs: equal ones have one id, others another") {
   CHECK(one->needs.cpu == one->cpu->id);
   CHECK(one->cpu->id == same->cpu->id);
   CHECK(one->cpu->id != other->cpu->id);
-  CHECK(one->cpu->id.text.size() == 16);
+}
+
+TEST_CASE("domain XML: CPUs: a host cannot give another CPU the id of a known one") {
+  const std::string xml = domain("<cpu mode='custom'><model>EPYC-Milan</model></cpu>");
+  std::string shifted = xml;  // one letter moves from the architecture to the type
+  shifted.replace(shifted.find("'kvm'"), 5, "'kvmx'");
+  shifted.replace(shifted.find("'x86_64'"), 8, "'86_64'");
+  CHECK(read_domain(xml)->cpu->id != read_domain(shifted)->cpu->id);
+  CHECK(read_domain(xml)->cpu->id.text ==
+        "befe0641256277e660e541b15652f7c203e804cabba9849b42f579063212f54a");  // SHA-256
 }
 
 TEST_CASE("domain XML: host-passthrough: the host's CPU stands for it; not known without") {
