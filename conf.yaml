@@ -340,7 +340,8 @@ libvirt:
   # address that the host's agent reports.
   uri: qemu+tls://ADDRESS/system
 
-  # How many migrations run at the same time in the pool. [1..256]
+  # How many migrations run at the same time in the pool. Of 8, one host can take part in 6, and 5 can be between
+  # the same two hosts. [1..256]
   migrate_calls: 8
 
   # How many other libvirt calls run at the same time. Raise it if many hosts may hang at once. [1..256]

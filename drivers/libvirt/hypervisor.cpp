@@ -152,6 +152,21 @@ void Hypervisor::resume_postcopy(const MigrateCall& call, Done<Unit> done) {
     migrations_.at(*id).asked = true;
 }
 
+// A host can keep its calls from ending, as source or as target. So it gets at most about 3/4 of
+// the calls. Two hosts get about half, so that one of them cannot use up the share of the other.
+bool Hypervisor::has_room_for(const MigrateCall& call) const {
+  std::int64_t of_source = 0, of_target = 0, of_both = 0;
+  for (const auto& [id, known] : migrations_) {
+    const bool source = known.call.source == call.source || known.call.target == call.source;
+    const bool target = known.call.source == call.target || known.call.target == call.target;
+    of_source += source ? 1 : 0;
+    of_target += target ? 1 : 0;
+    of_both += source && target ? 1 : 0;
+  }
+  const std::int64_t kept_for_others = std::max({of_source / 3, of_target / 3, of_both - 1});
+  return std::ssize(migrations_) + kept_for_others < settings_.migrate_calls;
+}
+
 std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind, Done<Unit> done) {
   const auto fail = [&](Error error) {
     scope_.post([done = std::move(done), error = std::move(error)] { done(error); });
@@ -160,11 +175,7 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
   const auto link = links_.find(call.source);
   const std::string what = std::string{verb_of(kind)} + " VM " + call.vm.text();
   if (!link) return fail(no_link(what, call.source));
-  // One source may use about 3/4 of the calls, so that a hung host cannot block all migrations.
-  const auto own = std::ranges::count_if(
-      migrations_, [&](const auto& known) { return known.second.call.source == call.source; });
-  const std::int64_t most = settings_.migrate_calls - own / 3;
-  if (std::ssize(migrations_) >= most)
+  if (!has_room_for(call))
     return fail({Errc::busy, what + ": as many migrations as libvirt.migrate_calls run already"});
   const Owner id = ++last_owner_;
   const auto job = std::make_shared<OwnJob>();

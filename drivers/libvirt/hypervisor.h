@@ -77,6 +77,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void ask_who_paused(const actors::HostId& source, const actors::VmId& vm);
   void try_switch(Owner id);
   void switch_tried(Owner id, int tries, const reactor::Result<Switch>& result);
+  bool has_room_for(const actors::ports::MigrateCall& call) const;
   /// Returns the key in migrations_. None: the call has failed, and `done` gets the error.
   std::optional<Owner> begin(const actors::ports::MigrateCall& call, MigrateKind kind,
                              actors::ports::Done<reactor::Unit> done);

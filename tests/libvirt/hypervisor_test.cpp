@@ -7,6 +7,7 @@
 
 #include <cstdlib>
 #include <cstring>
+#include <deque>
 
 #include "tests/libvirt/world.h"
 #include "tests/running_loop.h"
@@ -312,28 +313,32 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint is not migrated") 
   CHECK(migrated->error().detail.find("it has checkpoints") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(Linked,
-                  "hypervisor: one host begins many migrations: others can still begin some") {
-  hypervisor.open(host(2), kTest);
-  REQUIRE(world.until([&] { return heard.up.contains(host(2)); }));
-  std::map<HostId, int> busy;
-  int answered = 0;
-  const auto begin = [&](const HostId& source, int number) {
-    for (int i = 0; i < number; ++i)
+TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can: others migrate") {
+  const HostId one = host(2), two = host(3);
+  for (const HostId& other : {one, two})
+    hypervisor.open(other, kTest);
+  REQUIRE(world.until([&] { return heard.up.contains(one) && heard.up.contains(two); }));
+  std::deque<int> begun;  // for each use of try_all()
+  int open = 0;
+  const auto try_all = [&](const HostId& source, const HostId& target) {
+    int& count = begun.emplace_back();
+    for (int i = 0; i < 8; ++i, ++open)  // as many as libvirt.migrate_calls
       hypervisor.migrate({.vm = kTestVm,
                           .source = source,
-                          .target = host(3),
+                          .target = target,
                           .target_uri = kTest,
                           .migration_address = ""},
-                         [&, source](const Result<Unit>& result) {
-                           busy[source] += result.error().code == Errc::busy ? 1 : 0;
-                           ++answered;
+                         [&](const Result<Unit>& result) {
+                           count += result.error().code == Errc::busy ? 0 : 1;
+                           --open;
                          });
   };
-  begin(kHost, 8);  // as many as libvirt.migrate_calls
-  begin(host(2), 2);
-  REQUIRE(world.until([&] { return answered == 10; }));
-  CHECK(busy == std::map<HostId, int>{{kHost, 2}, {host(2), 0}});
+  try_all(kHost, one);
+  try_all(kHost, two);
+  try_all(two, kHost);
+  try_all(two, one);
+  REQUIRE(world.until([&] { return open == 0; }));
+  CHECK(begun == std::deque{5, 1, 0, 1});
 }
 
 TEST_CASE("hypervisor: libvirtds that hang: others are linked, and it still ends at once") {
