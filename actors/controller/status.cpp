@@ -121,6 +121,8 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
     out["target"] = ends->target.text;
   if (known && host->second.actor.state() == HostState::silent)
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
+  else if (vm.actor.state() == VmState::stranded)
+    out["waits"] = {{"why", "the repair of its broken migration"}};
   else if (const auto left = left_over_on(pool, id))
     out["waits"] = {{"why", "an incomplete copy is left on " + left->text +
                                 "; if it stays, nemuri tail says what to do"}};
@@ -177,9 +179,10 @@ Json not_running(const Pool& pool) {
   for (const auto& [vm, where] : defined)
     out.push_back(shut_off_status(pool, vm, where));
   for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, part] : host.passing)
-      if (part.alone_since && !pool.vms.contains(vm) && !defined.contains(vm))
-        out.push_back(part_status(host, vm, part));
+    for (const auto& [vm, part] : host.passing) {
+      if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
+      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(host, vm, part));
+    }
   return out;
 }
 

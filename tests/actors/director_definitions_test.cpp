@@ -25,6 +25,21 @@ TEST_CASE(
   life.check_replays();
 }
 
+TEST_CASE("director: the source of a kept move has left conf.yaml: status shows the other part") {
+  Settings settings = pool();
+  std::erase_if(settings.hosts, [](const auto& host) { return host.name == kSource; });
+  Life life{settings};
+  life.there = {{kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet(kTarget);
+  life.meet(kOther);
+  life.run(20s);
+  const auto listed = life.status()["shut_off"];
+  REQUIRE(listed.size() == 1);
+  CHECK(listed[0].value("state", "") == "incomplete");
+  CHECK(listed[0].value("host", "") == kTarget.text);
+}
+
 TEST_CASE("director: an old definition on a third host does not hide that the VM is lost") {
   Life life;
   life.there = {{kSource, paused_postcopy_failed}};
