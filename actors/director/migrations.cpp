@@ -1,6 +1,7 @@
 #include "actors/director/migrations.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "actors/migration/both_ends.h"
@@ -118,6 +119,19 @@ bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool)
   if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
   if (effect == pause_source && goes_elsewhere(pool, plan)) return false;
   return plan.ours || heals(effect);
+}
+
+/// Returns the saved definition that must go to make room for that of `next`. A host can end any
+/// number of VMs while they migrate, so each source has a limit. Definitions with the same target
+/// go first, so that a false target cannot push out the others. Then the oldest, by its domain id.
+std::optional<VmId> pushed_out(const Pool& pool, const ports::KeptMove& next) {
+  constexpr std::size_t kMostOfSource = 100;
+  std::set<std::tuple<bool, std::int64_t, VmId>> in_order;
+  for (const auto& [vm, kept] : pool.kept)
+    if (const ports::KeptMove& move = kept.move; move.source == next.source && is_over(move.stage))
+      in_order.emplace(move.target != next.target, move.source_run.value_or(0), vm);
+  if (in_order.size() < kMostOfSource) return std::nullopt;
+  return std::get<VmId>(*in_order.begin());
 }
 
 }  // namespace
@@ -354,6 +368,10 @@ void Migrations::close_definition(const Migration& migration) {
   const bool meant = ended || migration.may_be_meant();
   const auto stage = meant ? KeptStage::vanished : KeptStage::lost;
   const ports::KeptMove move = kept_of(plan, stage);
+  if (const auto old = pushed_out(pool_, move); old && old != plan.vm) {
+    pool_.kept.erase(*old);
+    if (!dry) stage_.ask(effect::DropDefinition{*old});
+  }
   pool_.kept[plan.vm] = {.move = move, .told = true};
   if (!dry) stage_.ask(effect::MarkDefinition{plan.id, move});
 }

@@ -167,8 +167,11 @@ Result<std::string> describe(const Conn& conn, const VmId& vm) {
   const std::string tried = on("reading the definition of", vm);
   const Domain domain{conn, vm};
   constexpr unsigned kFlags = VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE;
-  if (domain.get() != nullptr)
-    if (auto xml = taken(virDomainGetXMLDesc(domain.get(), kFlags))) return *std::move(xml);
+  auto text = taken(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), kFlags) : nullptr);
+  if (text && text->size() > xml::kLongestDefinition)
+    return reactor::Error{Errc::refused,
+                          tried + ": it is longer than 256 KiB; shorten its metadata"};
+  if (text) return *std::move(text);
   const Fault fault = last_fault();
   if (!alive(conn)) return failed(Errc::unreachable, tried, fault, kRelinks);
   return failed(Errc::refused, tried, fault, "is it on this host, and may we read its secrets?");

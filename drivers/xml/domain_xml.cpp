@@ -211,9 +211,9 @@ std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmNeeds& needs,
 }  // namespace
 
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu) {
-  constexpr std::size_t kLongest = 256 << 10;
   pugi::xml_document document;
-  if (xml.size() > kLongest || !document.load_buffer(xml.data(), xml.size())) return std::nullopt;
+  if (xml.size() > kLongestDefinition || !document.load_buffer(xml.data(), xml.size()))
+    return std::nullopt;
   const xml_node domain = document.child("domain");
   DomainFacts out;
   VmNeeds& needs = out.needs;

@@ -17,9 +17,11 @@ struct DomainFacts {
   std::optional<actors::ports::GuestCpu> cpu;  ///< the one that `needs.cpu` names
 };
 
-/// Returns none unless the XML is a domain with a name and has at most 256 KiB. The limit keeps a
-/// host from filling the controller's memory. An invalid UUID also gives none. Without a UUID,
-/// `needs.vm` is empty.
+/// In bytes. The limit keeps a host from filling the controller's memory.
+inline constexpr std::size_t kLongestDefinition = 256 << 10;
+
+/// Returns none unless the XML is a domain with a name, and is not too long. An invalid UUID also
+/// gives none. Without a UUID, `needs.vm` is empty.
 /// `host_cpu` is the <cpu> of the host's capabilities, or empty if unknown. It replaces a CPU in
 /// mode host-passthrough.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});

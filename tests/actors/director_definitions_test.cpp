@@ -40,6 +40,26 @@ TEST_CASE("director: the source of a kept move has left conf.yaml: status shows 
   CHECK(listed[0].value("host", "") == kTarget.text);
 }
 
+TEST_CASE("director: a source has 100 saved definitions: one goes for each new one") {
+  std::vector<ports::KeptMove> moves{move_of(KeptStage::moving)};
+  for (std::int64_t run = 1; run <= 101; ++run) {
+    ports::KeptMove& old = moves.emplace_back(move_of(KeptStage::vanished));
+    old.vm = vm_id("v" + std::to_string(run));
+    old.source_run = run;
+    if (run == 1) old.source = kOther;
+    if (run == 2) old.target = kOther;
+  }
+  Life life;
+  life.read(moves);
+  life.meet_all();
+  life.run(20s);
+  const auto& kept = life.seen().kept;
+  CHECK(is_over(kept.at(kVm).move.stage));
+  CHECK(kept.size() == 101);
+  CHECK_FALSE(kept.contains(vm_id("v3")));
+  CHECK(life.drops == 1);
+}
+
 TEST_CASE("director: an old definition on a third host does not hide that the VM is lost") {
   Life life;
   life.there = {{kSource, paused_postcopy_failed}};

@@ -290,6 +290,21 @@ TEST_CASE_FIXTURE(
   CHECK(migrated->error().code == Errc::refused);
 }
 
+TEST_CASE_FIXTURE(Linked, "hypervisor: a definition of more than 256 KiB is refused") {
+  const VmId vm = *VmId::parse("00000000-0000-0000-0000-000000000b16");
+  Operator somebody;
+  virDomainPtr domain =
+      somebody.create("<domain type='test'><name>long</name><uuid>" + vm.text() +
+                      "</uuid><description>" + std::string(256 << 10, 'x') +
+                      "</description><memory>1</memory><os><type>hvm</type></os></domain>");
+  const auto read =
+      world.answer<std::string>([&](auto done) { hypervisor.describe(kHost, vm, done); });
+  virDomainDestroy(domain);
+  virDomainFree(domain);
+  REQUIRE((read && !read->ok()));
+  CHECK(read->error().detail.find("longer than 256 KiB") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint is not migrated") {
   const VmId vm = *VmId::parse("00000000-0000-0000-0000-00000000c4ec");
   Operator somebody;
