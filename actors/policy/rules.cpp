@@ -29,18 +29,26 @@ std::string together(const VmRule& rule) {
   return fmt::format("{}: together on one host", fmt::join(rule.vms, ", "));
 }
 
-// The VMs of the group that are on the host or on their way to it. A group can have thousands of
-// VMs, so this looks only at those that can be there.
+// The VMs of the group that are on the host or on their way to it. For `at_most`, the first few are
+// enough. Both a group and a host can have thousands of VMs, so this reads the shorter list.
 std::set<VmId> members_on(const Pool& pool, const HostId& host, const Group& group,
                           const Planned& planned) {
+  const std::int64_t enough = group.rule.together ? std::ssize(group.vms) : group.rule.at_most + 1;
   std::set<VmId> out;
-  const auto count = [&](const VmId& vm) {
-    if (group.has(vm) && host_of(pool, vm, planned) == host) out.insert(vm);
+  const auto add_from = [&](const auto& vms, const auto& id_of) {
+    std::int64_t found = 0;
+    const auto add = [&](const VmId& vm) {
+      if (!group.has(vm) || !vms.contains(vm) || host_of(pool, vm, planned) != host) return false;
+      out.insert(vm);
+      return ++found == enough;
+    };
+    return group.vms.size() < vms.size() ? std::ranges::any_of(group.vms, add)
+                                         : std::ranges::any_of(vms, add, id_of);
   };
-  std::ranges::for_each(pool.residents(host), count);
-  std::ranges::for_each(pool.in_state(VmState::waiting), count);
-  std::ranges::for_each(pool.in_state(VmState::moving), count);
-  std::ranges::for_each(planned, count, &Planned::value_type::first);
+  add_from(pool.residents(host), std::identity{});
+  add_from(pool.in_state(VmState::waiting), std::identity{});
+  add_from(pool.in_state(VmState::moving), std::identity{});
+  add_from(planned, &Planned::value_type::first);
   return out;
 }
 

@@ -10,6 +10,7 @@ namespace {
 // rules.
 constexpr std::ptrdiff_t kMostRules = 256;
 constexpr std::size_t kMostOfOneVm = 4, kLongestLabel = 80;
+constexpr std::size_t kMostTogether = 32;  // a plan reads all partners of each VM
 constexpr const char* kLetters =
     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-=";
 
@@ -64,7 +65,7 @@ void RuleGroups::join(const VmId& vm, const VmRule& rule_of_label) {
                             [&](const Group& one) { return one.rule.vms == rule_of_label.vms; });
   if (group == groups_.end() && groups_.end() - first == kMostRules) return;
   if (group == groups_.end()) group = groups_.insert(group, {rule_of_label, true});
-  insert(group->vms, vm);
+  if (!rule_of_label.together || group->vms.size() < kMostTogether) insert(group->vms, vm);
 }
 
 void RuleGroups::leave_all(const VmId& vm) {

@@ -148,3 +148,19 @@ TEST_CASE("rules: together: nobody follows a VM that two hosts show") {
     bench.pool.hosts.at(kThird).passing[vm_id(vm)].state = ports::DomainState::running;
   CHECK(evacuated(bench).empty());
 }
+
+TEST_CASE("rules: labels: 32 VMs can be together, and any number apart") {
+  RuleGroups rules;
+  for (int n = 0; n < 100; ++n)
+    rules.set(vm_id(std::to_string(n)), "vm", {"together=a", "apart=b"});
+  CHECK(rules.all().at(0).vms.size() == 32);
+  CHECK(rules.all().at(1).vms.size() == 100);
+}
+
+TEST_CASE("rules: at_most: of many VMs on one host, all but the first ones break the rule") {
+  Bench bench = pool_with({.vms = {"db*"}, .at_most = 3});
+  for (int n = 3; n <= 9; ++n)
+    bench.vm("db" + std::to_string(n), kFirst, 10);
+  for (int n = 1; n <= 9; ++n)
+    CHECK(broken_rule(bench.pool, vm_id("db" + std::to_string(n)), {}).has_value() == (n > 3));
+}
