@@ -22,6 +22,7 @@ bool is_by_people(Ending how) {
 
 void Endings::heard(End end, Ending how, bool whole) {
   if (end == End::target && how == Ending::destroyed) target_ = how;  // a look may show no reason
+  if (end == End::target && how == Ending::destroyed && !source_unheard_) target_answered_ = true;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }

@@ -3,6 +3,7 @@
 //
 // A guest shuts down only on purpose, and only people save a VM. But "destroyed" can also be the
 // work of libvirt: it destroys the incoming VM on the target when it loses the source's libvirt.
+// nemuri believes this only if it has lost the source, too.
 #pragma once
 
 #include <optional>
@@ -40,7 +41,7 @@ class Endings {
   };
   const std::optional<Meant>& meant() const { return meant_; }
   /// Events of this host may have been missed.
-  void unheard(End end) { target_unheard_ = target_unheard_ || end == End::target; }
+  void unheard(End end) { (end == End::source ? source_unheard_ : target_unheard_) = true; }
   bool target_unheard() const { return target_unheard_; }
   /// True if a person may have ended the VM. Then nemuri must not start it again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
@@ -50,13 +51,13 @@ class Endings {
   static void fields(auto& archive, auto& self) {
     archive("meant", self.meant_)("runs_on", self.runs_on_)("target_unheard", self.target_unheard_);
     archive("source", self.source_)("target", self.target_)("ran_at_target", self.ran_at_target_);
-    archive("target_answered", self.target_answered_);
+    archive("target_answered", self.target_answered_)("source_unheard", self.source_unheard_);
   }
 
  private:
   std::optional<Meant> meant_;
   std::optional<End> runs_on_;
-  bool target_unheard_ = false;
+  bool source_unheard_ = false, target_unheard_ = false;
   bool ran_at_target_ = false;
   bool target_answered_ = false;
   ports::Ending source_ = ports::Ending::unknown, target_ = ports::Ending::unknown;

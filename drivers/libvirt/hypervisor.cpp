@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "drivers/libvirt/domain_calls.h"
-#include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/survey.h"
 
 namespace drivers::libvirt {
@@ -215,7 +214,7 @@ Result<Unit> Hypervisor::judge(const Migration& migration, const MigrateEnd& end
 
 void Hypervisor::announced(const HostId& host, const Announcement& announcement) {
   if (const auto* event = std::get_if<LifecycleEvent>(&announcement)) {
-    const auto news = to_news(event->event, event->detail);
+    const auto news = readers_[host].read(event->vm, event->event, event->detail);
     if (news) listener_.news(DomainNews{host, event->vm, *news});
     if (news == actors::ports::News::suspended_migrating && copied_first(host, event->vm))
       ask_who_paused(host, event->vm);

@@ -22,6 +22,7 @@
 #include "drivers/libvirt/control_lane.h"
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/links.h"
+#include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/migrate_call.h"
 
 namespace drivers::libvirt {
@@ -94,6 +95,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   /// The job of each VM's last migrate call. It is kept for `call_limit` after the call, so that a
   /// late abort is refused.
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
+  std::map<actors::HostId, NewsReader> readers_;
   Links links_;
   ControlLane lane_;
   reactor::Pool migrate_pool_;

@@ -110,6 +110,15 @@ std::optional<News> to_news(int event, int detail) {
   }
 }
 
+std::optional<News> NewsReader::read(const actors::VmId& vm, int event, int detail) {
+  const bool terminated = terminated_ == vm;
+  if (terminated && event == VIR_DOMAIN_EVENT_STOPPED) terminated_.reset();
+  if (event == VIR_DOMAIN_EVENT_SHUTDOWN && detail == VIR_DOMAIN_EVENT_SHUTDOWN_HOST)
+    terminated_ = vm;
+  const auto news = to_news(event, detail);
+  return terminated && news == News::stopped_failed ? News::destroyed : news;
+}
+
 DomainState to_state(int state, int reason) {
   switch (state) {
     case VIR_DOMAIN_PAUSED: return paused(reason);

@@ -17,6 +17,17 @@ namespace drivers::libvirt {
 /// domain is checked.
 std::optional<actors::ports::News> to_news(int event, int detail);
 
+/// Translates the lifecycle events of one host. If `virsh destroy` ends the target's copy just as
+/// the migration waits for it, libvirt reports a failure. Only the event before that shows that
+/// QEMU got SIGTERM (libvirt.md §4).
+class NewsReader {
+ public:
+  std::optional<actors::ports::News> read(const actors::VmId& vm, int event, int detail);
+
+ private:
+  std::optional<actors::VmId> terminated_;  ///< its QEMU got SIGTERM, and STOPPED will follow
+};
+
 /// Translates the result of virDomainGetState. A domain that still has a process is never shut_off,
 /// because its host is not empty. Examples are a crashed guest that libvirt keeps, and a guest that
 /// is shutting down.

@@ -87,10 +87,22 @@ TEST_CASE("migration: destroyed by hand while all of it was at its source: ended
   CHECK(life.phase() == ended);
 }
 
+// The call may end late, or with an error that says nothing about the target.
+TEST_CASE("migration: destroyed on the target before it ran there, and the source is reachable") {
+  for (const bool call_ended : {true, false}) {
+    Life life = to_be_restarted(switched_one());
+    life.on(Heard{kTarget, News::destroyed});
+    if (call_ended) life.on(CallEnded{kBroken});
+    look_twice(life, DomainState::paused_postcopy, DomainState::absent);
+    CHECK(life.phase() == lost);
+  }
+}
+
 // libvirt destroys the copy on the target, too, but only when it loses the source's libvirt.
 TEST_CASE("migration: destroyed on the target before it ran there: by a person, or by libvirt") {
   for (const bool connected : {true, false}) {
     Life life = to_be_restarted(switched_one());
+    life.on(EndUnlinked{kSource});
     life.on(Heard{kTarget, News::destroyed});
     life.on(CallEnded{connected ? reactor::Error{reactor::Errc::vanished, "no domain"} : kBroken});
     look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
@@ -189,14 +201,11 @@ TEST_CASE("migration: its owner pauses it on its way: given up, and paused where
 }
 
 // libvirt destroys an arrival only before it runs.
-TEST_CASE("migration: destroyed after its switch: started anew, unless it ran at its target") {
-  for (const auto& [begun, then] :
-       {std::pair{switched_one(), clearing}, std::pair{resumed_one(), ended}}) {
-    Life life = to_be_restarted(begun);
-    life.on(Heard{kTarget, News::destroyed});
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-    CHECK(life.phase() == then);
-  }
+TEST_CASE("migration: destroyed after it ran on its target: ended, and not started anew") {
+  Life life = to_be_restarted(resumed_one());
+  life.on(Heard{kTarget, News::destroyed});
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: broken, then destroyed on its target: not started anew") {

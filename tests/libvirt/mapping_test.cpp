@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "tests/vm_id.h"
+
 using actors::ports::DomainState;
 using actors::ports::News;
 using drivers::libvirt::to_news;
@@ -94,6 +96,17 @@ TEST_CASE("libvirt: a lifecycle event: news in our words") {
     CAPTURE(row.detail);
     CHECK(to_news(row.event, row.detail) == row.news);
   }
+}
+
+TEST_CASE("libvirt: a domain that fails after SIGTERM was destroyed") {
+  drivers::libvirt::NewsReader reader;
+  const auto fails = [&](const char* vm) {
+    return reader.read(vm_id(vm), VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FAILED);
+  };
+  CHECK_FALSE(reader.read(vm_id("a"), VIR_DOMAIN_EVENT_SHUTDOWN, VIR_DOMAIN_EVENT_SHUTDOWN_HOST));
+  CHECK(fails("b") == News::stopped_failed);
+  CHECK(fails("a") == News::destroyed);
+  CHECK(fails("a") == News::stopped_failed);
 }
 
 TEST_CASE("libvirt: a domain's state and reason: a state in our words") {
