@@ -66,6 +66,8 @@ void Sightings::take(const input::News& event) {
   const bool other_definitions =
       news == ports::News::changed || news == ports::News::started || news == ports::News::saved;
   if (other_definitions) surveys_.ask(host, vm);
+  const bool comes = news == ports::News::arriving || news == ports::News::started;
+  if (comes && !pool_.residents(host).contains(vm)) stage_.may_run(vm, pool_.hosts.at(host));
   stage_.ask(effect::LookAt{host, vm});
 }
 

@@ -211,10 +211,15 @@ TEST_CASE(
   CHECK(life.knows());
 }
 
-TEST_CASE("director: a VM arrives that we did not send: its host is looked at") {
+TEST_CASE("director: a VM arrives that we did not send: its host stays awake until it is checked") {
   Life life{ports::DomainState::absent};
   life.turn({input::News{{kHost, kVm, ports::News::arriving}}});
   CHECK(life.looks == 1);
+  life.run(5s);
+  CHECK(life.suspends == 0);
+  life.there[kHost] = ports::DomainState::absent;
+  life.run(5s);
+  CHECK(life.suspends == 1);
 }
 
 TEST_CASE("director: in use after all: what its agent sees there is listed anew") {
