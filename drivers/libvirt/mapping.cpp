@@ -111,10 +111,12 @@ std::optional<News> to_news(int event, int detail) {
 }
 
 std::optional<News> NewsReader::read(const actors::VmId& vm, int event, int detail) {
-  const bool terminated = terminated_ == vm;
-  if (terminated && event == VIR_DOMAIN_EVENT_STOPPED) terminated_.reset();
+  constexpr std::size_t kMost = 256;  // a compromised host can name any number of VMs
   if (event == VIR_DOMAIN_EVENT_SHUTDOWN && detail == VIR_DOMAIN_EVENT_SHUTDOWN_HOST)
-    terminated_ = vm;
+    terminated_.push_back(vm);
+  if (terminated_.size() > kMost) terminated_.pop_front();
+  const bool is_over = event == VIR_DOMAIN_EVENT_STOPPED || event == VIR_DOMAIN_EVENT_STARTED;
+  const bool terminated = is_over && std::erase(terminated_, vm) > 0;
   const auto news = to_news(event, detail);
   return terminated && news == News::stopped_failed ? News::destroyed : news;
 }

@@ -5,6 +5,7 @@
 
 #include <libvirt/libvirt.h>
 
+#include <deque>
 #include <optional>
 #include <string>
 
@@ -25,7 +26,7 @@ class NewsReader {
   std::optional<actors::ports::News> read(const actors::VmId& vm, int event, int detail);
 
  private:
-  std::optional<actors::VmId> terminated_;  ///< its QEMU got SIGTERM, and STOPPED will follow
+  std::deque<actors::VmId> terminated_;  ///< their QEMUs got SIGTERM, and STOPPED will follow
 };
 
 /// Translates the result of virDomainGetState. A domain that still has a process is never shut_off,

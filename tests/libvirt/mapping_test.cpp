@@ -103,10 +103,14 @@ TEST_CASE("libvirt: a domain that fails after SIGTERM was destroyed") {
   const auto fails = [&](const char* vm) {
     return reader.read(vm_id(vm), VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FAILED);
   };
-  CHECK_FALSE(reader.read(vm_id("a"), VIR_DOMAIN_EVENT_SHUTDOWN, VIR_DOMAIN_EVENT_SHUTDOWN_HOST));
+  for (const char* vm : {"a", "c", "d"})
+    CHECK_FALSE(reader.read(vm_id(vm), VIR_DOMAIN_EVENT_SHUTDOWN, VIR_DOMAIN_EVENT_SHUTDOWN_HOST));
   CHECK(fails("b") == News::stopped_failed);
   CHECK(fails("a") == News::destroyed);
   CHECK(fails("a") == News::stopped_failed);
+  CHECK(fails("c") == News::destroyed);
+  reader.read(vm_id("d"), VIR_DOMAIN_EVENT_STARTED, 0);  // its STOPPED was missed
+  CHECK(fails("d") == News::stopped_failed);
 }
 
 TEST_CASE("libvirt: a domain's state and reason: a state in our words") {
