@@ -22,7 +22,7 @@ bool is_by_people(Ending how) {
 
 void Endings::heard(End end, Ending how, bool whole) {
   if (end == End::target && how == Ending::destroyed) target_ = how;  // a look may show no reason
-  if (end == End::target && how == Ending::destroyed && !source_unheard_) target_answered_ = true;
+  if (end == End::target && how == Ending::destroyed && !source_unheard_) ended_connected_ = true;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
 }
@@ -42,7 +42,7 @@ bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
-  return undefined || migrated || target_answered_ || destroyed ||
+  return undefined || migrated || ended_connected_ || destroyed ||
          (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
 }
 

@@ -31,7 +31,7 @@ class Endings {
   void target_was_the_vm() { heard(End::target, target_, false); }
   /// The copy on the target ended while the two libvirts were connected. So libvirt had no reason
   /// to destroy it, and perhaps a person did.
-  void target_answered() { target_answered_ = true; }
+  void ended_connected() { ended_connected_ = true; }
 
   /// Where and how somebody ended the VM; none: nobody did, as far as is known.
   struct Meant {
@@ -51,7 +51,7 @@ class Endings {
   static void fields(auto& archive, auto& self) {
     archive("meant", self.meant_)("runs_on", self.runs_on_)("target_unheard", self.target_unheard_);
     archive("source", self.source_)("target", self.target_)("ran_at_target", self.ran_at_target_);
-    archive("target_answered", self.target_answered_)("source_unheard", self.source_unheard_);
+    archive("ended_connected", self.ended_connected_)("source_unheard", self.source_unheard_);
   }
 
  private:
@@ -59,7 +59,7 @@ class Endings {
   std::optional<End> runs_on_;
   bool source_unheard_ = false, target_unheard_ = false;
   bool ran_at_target_ = false;
-  bool target_answered_ = false;
+  bool ended_connected_ = false;
   ports::Ending source_ = ports::Ending::unknown, target_ = ports::Ending::unknown;
 };
 

@@ -86,7 +86,7 @@ void Migration::take(const DefinitionKept& event, Turn& turn) {
 void Migration::take(const CallEnded& event, Turn& turn) {
   call_ended_ = true;
   if (event.error && !aborted_) detail_ = event.error->detail;
-  if (event.error && event.error->code == reactor::Errc::vanished) endings_.target_answered();
+  if (event.error && event.error->code == reactor::Errc::vanished) endings_.ended_connected();
   const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
   const bool refused = event.error && event.error->code == reactor::Errc::refused;
   if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);

@@ -139,8 +139,7 @@ class Migrator {
   std::vector<std::size_t> moves_at(std::size_t host) const;
   void stop(Move& move);
   void give_up(Move& move, const std::string& why);
-  void fail_source(Move& move, const std::string& why,
-                   reactor::Errc code = reactor::Errc::outcome_unknown);
+  void fail_source(Move& move, const std::string& why);
   void lose(Move& move);
   void fail(Move& move, const std::string& why);
   void fail_target(Move& move);

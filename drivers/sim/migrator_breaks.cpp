@@ -74,10 +74,10 @@ void Migrator::target_gave_up(Move& move) {
   world_.announce(move.target, move.vm, News::stopped_failed);
 }
 
-void Migrator::fail_source(Move& move, const std::string& why, Errc code) {
+void Migrator::fail_source(Move& move, const std::string& why) {
   world_.set_state(move.source, move.vm, DomainState::paused_postcopy_failed, true);
   world_.announce(move.source, move.vm, News::postcopy_failed_source);
-  answer(move, Error{code, why});
+  answer(move, Error{Errc::outcome_unknown, why});
 }
 
 /// Marks the VM as lost and ends the migration. Its incomplete domains stay on their hosts.
@@ -120,7 +120,8 @@ void Migrator::domain_destroyed(std::size_t vm) {
   finish(found->second, Error{Errc::outcome_unknown, "the domain is gone"});
 }
 
-// If all memory has arrived, the migration ends on the source as usual.
+// If all memory has arrived, the migration ends on the source as usual. Otherwise the call fails.
+// Its real error only sometimes names the target (libvirt.md §4). Here it never does.
 void Migrator::guest_ended(std::size_t vm, std::size_t host) {
   const auto found = moves_.find(vm);
   if (found == moves_.end() || stage_of(found->second) == Stage::arrived) return;
@@ -128,7 +129,7 @@ void Migrator::guest_ended(std::size_t vm, std::size_t host) {
   const std::string why = "domain is not running";
   stop(move);
   if (host == move.source) target_gave_up(move);
-  if (host == move.target && world_.domain(move.source, vm)) fail_source(move, why, Errc::vanished);
+  if (host == move.target && world_.domain(move.source, vm)) fail_source(move, why);
   finish(move, Error{Errc::outcome_unknown, why});
 }
 
