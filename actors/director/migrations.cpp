@@ -193,8 +193,13 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   MigrationOutcome outcome = migration.on(stage_.now, settings_for(plan, pool_.settings), event);
   for (PhaseChanged& change : outcome.changes)
     put_on_record(plan, std::move(change));
-  for (const MigrationEffect effect : outcome.effects)
-    if (may_do(effect, plan, pool_)) act(plan, effect);
+  for (const MigrationEffect effect : outcome.effects) {
+    if (may_do(effect, plan, pool_)) {
+      act(plan, effect);
+    } else {
+      tell(id, Withheld{});
+    }
+  }
   if (!outcome.changes.empty()) conclude(id);
 }
 

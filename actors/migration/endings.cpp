@@ -21,10 +21,16 @@ bool is_by_people(Ending how) {
 }  // namespace
 
 void Endings::heard(End end, Ending how, bool whole) {
-  if (end == End::target && how == Ending::destroyed) target_ = how;  // a look may show no reason
+  if (how == Ending::destroyed)
+    (end == End::source ? source_ : target_) = how;  // a look may show no reason
   if (end == End::target && how == Ending::destroyed && !source_unheard_) ended_connected_ = true;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
+}
+
+// libvirt never destroys the copy on the source. nemuri does so only if the target has no copy.
+void Endings::only_target_is_left() {
+  if (source_ == Ending::destroyed) meant_ = Meant{End::source, source_};
 }
 
 // True in these cases:

@@ -29,6 +29,8 @@ class Endings {
 
   /// The domain that ended on the target was this VM, because the VM had left its source.
   void target_was_the_vm() { heard(End::target, target_, false); }
+  /// The copy on the source has ended, and an incomplete copy still runs on the target.
+  void only_target_is_left();
   /// The copy on the target ended while the two libvirts were connected. So libvirt had no reason
   /// to destroy it, and perhaps a person did.
   void ended_connected() { ended_connected_ = true; }

@@ -49,6 +49,7 @@ void Migration::taken(const HostId& host, Turn& turn) {
 
 void Migration::lose(Turn& turn) {
   if (has_switched(*source_) && is_gone(*target_)) endings_.target_was_the_vm();
+  if (plan_.ours && runs_in_part(*target_)) endings_.only_target_is_left();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
   if (phase_ != clearing && !searched(turn)) return;
   if (ended_on_target()) endings_.target_was_the_vm();
@@ -99,27 +100,32 @@ std::optional<std::string> Migration::why_not_again() const {
   return std::nullopt;
 }
 
-// Somebody ended the VM, so it must not be started again. Its part on the other host can never run
-// again, but would block a start. nemuri destroys this part when libvirt reports that it has
-// failed. A part that still works may belong to another migration: the host that reported the end
-// may lie. So if the part never fails, the operator decides.
+// Somebody ended the VM, so it must not be started again. The migration is over when its remains
+// are gone. If they do not go in time, the operator decides.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
-  const bool looked = source_ && target_;
-  const bool at_source = looked && has_switched(*source_) && is_gone(*target_);
-  const bool at_target = looked && is_gone(*source_) && runs_in_part(*target_);
-  if ((at_source && source_ == DomainState::paused_postcopy) ||
-      (at_target && target_ == DomainState::running_postcopy)) {
-    if (turn.now - doubt_since_.value_or(turn.now) < turn.settings.resume_limit) return;
-    may_be_meant_ = true;
+  const bool remains = source_ && target_ && nothing_left(*source_, *target_) &&
+                       (has_switched(*source_) || runs_in_part(*target_));
+  if (!remains || remains_stay_) {
     ended_at_ = turn.now;
-    return move_to(lost, {.code = Code::lost, .detail = kMayBeMeant}, turn);
+    const std::string words{words_of(how)};
+    return move_to(ended, {.code = Code::ended_moving, .about = host.text, .detail = words}, turn);
   }
-  if (at_source) turn.out.effects.push_back(MigrationEffect::destroy_at_source);
-  if (at_target) turn.out.effects.push_back(MigrationEffect::destroy_at_target);
+  if (!remains_since_) remains_since_ = turn.now;
+  if (turn.now - *remains_since_ < turn.settings.resume_limit) return destroy_remains(turn);
+  may_be_meant_ = true;
   ended_at_ = turn.now;
-  move_to(ended,
-          {.code = Code::ended_moving, .about = host.text, .detail = std::string{words_of(how)}},
-          turn);
+  move_to(lost, {.code = Code::lost, .detail = kMayBeMeant}, turn);
+}
+
+// Destroys only a part that libvirt reports as failed. A part that still works may belong to
+// another migration, because the host that reported the end may lie.
+void Migration::destroy_remains(Turn& turn) {
+  const bool at_source = source_ == DomainState::paused_postcopy_failed;
+  const bool at_target = target_ == DomainState::running_postcopy_failed;
+  if ((!at_source && !at_target) || std::exchange(destroying_, true)) return;
+  endings_.stands_still();  // nemuri ends this part, not a person
+  turn.out.effects.push_back(at_source ? MigrationEffect::destroy_at_source
+                                       : MigrationEffect::destroy_at_target);
 }
 
 void Migration::end(const Endings::Meant& meant, Turn& turn) {
@@ -186,6 +192,7 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 }
 
 void Migration::take(const NotCleared& event, Turn&) {
+  if (event.act == ports::DomainAct::destroy) destroying_ = false;
   if (phase_ != clearing) return;
   if (event.code != reactor::Errc::busy) detail_ = event.why;
   clearing_.failed(event.act, event.code);

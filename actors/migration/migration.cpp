@@ -310,8 +310,10 @@ void Migration::judge(Turn& turn) {
   if (is_whole_at_source() && is_gone(target) && !under_way) return stay(turn);
   const bool starts_there = target == DomainState::paused_migrating && !target_job_;
   if (phase_ == clearing) return clear(source, starts_there ? DomainState::paused : target, turn);
-  if (anew_ && runs_here(*anew_ == End::source ? source : target) && !at_both(source, target))
+  if (anew_ && runs_here(*anew_ == End::source ? source : target) && !at_both(source, target)) {
+    if (anew_ == End::source) destroy_remains(turn);
     return taken(*anew_ == End::source ? plan_.source : plan_.target, turn);
+  }
   const bool twice = at_both(source, target) && !source_job_;
   const bool was_twice = std::exchange(twice_once_, twice);
   if (twice) return was_twice ? part(target, turn) : look_anew(turn.now);

@@ -49,6 +49,7 @@ bool Hands::act(const Deed& deed) {
     case DeedKind::save: return save(at);
     case DeedKind::shut_down: return end_unless_moving(at, Ending::shut_down);
     case DeedKind::destroy: end(vm, *host, Ending::destroyed); return true;
+    case DeedKind::destroy_source: return destroy_source(at);
     case DeedKind::undefine:
       if (!end_unless_moving(at, Ending::shut_down)) return false;
       world_.undefine(*host, vm);
@@ -82,7 +83,8 @@ bool Hands::act_back(const Deed& deed) {
     case DeedKind::save:
     case DeedKind::shut_down:
     case DeedKind::rename:
-    case DeedKind::destroy: return begin(vm);
+    case DeedKind::destroy:
+    case DeedKind::destroy_source: return begin(vm);
     case DeedKind::job:
       for (const std::size_t host : world_.vms()[vm].on)
         world_.set_busy(host, vm, false);
@@ -129,6 +131,17 @@ bool Hands::save(Spot at) {
     if (here && here->busy) end(at.vm, at.host, Ending::saved);
   });
   return true;
+}
+
+// The owner does not know that the VM already runs on the target of its migration.
+bool Hands::destroy_source(Spot target) {
+  if (!is_part(world_.domain(target.host, target.vm)->state)) return false;
+  for (const std::size_t host : world_.vms()[target.vm].on) {
+    if (host == target.host || !reaches(host)) continue;
+    end(target.vm, host, Ending::destroyed);
+    return true;
+  }
+  return false;
 }
 
 // Keeps an existing Definition, because libvirt still knows how the VM's last run ended.

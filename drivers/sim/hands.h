@@ -41,6 +41,7 @@ class Hands {
   bool migrate(const Deed& deed, Spot at);
   bool pause(Spot at);
   bool save(Spot at);
+  bool destroy_source(Spot target);
   bool redefine(Spot at);
   bool end_unless_moving(Spot at, actors::ports::Ending how);
   bool resume(std::size_t vm);

@@ -128,7 +128,9 @@ void Migrator::guest_ended(std::size_t vm, std::size_t host) {
   Move& move = found->second;
   const std::string why = "domain is not running";
   stop(move);
-  if (host == move.source) target_gave_up(move);
+  const Domain* target = world_.domain(move.target, vm);
+  if (host == move.source && target)
+    stage_of(move) == Stage::resumed ? target_failed(move) : target_gave_up(move);
   if (host == move.target && world_.domain(move.source, vm)) fail_source(move, why);
   finish(move, Error{Errc::outcome_unknown, why});
 }

@@ -25,16 +25,58 @@ TEST_CASE(
   life.look(DomainState::paused_postcopy_failed, DomainState::absent);
   const auto effects = life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects;
   CHECK(effects == std::vector{MigrationEffect::destroy_at_source});
+  life.look(DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == ended);
+}
+
+TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: tried again") {
+  const auto look = [](Life& life) {
+    life.after(life.settings.look_again, Tick{});
+    return life.look(DomainState::absent, DomainState::running_postcopy_failed).effects;
+  };
+  Life life = resumed_one();
+  life.on(Heard{kSource, News::destroyed});
+  look(life);
+  CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
+  CHECK(look(life).empty());  // libvirt still works on it
+  life.on(NotCleared{ports::DomainAct::destroy, "Redis does not answer", reactor::Errc::busy});
+  CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
+  life.now += life.settings.resume_limit;
+  look(life);
+  CHECK(life.phase() == lost);
+}
+
+TEST_CASE("migration: destroyed and started on its source: the part on its target is removed") {
+  Life life = resumed_one();
+  life.on(Heard{kSource, News::destroyed});
+  life.on(Heard{kSource, News::started});
+  const auto done = life.look(DomainState::running, DomainState::running_postcopy_failed);
+  CHECK(done.effects == std::vector{MigrationEffect::destroy_at_target});
+  CHECK(life.migration.taken_to() == HostId{"wh1"});
 }
 
 TEST_CASE(
     "migration: its source is destroyed after the switch: what is left at its target is removed") {
-  Life life = to_be_restarted(resumed_one());
-  life.on(Heard{kSource, News::shut_down});
-  life.look(DomainState::absent, DomainState::running_postcopy_failed);
-  const auto effects = life.look(DomainState::absent, DomainState::running_postcopy_failed).effects;
-  CHECK(effects == std::vector{MigrationEffect::destroy_at_target});
+  constexpr auto kPart = DomainState::running_postcopy_failed;
+  for (const bool heard : {true, false}) {
+    Life life = resumed_one();
+    life.on(CallEnded{kBroken});
+    if (heard) life.on(Heard{kSource, News::destroyed});
+    const Looked source =
+        heard ? Looked{kSource, DomainState::absent}  // a transient VM
+              : Looked{kSource, DomainState::shut_off, false, ports::Ending::destroyed};
+    std::vector<MigrationEffect> effects;
+    for (int look = 0; look < 2; ++look) {
+      life.after(life.settings.look_again, Tick{});
+      life.on(source);
+      effects = life.on(Looked{kTarget, kPart}).effects;
+    }
+    CHECK(effects == std::vector{MigrationEffect::destroy_at_target});
+    life.on(Heard{kTarget, News::destroyed});
+    life.look(*source.state, DomainState::shut_off);
+    CHECK(life.migration.reason().code == ReasonCode::ended_moving);
+    CHECK(life.migration.reason().about == "wh1");
+  }
 }
 
 // The owner may migrate the real VM between the honest host and one that nemuri cannot see.
@@ -205,6 +247,7 @@ TEST_CASE("migration: destroyed after it ran on its target: ended, and not start
   Life life = to_be_restarted(resumed_one());
   life.on(Heard{kTarget, News::destroyed});
   look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  look_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
   CHECK(life.phase() == ended);
 }
 
@@ -236,6 +279,7 @@ TEST_CASE(
     look_twice(life, DomainState::paused_postcopy, DomainState::absent);
   CHECK(life.phase() == switched);
   look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  look_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
   CHECK(life.phase() == ended);
 }
 
@@ -246,7 +290,9 @@ TEST_CASE("migration: ended at its target, and no news of it was heard: not star
     for (int i = 0; i < 2; ++i) {
       life.after(life.settings.look_again, Tick{});
       life.on(Looked{kSource, source});
-      life.on(Looked{kTarget, DomainState::shut_off, false, at_target});
+      const auto done = life.on(Looked{kTarget, DomainState::shut_off, false, at_target});
+      if (done.effects == std::vector{MigrationEffect::destroy_at_source})
+        life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
     }
     return life.phase();
   };

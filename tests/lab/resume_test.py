@@ -76,6 +76,15 @@ class Broken(PoolTest):
         self.lose_connection(0.5)
         self.is_resumed()
 
+    # Last, as no guest is left: the tests run in the order of their names.
+    def test_then_somebody_destroys_it_on_its_source(self):
+        self.on_source("destroy")
+        gone = self.wait(actor="vm", name="vm0", to="gone", after=self.resumed)
+        self.report(gone["text"])
+        until(lambda: "running" not in self.states("vm0").values(), 30, "its part on the target ends")
+        self.assertEqual(self.tail.find(text="NEEDS OPERATOR"), [])
+        self.replay()
+
     # Started anew, libvirtd follows what it found under way: it says of the source that it failed.
     def test_source_libvirtd_died_and_then_the_connection_is_lost(self):
         with fault(self.lab, "libvirtd-killed", "h1"):

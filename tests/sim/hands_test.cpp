@@ -69,6 +69,14 @@ TEST_CASE("hands: a VM that its owner paused stays paused where it is, and moves
   }
 }
 
+TEST_CASE("hands: a VM that is destroyed on its source after the switch ends on its target, too") {
+  Run run{"{kind: destroy_source, vm: it, at: 9500ms}"};
+  INFO(run.tail);
+  CHECK(run.well());
+  CHECK(run.look("srv").ending == Ending::destroyed);
+  CHECK(actors::ports::is_gone(run.look("wh").state));
+}
+
 TEST_CASE("hands: a VM that somebody ended stays so; once he starts it, it moves again") {
   const std::pair<const char*, Ending> kinds[] = {
       {"save", Ending::saved}, {"shut_down", Ending::shut_down}, {"destroy", Ending::destroyed}};

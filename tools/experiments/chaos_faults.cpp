@@ -48,8 +48,7 @@ std::size_t place(Random& random, std::size_t count) {
 }
 
 Deed deed(Random random, Duration at, const Scenario& scenario) {
-  constexpr auto kKinds = static_cast<std::int64_t>(names(DeedKind{}).size());
-  Deed out{.kind = static_cast<DeedKind>(random.between(0, kKinds - 1)),
+  Deed out{.kind = static_cast<DeedKind>(random.between(0, static_cast<int>(DeedKind::job))),
            .vm = place(random, scenario.vms.size()),
            .to = place(random, scenario.hosts.size()),
            .at = at};
@@ -78,6 +77,13 @@ void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
   deeds.push_back({kStops.at(place(random, kStops.size())), vm, 0, stop});
 }
 
+// This deed needs a postcopy, so it seldom happens. It does not keep other deeds away from its VM.
+Deed late_destroy(Random random, const Scenario& scenario, Duration calm) {
+  return {.kind = DeedKind::destroy_source,
+          .vm = place(random, scenario.vms.size()),
+          .at = ms(random, 0, (calm / 2).count())};
+}
+
 }  // namespace
 
 std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& scenario,
@@ -93,6 +99,7 @@ std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& s
     if (std::ranges::none_of(out, busy)) out.push_back(next);
   }
   add_unseen_deeds(random.branch(number), scenario, calm, out);
+  out.push_back(late_destroy(random.branch(number + 1), scenario, calm));
   return out;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/migration/both_ends.h"
 #include "actors/pool/shut_off.h"
 
 namespace experiments {
@@ -63,6 +64,12 @@ class Look {
       wrong(std::string{name_of(actor.state())}, name);
   }
 
+  bool runs_in_part(const Vm& vm) const {
+    return std::ranges::any_of(vm.on, [&](std::size_t host) {
+      return actors::runs_in_part(world_.domain(host, *world_.find(vm.id))->state);
+    });
+  }
+
   bool can_be_started(std::size_t vm) const {
     return models_.stream().moves().contains(world_.vms()[vm].id) ||
            std::ranges::any_of(world_.hosts(),
@@ -91,6 +98,9 @@ class Look {
     const Vm& physical = world_.vms()[*world_.find(move.vm)];
     if (!physical.runs_nowhere()) return wrong("kept, though it is whole", move.name);
     if (!is_over(move.stage)) return wrong("lost, and nobody was told", move.name);
+    if (!physical.lost && move.stage == actors::ports::KeptStage::vanished &&
+        runs_in_part(physical))
+      wrong("runs in part, though its owner ended it", move.name);
     const bool left = move.stage == actors::ports::KeptStage::lost;
     if (left && physical.lost && pool.settings.migration.on_lost == actors::OnLost::restart)
       wrong("lost, and not started anew", move.name);
