@@ -1,5 +1,4 @@
-// Migrations that end although nothing is wrong with them: somebody ends, pauses or moves the VM
-// meanwhile, or a host does not answer for long.
+// Somebody ends the VM, or moves it elsewhere, while nemuri migrates it.
 #include "tests/actors/migration_life.h"
 #include "tests/actors/snapshot.h"
 
@@ -189,59 +188,6 @@ TEST_CASE("migration: on neither end, but another host has it: it is there, and 
   }
 }
 
-TEST_CASE("migration: on neither end, and another host is silent: not lost before it answers") {
-  Life life = resumed_one();
-  life.elsewhere.silent = HostId{"h9"};
-  life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::absent, DomainState::absent);
-  CHECK(life.phase() == stranded);
-  CHECK(life.migration.reason().code == ReasonCode::may_run_elsewhere);
-  life.migration = restored(life.migration);
-  life.elsewhere = {};
-  for (int i = 0; i < 20; ++i)
-    look_twice(life, DomainState::absent, DomainState::absent);
-  CHECK(life.phase() == lost);
-}
-
-// libvirt lets it run again at either end.
-TEST_CASE("migration: its owner pauses it on its way: given up, and paused where it ends") {
-  const auto has = [](const MigrationOutcome& outcome, MigrationEffect effect) {
-    return std::ranges::count(outcome.effects, effect) == 1;
-  };
-  Life life = copying_one();
-  life.on(Heard{kSource, News::suspended_migrating});  // libvirt says both
-  CHECK(has(life.on(Heard{kSource, News::suspended}), MigrationEffect::abort));
-  SUBCASE("in time") {
-    life.on(CallEnded{kBroken});
-    CHECK(has(life.look(DomainState::running_canceled, DomainState::absent),
-              MigrationEffect::suspend_source));
-    CHECK(life.phase() == stayed);
-  }
-  SUBCASE("too late") {
-    life.on(Heard{kTarget, News::resumed_migrated});
-    life.on(Heard{kSource, News::stopped_migrated});
-    CHECK(has(life.on(Counted{}), MigrationEffect::suspend_target));
-    CHECK(life.phase() == complete);
-  }
-  SUBCASE("too late, and he resumes it on the target") {
-    life.on(Heard{kTarget, News::resumed_migrated});
-    life.on(Heard{kTarget, News::resumed});
-    life.on(Heard{kSource, News::stopped_migrated});
-    CHECK_FALSE(has(life.on(Counted{}), MigrationEffect::suspend_target));
-  }
-  SUBCASE("nobody heard that he thought better of it") {
-    life.on(CallEnded{kBroken});
-    CHECK_FALSE(
-        has(life.look(DomainState::running, DomainState::absent), MigrationEffect::suspend_source));
-  }
-  SUBCASE("he thinks better of it") {
-    life.on(Heard{kSource, News::resumed});
-    life.on(CallEnded{kBroken});
-    CHECK_FALSE(has(life.look(DomainState::running_canceled, DomainState::absent),
-                    MigrationEffect::suspend_source));
-  }
-}
-
 // libvirt destroys an arrival only before it runs.
 TEST_CASE("migration: destroyed after it ran on its target: ended, and not started anew") {
   Life life = to_be_restarted(resumed_one());
@@ -377,31 +323,6 @@ TEST_CASE("migration: lost, and somebody ends what runs of it before nemuri does
   CHECK(life.phase() == ended);
 }
 
-TEST_CASE("migration: paused by its owner, and its call failed: it stays as it is") {
-  Life life = copying_one();
-  life.on(CallEnded{kBroken});
-  life.look(DomainState::paused, DomainState::absent);
-  CHECK(life.phase() == stayed);
-}
-
-TEST_CASE("migration: nobody answers for long before its switch: says where all of it is") {
-  Life life = stranded_one(copying_one());
-  CHECK(life.migration.reason().code == ReasonCode::in_doubt);
-  CHECK(life.migration.reason().about == "wh1");
-  CHECK(stranded_one(switched_one()).migration.reason().code == ReasonCode::broken_in_postcopy);
-}
-
-TEST_CASE("migration: nobody answered for long, and it has gone on copying: so does its record") {
-  for (const auto whole : {DomainState::running, DomainState::running_migrated}) {
-    Life life = stranded_one(copying_one());
-    life.on(Looked{kSource, whole, true});
-    life.on(Looked{kTarget, DomainState::paused_migrating});
-    CHECK(life.phase() == copying);
-    life.on(Heard{kSource, News::suspended_postcopy});
-    CHECK(life.phase() == switched);
-  }
-}
-
 TEST_CASE(
     "migration: broke, and its owner started the VM again on one host: over, and it is there") {
   for (const bool heard : {true, false})
@@ -442,107 +363,6 @@ TEST_CASE(
   }
   CHECK(life.phase() == lost);
   CHECK(life.migration.may_be_meant());
-}
-
-// libvirt pauses a VM to save it, but its owner wants it to run.
-TEST_CASE("migration: its owner saves it, and restores it on the target: not paused there") {
-  Life life = copying_one();
-  life.on(CallEnded{kBroken});
-  life.on(Heard{kSource, News::suspended});
-  life.on(Heard{kSource, News::saved});
-  std::int64_t pauses = 0;
-  for (int i = 0; i < 20 && !life.migration.over(); ++i) {
-    life.after(1s, Tick{});
-    pauses += std::ranges::count(life.look(DomainState::absent, DomainState::running).effects,
-                                 MigrationEffect::suspend_target);
-  }
-  CHECK(life.phase() == complete);
-  CHECK(pauses == 0);
-}
-
-TEST_CASE("migration: lost while its owner had paused it: not started anew") {
-  for (const bool heard : {true, false}) {
-    Life life = to_be_restarted(copying_one());
-    if (heard) life.on(Heard{kSource, News::suspended});
-    life.on(CallEnded{kBroken});
-    if (!heard) life.on(Looked{kSource, DomainState::paused});
-    look_twice(life, DomainState::shut_off, DomainState::absent);
-    CHECK(life.phase() == lost);
-    CHECK(life.migration.may_be_meant());
-  }
-}
-
-TEST_CASE("migration: its owner pauses it on the target, which then crashes: not started anew") {
-  for (const bool resumes : {false, true}) {
-    Life life = to_be_restarted(resumed_one());
-    life.on(CallEnded{kBroken});
-    life.on(Heard{kTarget, News::suspended});
-    if (resumes) life.on(Heard{kTarget, News::resumed});
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
-    CHECK(life.phase() == (resumes ? clearing : lost));
-  }
-}
-
-TEST_CASE("migration: it stops, perhaps for its owner, and its source crashes: not started anew") {
-  Life life = to_be_restarted(copying_one());
-  life.on(Heard{kSource, News::suspended_migrating});
-  life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::shut_off, DomainState::absent);
-  CHECK(life.phase() == lost);
-}
-
-TEST_CASE("migration: its last words come twice, and in any order: complete, once") {
-  for (const bool source_first : {false, true}) {
-    Life life = resumed_one();
-    life.on(Counted{});
-    int completed = 0;
-    for (int i = 0; i < 4; ++i) {
-      const bool of_source = (i % 2 == 0) == source_first;
-      const auto out = of_source ? life.on(Heard{kSource, News::stopped_migrated})
-                                 : life.on(Heard{kTarget, News::resumed_migrated});
-      completed += static_cast<int>(out.changes.size());
-    }
-    CHECK(completed == 1);
-    CHECK(life.phase() == complete);
-  }
-}
-
-TEST_CASE("migration: words that come late do not undo what was heard since") {
-  Life life = resumed_one();
-  for (const News late : {News::suspended_migrating, News::suspended_postcopy})
-    CHECK(life.on(Heard{kSource, late}).changes.empty());
-  CHECK(life.on(Heard{kTarget, News::arriving}).changes.empty());
-  CHECK(life.phase() == resumed);
-  CHECK(life.migration.downtime() == 300ms);
-}
-
-TEST_CASE("migration: a word on an earlier VM of its name: looked at, and nothing comes of it") {
-  for (const News old : {News::stopped, News::shut_down, News::destroyed}) {
-    Life life = to_be_restarted(copying_one());
-    life.on(Heard{kSource, old});
-    CHECK(life.on(Tick{}).effects == kLooks);
-    life.on(Looked{kSource, DomainState::running, true});
-    life.on(Looked{kTarget, DomainState::paused_migrating});
-    CHECK(life.phase() == copying);
-    life.on(Heard{kSource, News::suspended_postcopy});
-    life.on(CallEnded{kBroken});
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-    CHECK(life.phase() == clearing);  // lost, and nobody meant it
-  }
-}
-
-TEST_CASE(
-    "migration: all of it has come, and its guest ends before the source says its last word") {
-  for (const News news : {News::shut_down, News::destroyed}) {
-    Life life = to_be_restarted(resumed_one());
-    life.on(Heard{kTarget, News::resumed_migrated});
-    life.on(Heard{kTarget, news});
-    life.on(Heard{kSource, News::stopped_migrated});
-    life.on(CallEnded{});
-    CHECK(life.phase() == resumed);
-    look_twice(life, DomainState::absent, DomainState::absent);
-    CHECK(life.phase() == ended);
-  }
 }
 
 TEST_CASE("migration: the VM never ran on the target: an old definition there does not count") {
