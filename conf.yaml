@@ -171,7 +171,8 @@ migration:
   resume_wait: 5s
 
   # If a resumed migration has not ended after this time, the tail says so. Use more time than the memory of your
-  # largest VM needs to cross the network. [1s..1d]
+  # largest VM needs to cross the network. If you end a migrating VM, nemuri also tries this long to destroy its
+  # incomplete copy. [1s..1d]
   resume_limit: 5m
 
   # The target host may not notice that the connection to the source is broken. After this time, the agent on the

@@ -192,9 +192,11 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 }
 
 void Migration::take(const NotCleared& event, Turn&) {
+  const bool sent = event.code != reactor::Errc::busy;
   if (event.act == ports::DomainAct::destroy) destroying_ = false;
+  if (!sent) remains_since_.reset();  // the time limit applies to libvirt, not to Redis
   if (phase_ != clearing) return;
-  if (event.code != reactor::Errc::busy) detail_ = event.why;
+  if (sent) detail_ = event.why;
   clearing_.failed(event.act, event.code);
 }
 
