@@ -70,6 +70,12 @@ class Look {
     });
   }
 
+  // libvirt forgets how a VM ended when the VM is undefined. A new controller then cannot tell the
+  // owner's `virsh destroy` from a crash, so it reports the incomplete copy and leaves it alone.
+  bool source_shows_its_end(const actors::ports::KeptMove& move) const {
+    return world_.hosts()[*world_.find(move.source)].defined.contains(*world_.find(move.vm));
+  }
+
   bool can_be_started(std::size_t vm) const {
     return models_.stream().moves().contains(world_.vms()[vm].id) ||
            std::ranges::any_of(world_.hosts(),
@@ -99,7 +105,7 @@ class Look {
     if (!physical.runs_nowhere()) return wrong("kept, though it is whole", move.name);
     if (!is_over(move.stage)) return wrong("lost, and nobody was told", move.name);
     if (!physical.lost && move.stage == actors::ports::KeptStage::vanished &&
-        runs_in_part(physical))
+        runs_in_part(physical) && source_shows_its_end(move))
       wrong("runs in part, though its owner ended it", move.name);
     const bool left = move.stage == actors::ports::KeptStage::lost;
     if (left && physical.lost && pool.settings.migration.on_lost == actors::OnLost::restart)
