@@ -12,7 +12,7 @@ namespace actors {
 
 class Flapping {
  public:
-  /// The VM moved because it was idle, or because its host was emptied.
+  /// Records that the VM moved back, because it was idle or because its host was emptied.
   void came_back(reactor::Instant now, const FlappingSettings& settings);
   /// The VM left an overloaded host again although it flaps. Returns how often this happened
   /// before, within `remember`: 0 to 16.

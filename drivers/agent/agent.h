@@ -1,10 +1,10 @@
-// The agent runs on each host. It writes one sample each second and the host's hello (a Redis hash)
-// into Redis, and follows the controller's orders.
+// The agent runs on each host. It writes one sample each second into Redis, and follows the
+// controller's orders. It also writes a hello: a Redis hash that describes the host.
 //
 // It listens on no port. At its start and after each sleep, it first finds the end of the stream of
-// orders, then writes its hello, then replies and samples. So it never misses an order that the
-// controller gives after the hello. It writes no hello before libvirt has answered once, because
-// the controller cannot use a host without libvirt. Source: design.md §5, §7.
+// orders, then writes its hello, and only then writes anything else. So it never misses an order
+// that the controller gives after the hello. It writes no hello before libvirt has answered once,
+// because the controller cannot use a host without libvirt. Source: design.md §5, §7.
 #pragma once
 
 #include <functional>

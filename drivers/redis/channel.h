@@ -31,7 +31,8 @@ class Channel {
   Channel& operator=(const Channel&) = delete;
 
   /// Begins to connect. `address` is the IP address of the endpoint's host. With Trust::own, the
-  /// server's certificate must have the digest `certificate`. Errors: refused.
+  /// server's certificate must have the digest `certificate`. Returns Errc::refused if it cannot
+  /// even begin.
   reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Endpoint& endpoint,
                                          const std::string& address, std::string certificate);
 

@@ -58,7 +58,7 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   Duration wall_clock() const;  ///< of the management node, since 1970
 
   // For reading the journal and the samples of a run.
-  /// From now on, `reader` gets each new entry of the journal, and journal() does not.
+  /// From now on, new entries of the journal go to `reader`, and are not kept for journal().
   void read_by(std::function<void(const Entry&)> reader) { reader_ = std::move(reader); }
   /// Sets how long delivered samples stay available for samples(). By default none are kept.
   void keep_stats(Duration kept) { stats_kept_ = kept; }
