@@ -5,9 +5,9 @@
 // Integers only, no floats.
 #pragma once
 
-#include <algorithm>
 #include <concepts>
 #include <nlohmann/json.hpp>
+#include <span>
 
 #include "actors/ports/json_text.h"
 
@@ -32,6 +32,9 @@ class Reader {
   bool complete() const { return ok_; }
 
  private:
+  /// Returns null if the key is missing, or if an earlier key was wrong.
+  const Json* find(const char* key, bool optional);
+
   const Json& in_;
   bool ok_;
 };
@@ -42,13 +45,15 @@ bool from_json(const Json& in, T& value);
 
 namespace fields_detail {
 
-// One overload for each kind of value; from_json() calls the right one.
-inline bool read(const Json& in, std::int64_t& value) {
-  if (!in.is_number_integer()) return false;
-  if (in.is_number_unsigned() && in.get<std::uint64_t>() > INT64_MAX) return false;
-  value = in.get<std::int64_t>();
-  return -kMostAmount <= value && value <= kMostAmount;
-}
+// One overload for each kind of value; from_json() calls the right one. Nothing here is inline that
+// can be in a .cpp file, because there are hundreds of fields, and each copy takes time to compile.
+bool read(const Json& in, std::int64_t& value);
+bool read(const Json& in, bool& value);
+bool read(const Json& in, std::string& value);
+bool read(const Json& in, reactor::Duration& value);
+bool read(const Json& in, reactor::Instant& value);
+/// Returns the position of the text `in` among `names`.
+std::optional<std::size_t> position(const Json& in, std::span<const std::string_view> names);
 
 template <std::integral Number>
 bool read(const Json& in, Number& value) {
@@ -56,30 +61,6 @@ bool read(const Json& in, Number& value) {
   if (!read(in, number) || !std::in_range<Number>(number)) return false;
   value = static_cast<Number>(number);
   return true;
-}
-
-inline bool read(const Json& in, bool& value) {
-  if (in.is_boolean()) value = in.get<bool>();
-  return in.is_boolean();
-}
-
-inline bool read(const Json& in, std::string& value) {
-  if (in.is_string()) value = in.get<std::string>();
-  return in.is_string();
-}
-
-inline bool read(const Json& in, reactor::Duration& value) {
-  std::int64_t number = 0;
-  const bool good = read(in, number);
-  value = reactor::Duration{number};
-  return good;
-}
-
-inline bool read(const Json& in, reactor::Instant& value) {
-  reactor::Duration since_start{};
-  const bool good = read(in, since_start);
-  value = reactor::Instant{since_start};
-  return good;
 }
 
 template <class Tag>
@@ -103,17 +84,15 @@ requires requires(AnyId& id) {
   read_id({}, id);
 }
 bool read(const Json& in, AnyId& value) {
-  return in.is_string() && read_id(in.get_ref<const std::string&>(), value);
+  std::string text;
+  return read(in, text) && read_id(text, value);
 }
 
 template <Named Enum>
 bool read(const Json& in, Enum& value) {
-  if (!in.is_string()) return false;
-  const auto all = names(Enum{});
-  const auto found = std::ranges::find(all, std::string_view{in.get_ref<const std::string&>()});
-  if (found == all.end()) return false;
-  value = static_cast<Enum>(found - all.begin());
-  return true;
+  const auto found = position(in, names(Enum{}));
+  if (found) value = static_cast<Enum>(*found);
+  return found.has_value();
 }
 
 template <Described T>
@@ -132,7 +111,7 @@ template <class T>
 bool read(const Json& in, std::vector<T>& value) {
   if (!in.is_array()) return false;
   value.clear();
-  for (const Json& item : in) {
+  for (const Json& item : *in.get_ptr<const Json::array_t*>()) {
     T one{};
     if (!from_json(item, one)) return false;
     value.push_back(std::move(one));
@@ -144,7 +123,7 @@ template <class Key, class T>
 bool read(const Json& in, std::map<Key, T>& value) {
   if (!in.is_object()) return false;
   value.clear();
-  for (const auto& [key, item] : in.items()) {
+  for (const auto& [key, item] : *in.get_ptr<const Json::object_t*>()) {
     Key id{};
     T one{};
     if (!read_id(key, id) || !from_json(item, one)) return false;
@@ -155,18 +134,9 @@ bool read(const Json& in, std::map<Key, T>& value) {
 
 template <class... Held>
 bool read(const Json& in, std::variant<Held...>& value) {
-  if (!in.is_object() || !in.contains("kind") || !in["kind"].is_string()) return false;
-  const auto kind = in["kind"].template get<std::string>();
-  const auto take = [&]<class T>(std::type_identity<T>) {
-    if (kind != T::kKind) return false;
-    T held{};
-    Reader reader{in};
-    T::fields(reader, held);
-    if (!reader.complete()) return false;
-    value = std::move(held);
-    return true;
-  };
-  return (take(std::type_identity<Held>{}) || ...);
+  std::string kind;
+  if (!Reader{in}("kind", kind).complete()) return false;
+  return ((kind == Held::kKind && read(in, value.template emplace<Held>(Held{}))) || ...);
 }
 
 }  // namespace fields_detail
@@ -178,13 +148,8 @@ bool from_json(const Json& in, T& value) {
 
 template <class T>
 Reader& Reader::operator()(const char* key, T& value) {
-  const auto found = ok_ ? in_.find(key) : in_.end();
-  if (found == in_.end()) {
-    ok_ = ok_ && fields_detail::kOptional<T>;
-    if constexpr (fields_detail::kOptional<T>) value.reset();
-    return *this;
-  }
-  ok_ = from_json(*found, value);
+  if constexpr (fields_detail::kOptional<T>) value.reset();
+  if (const Json* found = find(key, fields_detail::kOptional<T>)) ok_ = from_json(*found, value);
   return *this;
 }
 

@@ -4,7 +4,6 @@
 // live and in a replay. Integers only, no floats. json.h reads the text back.
 #pragma once
 
-#include <charconv>
 #include <concepts>
 #include <map>
 #include <string>
@@ -58,36 +57,35 @@ std::string json_text(const T& value) {
 /// Writes an object key by key; it may be given several structs, one after the other.
 class Writer {
  public:
-  explicit Writer(std::string& out) : out_(out) { out_ += '{'; }
+  explicit Writer(std::string& out);
 
   template <class T>
   Writer& operator()(std::string_view key, const T& value) {
     if constexpr (fields_detail::kOptional<T>) {
       if (value) (*this)(key, *value);
     } else {
-      if (out_.back() != '{') out_ += ',';
-      append_quoted(out_, key);
-      out_ += ':';
+      begin(key);
       append_json(out_, value);
     }
     return *this;
   }
-  void end() { out_ += '}'; }
+  void end();
 
  private:
+  void begin(std::string_view key);
+
   std::string& out_;
 };
 
 namespace fields_detail {
 
 // One overload for each kind of value; append_json() calls the right one. No floats.
+void append(std::string& out, std::int64_t value);
+
 template <std::integral Number>
 void append(std::string& out, Number value) {
   static_assert(sizeof value <= sizeof(std::int64_t));
-  std::array<char, 24> digits{};
-  const auto end =
-      std::to_chars(digits.begin(), digits.end(), static_cast<std::int64_t>(value)).ptr;
-  out.append(digits.begin(), end);
+  append(out, static_cast<std::int64_t>(value));
 }
 
 inline void append(std::string& out, bool value) {
