@@ -254,6 +254,7 @@ constexpr auto kRows = std::to_array<Row>({
     {end_in_doubt,
      {"end_in_doubt",
       "nothing moves from or to {about} until the broken migration of {detail} has ended"}},
+    {source_away, {"source_away", "no VM can leave {about} until it is awake and answers"}},
     {definition_kept, {"definition_kept", "its definition is saved"}},
     {news_heard, {"news_heard", "{about} reports: {detail}"}},
     {call_ended, {"call_ended", "libvirt's migration call has ended; nemuri checks both hosts"}},

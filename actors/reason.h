@@ -142,6 +142,7 @@ enum class ReasonCode {
   ends_not_named,
   not_ready,
   end_in_doubt,
+  source_away,
   // Migration.
   definition_kept,
   news_heard,

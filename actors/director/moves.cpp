@@ -75,7 +75,7 @@ void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason =
         host->record.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
-    return !any_reason || host->use.residents.empty();
+    return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->plan.name);
   });
   if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
 }
@@ -108,7 +108,8 @@ void Moves::follow(const Move& move) {
   if (vm == pool_.vms.end() || !to) return refuse_unknown(to ? move.vm.text() : move.to.text);
   if (vm->second.actor.fixed(stage_.now) || vm->second.actor.host() == move.to) return;
   const bool asked = vm->second.actor.state() == VmState::asking;
-  auto why = budget_.spent(stage_.now, pool_);
+  auto why = why_none_leaves(pool_, vm->second.actor.host());
+  if (!why) why = budget_.spent(stage_.now, pool_);
   if (!why && !asked) why = to->desk.refusal(to->terms.desk, pool_.need_of(move.vm));
   if (why && asked) return vms_.tell(move.vm, Refused{*why});
   if (why) return follow(Say{vm->second.actor.host(), *why});
@@ -144,7 +145,10 @@ void Moves::start_ready() {
     for (const VmId& vm : waiting) {
       const auto found = pool_.vms.find(vm);
       if (found == pool_.vms.end() || found->second.actor.motive() != motive) continue;
-      if (ready(found->second.actor)) start_or_refuse(vm);
+      if (auto why = why_none_leaves(pool_, found->second.actor.host()))
+        vms_.tell(vm, Refused{*std::move(why)});
+      else if (ready(found->second.actor))
+        start_or_refuse(vm);
     }
   }
 }

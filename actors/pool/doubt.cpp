@@ -20,6 +20,13 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
                 .detail = as_name(pool.name_of_vm(*found))};
 }
 
+std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {
+  const auto found = pool.hosts.find(host);
+  if (found != pool.hosts.end() && found->second.actor.state() == HostState::awake)
+    return std::nullopt;
+  return Reason{.code = ReasonCode::source_away, .about = host.text};
+}
+
 std::optional<Reason> why_may_be_on(const Host& host) {
   if (host.actor.state() != HostState::asleep || !host.record.may_be_on()) return std::nullopt;
   return Reason{.code = ReasonCode::may_be_on,

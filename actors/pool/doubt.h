@@ -11,6 +11,9 @@ namespace actors {
 /// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
 /// clearing). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
+/// Returns a reason if the host is not awake. Its VMs cannot migrate then. So they must not hold
+/// admission tickets, because other VMs need these tickets and the room that they reserve.
+std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host);
 /// Returns a reason if the host counts as asleep, but may be on.
 std::optional<Reason> why_may_be_on(const Host& host);
 

@@ -254,6 +254,29 @@ TEST_CASE("maintenance: the host's VMs leave, none comes, and it stays awake unt
   world.check_replays();
 }
 
+TEST_CASE("maintenance: the VMs of a dead host take no room from an overloaded one") {
+  World world{pool_of(2, 1)};
+  world.add("dead", "wh2", 300);
+  world.add("a", "wh1", 100);
+  world.add("b", "wh1", 80);
+  REQUIRE(world.run_until([&] { return all_asleep(world, 1); }, 60s));
+  world.load("dead", 700);
+  world.run(15s);
+  const auto maintain = [&] { world.give(input::MaintenanceAsked{{"wh2"}, true}); };
+  SUBCASE("it dies while its VM has a ticket") {
+    maintain();
+    REQUIRE(world.run_until([&] { return world.vm_state("dead") == VmState::waiting; }, 60s));
+  }
+  SUBCASE("it dies before") {}
+  world.fail("wh2", FaultKind::host_crash);
+  REQUIRE(world.run_until([&] { return world.state("wh2") == HostState::silent; }, 60s));
+  maintain();
+  world.load("a", 950);
+  CHECK(world.run_until([&] { return world.out("a"); }, 50s));
+  CHECK(world.vm_state("dead") == VmState::resting);
+  world.check_replays();
+}
+
 TEST_CASE("a host that other machines need never sleeps, unless conf.yaml says so by name") {
   Settings settings = pool_of(1, 3);
   settings.hosts[2].sleeps_on_duty = true;
