@@ -37,7 +37,7 @@ TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: t
   life.on(Heard{kSource, News::destroyed});
   look(life);
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
-  CHECK(look(life).empty());  // libvirt still works on it
+  CHECK(look(life).empty());               // libvirt still works on it
   life.now += life.settings.resume_limit;  // does not count, as the call was never sent
   life.on(NotCleared{ports::DomainAct::destroy, "Redis does not answer", reactor::Errc::busy});
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
