@@ -359,7 +359,9 @@ class AtWork(ByHand):
         self.stays("vm0", {host: "paused"})
         self.report(f"paused on {host}: {self.tail.find(name='vm0')[-1]['text']}")
         self.virsh(host, "resume", "vm0")
-        self.stays("vm0", {host: "running"}, 1)
+        time.sleep(1)  # nemuri may move it again now, but must not pause it
+        self.assertIsNone(self.paused_for_good())
+        self.assertTrue(self.answers("vm0"))
 
     # As a backup script does. The `resume` waits until the migration is aborted. It works only if nemuri pauses the
     # VM again within the few milliseconds until libvirt ends the job (docs/libvirt.md). So nemuri may lose this race,
