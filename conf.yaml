@@ -97,7 +97,8 @@ server:
   # VM away from an overloaded server node. [1..1000]
   vms_per_node: 1
 
-# After a migration, a VM does not move again for this time. [0s, or from `window` to 1d]
+# After a migration, a VM does not move again for this time. The same applies after a pause or a backup.
+# [0s, or from `window` to 1d]
 hold:
   server: 20s     # on a server node, and with `policy: pack` on every host
   warehouse: 20s  # on a warehouse node

@@ -158,7 +158,7 @@ constexpr auto kRows = std::to_array<Row>({
     {drain_useless,
      {"drain_useless",
       "no longer has to move: {about} cannot sleep, because {detail} must stay there"}},
-    {held, {"held", "not moved yet: it has just migrated, or was just found"}},
+    {held, {"held", "not moved yet: it has just migrated, or nemuri measures its load"}},
     {cooling_down, {"cooling_down", "not moved yet: its migration failed ({0n failure})"}},
     {flapping, {"flapping", "not moved yet: it has migrated away and back {0n time} recently"}},
     {ping_pong,

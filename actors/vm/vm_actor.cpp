@@ -85,7 +85,7 @@ VmActor::Next VmActor::step(Turn& turn) {
     case waiting: return on_waiting(turn);
     case moving:
     case stranded: return on_moving(turn);
-    case unmanaged: return on_unmanaged();
+    case unmanaged: return on_unmanaged(turn);
     case gone: return {};
   }
   INVARIANT(false);
@@ -239,8 +239,10 @@ VmActor::Next VmActor::on_moving(Turn& turn) {
   return {};
 }
 
-VmActor::Next VmActor::on_unmanaged() const {
+// A VM that was paused looks idle until its window is full again. So it gets a hold.
+VmActor::Next VmActor::on_unmanaged(const Turn& turn) {
   if (unmovable_) return {};
+  hold(turn);
   return Step{unknown, {.code = movable_again}};
 }
 

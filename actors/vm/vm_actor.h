@@ -150,7 +150,7 @@ class VmActor {
   Next on_asking(Turn& turn);
   Next on_waiting(Turn& turn);
   Next on_moving(Turn& turn);
-  Next on_unmanaged() const;
+  Next on_unmanaged(const Turn& turn);
   Next placed(const Turn& turn, const Placed& event);
   Next refused(const Turn& turn, const Refused& event);
   Next busy_again(const Turn& turn) const;

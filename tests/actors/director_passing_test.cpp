@@ -310,7 +310,8 @@ TEST_CASE("director: a VM that its owner paused, or is at work on, is left alone
     seen(job == ports::Job::none ? paused : running, job);
     CHECK(life.vm().state() == VmState::unmanaged);
     seen(running, ports::Job::none);
-    CHECK(life.vm().state() == VmState::unknown);  // until its load is known anew
+    CHECK(life.vm().state() == VmState::unknown);
+    CHECK(life.vm().free_at() >= life.vm().since() + Settings{}.window);  // its figures are old
   }
 }
 
