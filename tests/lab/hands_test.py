@@ -35,6 +35,7 @@ class ByHand(PoolTest):
                 self.virsh(host, "destroy", vm, check=False)
                 self.virsh(host, "undefine", vm, "--managed-save", check=False)
             self.lab("guest", "h1", vm)
+            self.lab.worked_at = time.monotonic()
         self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/{vm}.xml")
 
     def answers(self, vm):

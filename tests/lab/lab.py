@@ -71,6 +71,8 @@ class Lab(RunningLab):
         super().__init__(dict(os.environ, NEMURI_LAB=os.path.join(self.scratch, "lab"), NEMURI=NEMURI))
         self.names = []
         self.limit = 240  # s: of `up`, on a machine that is busy
+        self.busy = set()  # guests with a load
+        self.worked_at = 0  # when a guest last booted, or stopped being busy
 
     def up(self, hosts, guests, host_options=(), guest_options=()):
         self.names = [f"h{n + 1}" for n in range(hosts)]
@@ -80,10 +82,20 @@ class Lab(RunningLab):
                   for name in guests]
         codes = [start.wait() for start in starts]
         assert codes == [0] * len(guests), f"guests: exit codes {codes}"
-        time.sleep(1)  # their boot was work, but none to move a guest for: no sample has it
+        self.worked_at = time.monotonic()
+        self.calm_down()
 
     def load(self, vm, percent, dirty_mib_s=2, wss_mib=16):
         self("load", vm, str(percent), str(dirty_mib_s), str(wss_mib))
+        if percent > IDLE:
+            self.busy.add(vm)
+        elif vm in self.busy:
+            self.busy.remove(vm)
+            self.worked_at = time.monotonic()
+
+    def calm_down(self):
+        """Agents keep their samples until a controller starts. Waits until its first window has no earlier work."""
+        time.sleep(max(0, self.worked_at + WINDOW_S + 1 - time.monotonic()))
 
     def state_of(self, host):
         return dict(line.split() for line in self("hosts").splitlines())[host]

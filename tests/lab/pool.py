@@ -126,6 +126,7 @@ class PoolTest(unittest.TestCase):
         """A controller that knows all hosts and VMs, with idle guests on h1 and h2.. asleep."""
         for vm in self.guests:
             self.lab.load(vm, IDLE)
+        self.lab.calm_down()
         self.controller = self.start(settings, **more)
         self.tail = self.controller.follow()
         self.wait(actor="pool", to="leading")
