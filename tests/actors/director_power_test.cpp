@@ -268,12 +268,15 @@ TEST_CASE("maintenance: the VMs of a dead host take no room from an overloaded o
     REQUIRE(world.run_until([&] { return world.vm_state("dead") == VmState::waiting; }, 60s));
   }
   SUBCASE("it dies before") {}
-  world.fail("wh2", FaultKind::host_crash);
+  world.cut_off("wh2");
   REQUIRE(world.run_until([&] { return world.state("wh2") == HostState::silent; }, 60s));
   maintain();
   world.load("a", 950);
   CHECK(world.run_until([&] { return world.out("a"); }, 50s));
   CHECK(world.vm_state("dead") == VmState::resting);
+  world.load("a", 100);
+  world.cut_off("wh2", false);
+  CHECK(world.run_until([&] { return world.place("dead") != "wh2"; }, 2min));
   world.check_replays();
 }
 

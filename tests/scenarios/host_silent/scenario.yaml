@@ -16,5 +16,5 @@ vms:
       - {at: 30s, cpu: 10%}
   - {name: idle, on: wh1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
 faults:
-  - {kind: agent_silent, host: srv1, at: 30s, until: 60s}
+  - {kind: agent_silent, host: srv1, at: 30s, until: 59s}
   - {kind: link_lost, host: wh1, at: 55s, until: 100s}
