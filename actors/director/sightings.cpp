@@ -329,9 +329,11 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   Host* other = known == pool_.vms.end() ? nullptr : pool_.find(known->second.actor.host());
   if (!other || other == &host || !other->linked || pool_.migration_of(look.vm)) return false;
   const auto here = host.passing.find(look.vm);
-  if (here == host.passing.end() || here->second.state != DomainState::running) {
-    // A domain with another name must not take over the record of the VM.
-    const bool differs = look.name != known->second.name;
+  // A domain with another name must not take over the record of the VM.
+  const bool differs = look.name != known->second.name;
+  const auto there = other->passing.find(look.vm);
+  const bool only_part = !differs && there != other->passing.end() && is_part(there->second.state);
+  if (here == host.passing.end() || here->second.state != DomainState::running || only_part) {
     if (differs) stage_.ask(effect::LookAt{other->plan.name, look.vm});
     if (differs) host.look_again = stage_.now + pool_.settings.migration.look_again;
     Host& second = differs ? host : *other;

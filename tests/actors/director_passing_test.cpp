@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "actors/director/director.h"
+#include "actors/pool/passing.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -313,6 +314,19 @@ TEST_CASE("director: a VM that its owner paused, or is at work on, is left alone
     CHECK(life.vm().state() == VmState::unknown);
     CHECK(life.vm().free_at() >= life.vm().since() + Settings{}.window);  // its figures are old
   }
+}
+
+TEST_CASE("director: started elsewhere beside a part of it: it does not run twice") {
+  using enum ports::DomainState;
+  Life life{running};
+  life.meet({"wh1"}, {});
+  life.turn({input::LookDone{kHost, kVm, Life::look(paused_postcopy_failed)}});
+  ports::DomainLook starts = Life::look(running);
+  starts.job = ports::Job::migration;  // the driver cannot tell the end of a start from that
+  life.turn({input::LookDone{{"wh1"}, kVm, starts}});
+  life.turn({input::LookDone{{"wh1"}, kVm, Life::look(running)}});
+  CHECK(life.vm().host() == HostId{"wh1"});
+  CHECK_FALSE(also_runs_on(life.seen(), kVm));
 }
 
 TEST_CASE("director: a VM that came here has left where it was: looked at once, no more is said") {
