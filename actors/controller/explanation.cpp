@@ -69,9 +69,8 @@ class Explanation {
     if (const auto stays = actor.fixed(now_); stays && stays->code == ReasonCode::stop_asked)
       return no("it " + to_text(*stays) + "; see nemuri explain " +
                 vm_word(pool_.name_of_vm(id), id));
-    const auto source = pool_.hosts.find(actor.host());
-    if (source == pool_.hosts.end() || source->second.actor.state() != HostState::awake)
-      return no("its host " + actor.host().text + " does not answer; check the host and its agent");
+    if (const auto why = why_none_leaves(pool_, actor.host()))
+      return no(to_text(*why) + "; check the host and its agent");
     if (wanted.text.empty()) {
       const Host* best = rooms_.place(id, Partners::stay);
       return best ? Result{Destination{id, best->plan.name}}
@@ -145,9 +144,7 @@ class Explanation {
   }
 
   std::optional<Json> why_fixed(const VmActor& vm) const {
-    const auto host = pool_.hosts.find(vm.host());
-    if (host != pool_.hosts.end() && host->second.actor.state() == HostState::silent)
-      return plain("its host " + vm.host().text + " does not answer");
+    if (const auto why = why_none_leaves(pool_, vm.host())) return plain(to_text(*why));
     if (!vm.target().text.empty()) return plain("moves to " + vm.target().text);
     if (const auto why = vm.waits(now_)) return wait_of(now_, *why);
     if (const auto why = vm.fixed(now_)) return wait_of(now_, *why);

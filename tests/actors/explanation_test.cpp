@@ -31,8 +31,8 @@ TEST_CASE("explanation: a host that is silent: said of it, and of its VMs") {
   world.fail("wh1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 10s));
   CHECK(why(world, "wh1", "now").find("does not answer; check the host") == 0);
-  CHECK(why(world, "wh1", "a") == "its host wh1 does not answer");
-  CHECK(why(world, "a", "now") == "its host wh1 does not answer");
+  CHECK(why(world, "wh1", "a") == "no VM can leave wh1 until it is awake and answers");
+  CHECK(why(world, "a", "now") == "no VM can leave wh1 until it is awake and answers");
 }
 
 TEST_CASE("explanation: a VM: each host, and what it lacks") {
