@@ -201,8 +201,8 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   }
   Part& part = host.passing[look.vm];
   if (part.run != look.run) part = {.run = look.run};
-  // Not `running`: found_twice() uses that state for a VM that was seen on two hosts.
-  part.state = taken ? DomainState::running_migrated : look.state;
+  part.state = look.state;
+  part.maybe_twice = false;
   part.migrates = look.job == ports::Job::migration;
   part.name = look.name;
 }
@@ -331,14 +331,13 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   const auto here = host.passing.find(look.vm);
   // A domain with another name must not take over the record of the VM.
   const bool differs = look.name != known->second.name;
-  const auto there = other->passing.find(look.vm);
-  const bool only_part = !differs && there != other->passing.end() && is_part(there->second.state);
-  if (here == host.passing.end() || here->second.state != DomainState::running || only_part) {
+  if (here == host.passing.end() || !here->second.maybe_twice) {
     if (differs) stage_.ask(effect::LookAt{other->plan.name, look.vm});
     if (differs) host.look_again = stage_.now + pool_.settings.migration.look_again;
     Host& second = differs ? host : *other;
     Part& part = second.passing[look.vm];
     part.state = DomainState::running;
+    part.maybe_twice = true;
     part.run = differs ? look.run : known->second.run;
     stage_.touch_use(second);
     return differs;

@@ -78,11 +78,13 @@ struct Part {
   /// When this part was first seen without a migration that explains it. None: it is explained.
   std::optional<reactor::Instant> alone_since{};
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
-  bool told = false;                 ///< the tail reported that the VM runs twice
+  bool maybe_twice = false;  ///< the last looks showed the complete VM here and on another host
+  bool told = false;         ///< the tail reported that the VM runs twice
   static void fields(auto& archive, auto& self) {
     archive("state", self.state)("run", self.run)("migrates", self.migrates);
     archive("left_over", self.left_over)("name", self.name);
-    archive("alone_since", self.alone_since)("said", self.said)("told", self.told);
+    archive("alone_since", self.alone_since)("said", self.said);
+    archive("maybe_twice", self.maybe_twice)("told", self.told);
   }
 };
 
