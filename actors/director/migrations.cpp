@@ -29,6 +29,11 @@ bool only_looks(MigrationEffect effect) {
          effect == MigrationEffect::search;
 }
 
+bool destroys(MigrationEffect effect) {
+  return effect == MigrationEffect::destroy_at_source ||
+         effect == MigrationEffect::destroy_at_target;
+}
+
 /// True for effects that are also allowed on somebody else's migration. They repair the migration,
 /// and never destroy or start a VM.
 bool heals(MigrationEffect effect) {
@@ -196,8 +201,9 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   for (const MigrationEffect effect : outcome.effects) {
     if (may_do(effect, plan, pool_)) {
       act(plan, effect);
-    } else {
-      tell(id, Withheld{});
+    } else if (destroys(effect)) {
+      // The migration asks again, because a third host may have lost its part by then.
+      tell(id, NotCleared{DomainAct::destroy, "nemuri may not destroy its incomplete copy"});
     }
   }
   if (!outcome.changes.empty()) conclude(id);
@@ -377,7 +383,8 @@ void Migrations::close_definition(const Migration& migration) {
     pool_.kept.erase(*old);
     if (!dry) stage_.ask(effect::DropDefinition{*old});
   }
-  pool_.kept[plan.vm] = {.move = move, .told = true};
+  // An end says nothing of remains, so the tail must still report them.
+  pool_.kept[plan.vm] = {.move = move, .told = !ended};
   if (!dry) stage_.ask(effect::MarkDefinition{plan.id, move});
 }
 

@@ -36,8 +36,6 @@ struct NotCleared {
   std::string why;
   reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
 };
-/// The director did not carry out an effect, for example because the migration is not ours.
-struct Withheld {};
 /// The target's agent was ordered to close the migration's connection. This is the result.
 struct IncomingEnded {
   std::optional<std::string> why_not;
@@ -73,8 +71,8 @@ struct Counted {
 struct EndUnlinked {
   End end;
 };
-using MigrationEvent = std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered,
-                                    IncomingEnded, NotCleared, Withheld, Heard, Looked, Searched,
-                                    Counted, EndUnlinked, reactor::Tick>;
+using MigrationEvent =
+    std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered, IncomingEnded,
+                 NotCleared, Heard, Looked, Searched, Counted, EndUnlinked, reactor::Tick>;
 
 }  // namespace actors

@@ -101,11 +101,12 @@ std::optional<std::string> Migration::why_not_again() const {
 }
 
 // Somebody ended the VM, so it must not be started again. The migration is over when its remains
-// are gone. If they do not go in time, the operator decides.
+// are gone. If they do not go in time, the operator decides. nemuri never destroys the remains of
+// somebody else's migration, so it does not wait for them.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
   const bool remains = source_ && target_ && nothing_left(*source_, *target_) &&
                        (has_switched(*source_) || runs_in_part(*target_));
-  if (!remains || remains_stay_) {
+  if (!remains || (!plan_.ours && failed_part())) {
     ended_at_ = turn.now;
     const std::string words{words_of(how)};
     return move_to(ended, {.code = Code::ended_moving, .about = host.text, .detail = words}, turn);
@@ -117,15 +118,20 @@ void Migration::end(const HostId& host, Ending how, Turn& turn) {
   move_to(lost, {.code = Code::lost, .detail = kMayBeMeant}, turn);
 }
 
+std::optional<End> Migration::failed_part() const {
+  if (source_ == DomainState::paused_postcopy_failed) return End::source;
+  if (target_ == DomainState::running_postcopy_failed) return End::target;
+  return std::nullopt;
+}
+
 // Destroys only a part that libvirt reports as failed. A part that still works may belong to
 // another migration, because the host that reported the end may lie.
 void Migration::destroy_remains(Turn& turn) {
-  const bool at_source = source_ == DomainState::paused_postcopy_failed;
-  const bool at_target = target_ == DomainState::running_postcopy_failed;
-  if ((!at_source && !at_target) || std::exchange(destroying_, true)) return;
+  const auto part = failed_part();
+  if (!part || std::exchange(destroying_, true)) return;
   endings_.stands_still();  // nemuri ends this part, not a person
-  turn.out.effects.push_back(at_source ? MigrationEffect::destroy_at_source
-                                       : MigrationEffect::destroy_at_target);
+  turn.out.effects.push_back(part == End::source ? MigrationEffect::destroy_at_source
+                                                 : MigrationEffect::destroy_at_target);
 }
 
 void Migration::end(const Endings::Meant& meant, Turn& turn) {

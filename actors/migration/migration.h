@@ -128,7 +128,7 @@ class Migration {
         "parted", self.parted_)("anew", self.anew_);
     archive("seen", self.seen_)("may_be_meant", self.may_be_meant_);
     archive("paused_there", self.paused_there_)("remains_since", self.remains_since_);
-    archive("destroying", self.destroying_)("remains_stay", self.remains_stay_);
+    archive("destroying", self.destroying_);
   }
 
  private:
@@ -145,7 +145,6 @@ class Migration {
   void take(const IncomingOrdered& event, Turn&) { recovery_.ordered(event.order); }
   void take(const IncomingEnded& event, Turn& turn);
   void take(const NotCleared& event, Turn& turn);
-  void take(const Withheld&, Turn&) { remains_stay_ = destroying_; }
   void take(const Heard& event, Turn& turn);
   void take(const Looked& event, Turn& turn);
   void take(const Searched& event, Turn& turn);
@@ -179,6 +178,7 @@ class Migration {
   bool searched(Turn& turn);
   void end(const HostId& host, ports::Ending how, Turn& turn);
   void end(const Endings::Meant& meant, Turn& turn);
+  std::optional<End> failed_part() const;
   void destroy_remains(Turn& turn);
   ports::DomainState state_at_target() const;
   bool is_whole_at_source() const;
@@ -239,8 +239,7 @@ class Migration {
   bool may_be_meant_ = false;
   bool restarted_ = false;                         ///< the lost VM was started on its source
   std::optional<reactor::Instant> remains_since_;  ///< somebody ended the VM, but a part is left
-  bool destroying_ = false;    ///< we asked libvirt to destroy this part, and it has not refused
-  bool remains_stay_ = false;  ///< we may not destroy this part, so we do not wait for it
+  bool destroying_ = false;  ///< we asked libvirt to destroy this part, and it has not refused
   Clearing clearing_;
   std::string detail_;  ///< why the migration failed
 };

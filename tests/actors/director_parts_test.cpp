@@ -233,10 +233,46 @@ TEST_CASE(
     life.there[end] = shut_off;
     life.turn({});  // the answers that still show this end's part
     life.turn({input::News{{end, kVm, news}}});
-    life.run(10s);
-    CHECK(life.said(ReasonCode::ended_moving) == 1);
-    CHECK(life.destroyed == 0);
+    life.run(pool().migration.resume_limit + 10s);
+    CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
+    CHECK(life.destroyed + life.starts == 0);
   }
+}
+
+TEST_CASE("director: the owner ends our source: the rest goes once no third host has a part") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  life.there[kSource] = shut_off;
+  life.there[kTarget] = running_postcopy_failed;
+  life.turn({});
+  life.turn({input::News{{kSource, kVm, ports::News::destroyed}}});
+  life.run(20s);
+  REQUIRE(life.destroyed == 0);
+  life.there.erase(kOther);
+  life.run(10s);
+  CHECK(life.destroyed == 1);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
+  life.check_replays();
+}
+
+TEST_CASE("director: a VM is shut down in somebody's migration: the rest is reported") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(1s);
+  life.there[kSource] = paused_postcopy_failed;
+  life.there[kTarget] = shut_off;
+  life.turn({});
+  life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
+  life.run(10s);
+  CHECK(life.said(ReasonCode::ended_moving) == 1);
+  life.run(pool().migration.resume_limit);
+  CHECK(life.said(ReasonCode::other_end_missing) == 1);
+  CHECK(life.destroyed == 0);
 }
 
 TEST_CASE("director: our target reports a break, but a third host receives the VM: not stopped") {
@@ -263,8 +299,8 @@ TEST_CASE("director: our source lies that it has all of the VM, and ends: nothin
   life.endings[kSource] = ports::Ending::saved;
   life.turn({});
   life.turn({input::News{{kSource, kVm, ports::News::saved}}});
-  life.run(1min);
-  CHECK(life.said(ReasonCode::ended_moving) == 1);
+  life.run(pool().migration.resume_limit + 10s);
+  CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
   CHECK(life.destroyed == 0);
 }
 
