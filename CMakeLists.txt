@@ -106,6 +106,7 @@ nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
 set(ROOMS ports vm host migration pool energy policy director controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
+nemuri_library(views actors/views actors)
 nemuri_library(drivers_log drivers actors spdlog::spdlog)
 nemuri_library(drivers_config drivers/config actors yaml-cpp)
 nemuri_library(drivers_redis drivers/redis actors drivers_process PkgConfig::HIREDIS OpenSSL::SSL drivers_log)
@@ -130,7 +131,7 @@ nemuri_library(journal tools/journal drivers_redis)
 nemuri_library(experiments tools/experiments drivers_sim)
 nemuri_library(sim_tool tools/sim experiments journal report Threads::Threads)
 nemuri_library(doctor tools/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
-nemuri_library(commands tools/commands doctor drivers_config drivers_redis drivers_libvirt drivers_local
+nemuri_library(commands tools/commands views doctor drivers_config drivers_redis drivers_libvirt drivers_local
                drivers_power drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
 nemuri_library(command_line tools/command_line commands CLI11::CLI11)
 

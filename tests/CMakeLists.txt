@@ -46,7 +46,7 @@ function(python_test name labels file)
 endfunction()
 
 nemuri_tests(reactor unit reactor)
-nemuri_tests(actors unit experiments)
+nemuri_tests(actors unit experiments views)
 target_sources(actors_tests PRIVATE actors/fixture.cpp)
 # Their events and facts name the fields that matter to the case.
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
@@ -85,7 +85,7 @@ add_executable(agent_child agent/agent_child.cpp)
 target_link_libraries(agent_child PRIVATE drivers_agent)
 add_dependencies(agent_tests agent_child)
 target_compile_definitions(agent_tests PRIVATE NEMURI_AGENT_CHILD="$<TARGET_FILE:agent_child>")
-nemuri_tests(sim unit experiments)
+nemuri_tests(sim unit experiments views)
 target_sources(sim_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/commands/power_fit.cpp)
 nemuri_tests(chaos sim experiments)
 set_tests_properties(actors chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers

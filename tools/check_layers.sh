@@ -36,6 +36,7 @@ room policy vm host migration pool
 room director vm host migration pool policy
 room energy vm host migration pool
 room controller vm host migration pool policy director energy
+room views vm host migration pool policy director energy controller
 
 # What an actor says is put on record where it is told, so nobody else tells it.
 forbid actors/director '(actor|vm|desk|migration)\.on\(' 'by Vms::tell(), Hosts::tell(), Migrations::tell()' \

@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::int64_t kLeastSilent = 2;  // a single silent host never stops the pool
 
-struct Heard {
+struct Reporting {
   std::int64_t silent = 0, all = 0;
 };
 
@@ -24,8 +24,8 @@ bool should_speak(const Host& host, bool had_time) {
   return host.actor.heard_once() || (up && had_time);
 }
 
-Heard heard_in(const Pool& pool, bool had_time) {
-  Heard out;
+Reporting heard_in(const Pool& pool, bool had_time) {
+  Reporting out;
   for (const auto& [id, host] : pool.hosts) {
     const bool missed = host.actor.state() == HostState::silent && should_speak(host, had_time);
     out.silent += missed ? 1 : 0;

@@ -1,9 +1,9 @@
 // Migrations that are in the middle when the director comes: the controller before it was killed.
 #include <doctest/doctest.h>
 
-#include "actors/controller/status.h"
 #include "actors/director/director.h"
 #include "actors/ports/json.h"
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;

@@ -1,4 +1,4 @@
-#include "actors/controller/explanation.h"
+#include "actors/views/explanation.h"
 
 #include <doctest/doctest.h>
 

@@ -1,9 +1,9 @@
 // Small pools on which people work by hand.
 #pragma once
 
-#include "actors/controller/status.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 
 namespace people {

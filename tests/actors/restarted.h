@@ -1,11 +1,11 @@
 // A controller that starts and finds one VM, or parts of it, on three hosts.
 #pragma once
 
-#include "actors/controller/status.h"
 #include "actors/director/director.h"
 #include "actors/policy/places.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
+#include "actors/views/status.h"
 #include "tests/actors/witness.h"
 #include "tests/vm_id.h"
 

@@ -1,7 +1,7 @@
 // nemuri create, start and stop, as the director carries them out.
-#include "actors/controller/explanation.h"
-#include "actors/controller/status.h"
 #include "actors/ports/json.h"
+#include "actors/views/explanation.h"
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;

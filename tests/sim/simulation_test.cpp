@@ -3,8 +3,8 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/controller/status.h"
 #include "actors/ports/json.h"
+#include "actors/views/status.h"
 
 using namespace experiments;
 

@@ -6,9 +6,9 @@
 // "explain" is what `nemuri explain VM` asks for. Goal: 10 ms, 200 ms and 50 ms (bench.md).
 #include <benchmark/benchmark.h>
 
-#include "actors/controller/explanation.h"
 #include "actors/policy/policy.h"
 #include "actors/ports/json.h"
+#include "actors/views/explanation.h"
 #include "tools/benchmarks/fleet.h"
 #include "tools/experiments/simulation.h"
 

@@ -1,8 +1,8 @@
 #include "tools/commands/live_page.h"
 
-#include "actors/controller/explanation.h"
-#include "actors/controller/live_view.h"
 #include "actors/ports/json.h"
+#include "actors/views/explanation.h"
+#include "actors/views/live_view.h"
 #include "drivers/log.h"
 #include "drivers/web/embedded.h"
 #include "tools/commands/line_text.h"

@@ -4,7 +4,7 @@
 #include <deque>
 #include <string>
 
-#include "actors/controller/metrics.h"
+#include "actors/views/metrics.h"
 #include "drivers/web/http_server.h"
 #include "tools/commands/energy_keeper.h"
 

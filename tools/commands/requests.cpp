@@ -4,12 +4,12 @@
 #include <set>
 #include <utility>
 
-#include "actors/controller/explanation.h"
-#include "actors/controller/live_view.h"
-#include "actors/controller/status.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "actors/views/explanation.h"
+#include "actors/views/live_view.h"
+#include "actors/views/status.h"
 #include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"

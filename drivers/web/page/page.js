@@ -1,4 +1,4 @@
-// The live page. The server sends the whole pool each second (actors/controller/live_view.cpp) and each line of the
+// The live page. The server sends the whole pool each second (actors/views/live_view.cpp) and each line of the
 // tail. Names from the pool go into the page as text only, never as HTML.
 "use strict";
 

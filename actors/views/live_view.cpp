@@ -1,4 +1,4 @@
-#include "actors/controller/live_view.h"
+#include "actors/views/live_view.h"
 
 #include "actors/ports/json.h"
 

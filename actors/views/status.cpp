@@ -1,4 +1,4 @@
-#include "actors/controller/status.h"
+#include "actors/views/status.h"
 
 #include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"

@@ -1,14 +1,14 @@
-#include "actors/controller/explanation.h"
+#include "actors/views/explanation.h"
 
 #include <utility>
 
-#include "actors/controller/status.h"
 #include "actors/policy/places.h"
 #include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "actors/views/status.h"
 
 namespace actors {
 

@@ -1,4 +1,4 @@
-#include "actors/controller/metrics.h"
+#include "actors/views/metrics.h"
 
 #include <fmt/format.h>
 
