@@ -115,7 +115,7 @@ void SimStream::keep_definition(const KeptMove& move, const std::string& xml, Do
 void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
   const auto found = moves_.find(move.vm);
   if (gone()) return kept(std::move(done));
-  if (found == moves_.end())
+  if (found == moves_.end() || found->second.source != move.source)
     return loop_.after(kRedisAnswers, [done = std::move(done)] {
       done(Error{Errc::refused, "none is kept"});
     });

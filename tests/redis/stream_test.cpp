@@ -87,6 +87,10 @@ TEST_CASE("stream: moves: kept with their definitions, marked, read by the next 
   CHECK(read().value().empty());
   CHECK(bench.keep(move).ok());
   CHECK(read().value() == Moves{move});
+  KeptMove claimed = move;
+  std::swap(claimed.source, claimed.target);
+  CHECK(mark(claimed).error().code == Errc::refused);
+  CHECK(read().value() == Moves{move});
   move.stage = KeptStage::vanished;
   CHECK(mark(move).ok());
   REQUIRE(bench.ask({"HSET", kKeys.moves(), "x", "{}", "y", "no JSON"}).ok());
