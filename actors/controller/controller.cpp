@@ -27,7 +27,11 @@ std::string detail_of(const Result<T>& result) {
   return result.ok() ? std::string{} : result.error().detail;
 }
 
-bool has_consequences(const Effect& effect) {
+// An abort leaves the VM where it is, and must not wait for Redis. If the migration went on,
+// libvirt would resume a VM that its owner has paused.
+bool waits_for_journal(const Effect& effect) {
+  const auto* act = std::get_if<effect::Act>(&effect);
+  if (act && act->act == ports::DomainAct::abort) return false;
   return std::visit([](const auto& known) { return known.kConsequences; }, effect);
 }
 
@@ -81,7 +85,7 @@ void Controller::keep_state(EntryKind kind) {
 void Controller::keep(const JournalEntry& entry) {
   std::vector<Effect> gated;
   for (const Effect& effect : entry.effects) {
-    if (has_consequences(effect)) {
+    if (waits_for_journal(effect)) {
       gated.push_back(effect);
     } else {
       carry(effect);

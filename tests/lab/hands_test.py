@@ -346,6 +346,17 @@ class AtWork(ByHand):
         self.run_pool({"migration": {"mode": "precopy"}})
         self.is_paused_while_it_moves()
 
+    def test_paused_while_it_is_copied_and_redis_takes_no_writes(self):
+        self.run_pool({"migration": {"mode": "precopy"}})
+        self.settled()
+        self.slow_link("h1", 20)
+        self.lab.load("vm0", BUSY, 0)
+        until(self.is_copied, 60, "it is copied")
+        with fault(self.lab, "redis-read-only"):
+            self.virsh("h1", "suspend", "vm0")
+            self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
+        self.virsh("h1", "resume", "vm0")
+
     # Once it is switched libvirt takes a pause at the source, which changes nothing: it is to be typed at the
     # target.
     def is_paused_while_it_moves(self):
