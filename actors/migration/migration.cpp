@@ -221,6 +221,9 @@ void Migration::take(const Looked& event, Turn& turn) {
   endings_.looked(event, was_complete(event.end));
   const bool rests = event.end == End::source && !event.job && phase_ != clearing;
   if (rests && event.state == DomainState::paused) owner_paused_ = true;  // the event was missed
+  // Do not wait for the target's answer, which may never come.
+  if (rests && owner_paused_ && event.state == DomainState::running_canceled)
+    turn.out.effects.push_back(MigrationEffect::suspend_source);
   if (event.end == End::source && leaves_anew(event)) return taken(plan_.source, turn);
   if (source_ && target_) judge(turn);
 }
@@ -293,7 +296,9 @@ void Migration::look(Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::look_at_target);
   const Duration doubted = turn.now - *doubt_since_;
   if (doubted < turn.settings.doubt_limit || is_apart(phase_) || phase_ == preparing) return;
-  const Code code = not_yet_switched() ? Code::in_doubt : Code::broken_in_postcopy;
+  // A pause by the VM's owner looks like the pause before the switch.
+  const bool given_up = aborted_ && !left_ && !source_switched_ && !source_gone_;
+  const Code code = not_yet_switched() || given_up ? Code::in_doubt : Code::broken_in_postcopy;
   move_to(
       stranded,
       {.code = code, .values = {doubted.count()}, .about = plan_.source.text, .detail = detail_},
@@ -452,8 +457,6 @@ void Migration::finish(Turn& turn) {
 
 void Migration::stay(Turn& turn) {
   ended_at_ = turn.now;
-  if (owner_paused_ && source_ == DomainState::running_canceled)
-    turn.out.effects.push_back(MigrationEffect::suspend_source);
   const std::string why = detail_.empty() ? "libvirt gave no reason" : detail_;
   const bool anew = phase_ == clearing;
   move_to(stayed,

@@ -53,8 +53,10 @@ struct Life {
     look(DomainState::absent, DomainState::running_migrated);
   }
   MigrationOutcome look(DomainState source, DomainState target) {
-    on(Looked{kSource, source});
-    return on(Looked{kTarget, target});
+    const auto first = on(Looked{kSource, source}).effects;
+    MigrationOutcome out = on(Looked{kTarget, target});
+    out.effects.insert(out.effects.begin(), first.begin(), first.end());
+    return out;
   }
   Phase phase() const { return migration.phase(); }
 };

@@ -15,6 +15,12 @@ TEST_CASE("migration: its owner pauses it on its way: given up, and paused where
               MigrationEffect::suspend_source));
     CHECK(life.phase() == stayed);
   }
+  SUBCASE("in time, and the target does not answer") {
+    life = stranded_one(life);
+    CHECK(life.migration.reason().code == ReasonCode::in_doubt);
+    CHECK(has(life.on(Looked{kSource, DomainState::running_canceled}),
+              MigrationEffect::suspend_source));
+  }
   SUBCASE("too late") {
     life.on(Heard{kTarget, News::resumed_migrated});
     life.on(Heard{kSource, News::stopped_migrated});

@@ -54,7 +54,7 @@ TEST_CASE("migration: whole at both ends: the target's is kept, if that is what 
 TEST_CASE("migration: whole at both ends: suspended again as long as it was not seen suspended") {
   Life life = twice();
   life.look(kWhole, kCame);
-  CHECK(life.look(kWhole, kCame).effects == std::vector{MigrationEffect::suspend_target});
+  CHECK(life.on(Looked{kTarget, kCame}).effects == std::vector{MigrationEffect::suspend_target});
 }
 
 TEST_CASE("migration: whole at both ends for a moment: it came while its source was looked at") {
