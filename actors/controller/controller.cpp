@@ -80,8 +80,8 @@ void Controller::keep_state(EntryKind kind) {
   if (setup_.journaled) keep(journal_.state(kind, loop_.now(), setup_.wall_clock(), director_));
 }
 
-// Effects with consequences wait until the turn is in the journal. If the journal cannot be
-// written, they are not carried out.
+// Effects with consequences, except an abort, wait until the turn is in the journal. If the journal
+// cannot be written, they are not carried out.
 void Controller::keep(const JournalEntry& entry) {
   std::vector<Effect> gated;
   for (const Effect& effect : entry.effects) {

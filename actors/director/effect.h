@@ -1,5 +1,5 @@
 // Actions that a turn requests. An effect with `kConsequences` starts only when the turn is in the
-// journal (design.md §5). All other effects start at once.
+// journal (design.md §5). All other effects, and the abort of a migration, start at once.
 #pragma once
 
 #include "actors/director/alerts.h"

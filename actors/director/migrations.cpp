@@ -202,7 +202,7 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
     if (may_do(effect, plan, pool_)) {
       act(plan, effect);
     } else if (destroys(effect)) {
-      // The migration asks again, because a third host may have lost its part by then.
+      // The migration retries, because the incomplete copy on a third host may be gone by then.
       tell(id, NotCleared{DomainAct::destroy, "nemuri may not destroy its incomplete copy"});
     }
   }
@@ -383,7 +383,7 @@ void Migrations::close_definition(const Migration& migration) {
     pool_.kept.erase(*old);
     if (!dry) stage_.ask(effect::DropDefinition{*old});
   }
-  // An end says nothing of remains, so the tail must still report them.
+  // The report that a VM ended mentions no incomplete copy, so the tail must still report one.
   pool_.kept[plan.vm] = {.move = move, .told = !ended};
   if (!dry) stage_.ask(effect::MarkDefinition{plan.id, move});
 }

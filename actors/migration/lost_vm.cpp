@@ -102,7 +102,7 @@ std::optional<std::string> Migration::why_not_again() const {
 
 // Somebody ended the VM, so it must not be started again. The migration is over when its remains
 // are gone. If they do not go in time, the operator decides. nemuri never destroys the remains of
-// somebody else's migration, so it does not wait for them.
+// somebody else's migration, so that ends as soon as libvirt reports them as failed.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
   const bool remains = source_ && target_ && nothing_left(*source_, *target_) &&
                        (has_switched(*source_) || runs_in_part(*target_));

@@ -296,7 +296,8 @@ void Migration::look(Turn& turn) {
   turn.out.effects.push_back(MigrationEffect::look_at_target);
   const Duration doubted = turn.now - *doubt_since_;
   if (doubted < turn.settings.doubt_limit || is_apart(phase_) || phase_ == preparing) return;
-  // A pause by the VM's owner looks like the pause before the switch.
+  // An owner's pause looks like the pause before the switch. So after our abort, report a broken
+  // postcopy only if a host showed the switch.
   const bool given_up = aborted_ && !left_ && !source_switched_ && !source_gone_;
   const Code code = not_yet_switched() || given_up ? Code::in_doubt : Code::broken_in_postcopy;
   move_to(

@@ -100,7 +100,7 @@ struct Allowance {
 /// controller started it, or its VM was lost or ended.
 struct Kept {
   ports::KeptMove move;
-  bool told = false;  ///< this controller reported that the VM is lost, or cannot be followed
+  bool told = false;  ///< this controller reported the loss, or that it cannot follow the move
   static void fields(auto& archive, auto& self) { archive("move", self.move)("told", self.told); }
 };
 

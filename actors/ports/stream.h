@@ -89,7 +89,7 @@ class Stream {
   virtual void keep_definition(const KeptMove& move, const std::string& xml,
                                Done<reactor::Unit> done) = 0;
   /// Updates a saved migration. Errors also: refused (no migration of this VM from this source is
-  /// saved). Otherwise a host could claim the VM, and have nemuri start the saved definition there.
+  /// saved). The source must match, so that no host can get another host's saved definition.
   virtual void mark_definition(const KeptMove& move, Done<reactor::Unit> done) = 0;
   virtual void drop_definition(const VmId& vm) = 0;
   /// Reads the saved XML. Errors also: refused (none is saved).
