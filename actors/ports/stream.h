@@ -88,8 +88,8 @@ class Stream {
   /// is in Redis.
   virtual void keep_definition(const KeptMove& move, const std::string& xml,
                                Done<reactor::Unit> done) = 0;
-  /// Updates a saved migration. Errors also: refused (no migration of this VM from this source is
-  /// saved). The source must match, so that no host can get another host's saved definition.
+  /// Updates a saved migration. If that has another source, it is only marked as over, so that no
+  /// host gets another host's definition. Errors also: refused (no such migration is saved).
   virtual void mark_definition(const KeptMove& move, Done<reactor::Unit> done) = 0;
   virtual void drop_definition(const VmId& vm) = 0;
   /// Reads the saved XML. Errors also: refused (none is saved).

@@ -50,11 +50,17 @@ return redis.call('HSET', KEYS[2], ARGV[2], ARGV[3]))";
 constexpr const char* kDrop = R"(
 redis.call('DEL', KEYS[1])
 return redis.call('HDEL', KEYS[2], ARGV[1]))";
-// KEYS: moves. ARGV: VM, its move, the source of that move.
+// KEYS: moves. ARGV: VM, its move.
 constexpr const char* kMark = R"(#!lua flags=allow-oom
 local found, saved = pcall(cjson.decode, redis.call('HGET', KEYS[1], ARGV[1]))
-if not found or type(saved) ~= 'table' or saved.source ~= ARGV[3] then return 0 end
-redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])
+if not found or type(saved) ~= 'table' then return 0 end
+local move, text = cjson.decode(ARGV[2]), ARGV[2]
+if saved.source ~= move.source then
+  if move.stage == 'moving' then return 0 end
+  saved.stage = move.stage
+  text = cjson.encode(saved)
+end
+redis.call('HSET', KEYS[1], ARGV[1], text)
 return 1)";
 
 // KEYS: key. ARGV: new text.
@@ -261,14 +267,13 @@ void RedisStream::keep_definition(const KeptMove& move, const std::string& xml, 
 }
 
 void RedisStream::mark_definition(const KeptMove& move, Done<Unit> done) {
-  commands_.command({"EVAL", kMark, "1", settings_.keys.moves(), move.vm.text(),
-                     actors::json_text(move), move.source.text},
-                    [done = std::move(done)](const Result<Value>& reply) {
-                      if (!reply.ok()) return done(not_written(reply.error()));
-                      if (reply.value().integer == 0)
-                        return done(Error{Errc::refused, "no definition is kept"});
-                      done(Unit{});
-                    });
+  commands_.command(
+      {"EVAL", kMark, "1", settings_.keys.moves(), move.vm.text(), actors::json_text(move)},
+      [done = std::move(done)](const Result<Value>& reply) {
+        if (!reply.ok()) return done(not_written(reply.error()));
+        if (reply.value().integer == 0) return done(Error{Errc::refused, "no definition is kept"});
+        done(Unit{});
+      });
 }
 
 void RedisStream::set(const Words& words, Done<Unit> done) {

@@ -115,11 +115,13 @@ void SimStream::keep_definition(const KeptMove& move, const std::string& xml, Do
 void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
   const auto found = moves_.find(move.vm);
   if (gone()) return kept(std::move(done));
-  if (found == moves_.end() || found->second.source != move.source)
+  const bool same = found != moves_.end() && found->second.source == move.source;
+  if (found == moves_.end() || (!same && !is_over(move.stage)))
     return loop_.after(kRedisAnswers, [done = std::move(done)] {
       done(Error{Errc::refused, "none is kept"});
     });
-  found->second = move;
+  if (same) found->second = move;
+  found->second.stage = move.stage;
   kept(std::move(done));
 }
 

@@ -91,6 +91,9 @@ TEST_CASE("stream: moves: kept with their definitions, marked, read by the next 
   std::swap(claimed.source, claimed.target);
   CHECK(mark(claimed).error().code == Errc::refused);
   CHECK(read().value() == Moves{move});
+  move.stage = claimed.stage = KeptStage::lost;
+  CHECK(mark(claimed).ok());
+  CHECK(read().value() == Moves{move});
   move.stage = KeptStage::vanished;
   CHECK(mark(move).ok());
   REQUIRE(bench.ask({"HSET", kKeys.moves(), "x", "{}", "y", "no JSON"}).ok());
