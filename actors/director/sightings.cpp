@@ -23,6 +23,14 @@ std::optional<ReasonCode> hands_on(const ports::DomainLook& look) {
   return std::nullopt;
 }
 
+// Saves that the VM was shut down here, so that the next controller does not start it again. The
+// host itself forgets this when it crashes.
+void note_shutdown(Stage& stage, Host& host, const VmId& vm) {
+  if (host.record.is_old(vm) || host.record.last_end(vm) >= kEndedUnseen) return;
+  host.record.ended(vm, kEndedUnseen);
+  stage.keep_record(host.plan.name);
+}
+
 }  // namespace
 
 void Sightings::take(const input::Linked& event) {
@@ -60,8 +68,11 @@ void Sightings::take(const input::News& event) {
   if (const auto known = pool_.vms.find(vm);
       known != pool_.vms.end() && news != ports::News::suspended_migrating)
     known->second.migrated_away = news == ports::News::stopped_migrated;
-  if (const auto side = migrations_.side(host, vm))
+  if (const auto side = migrations_.side(host, vm)) {
+    if (side->end == End::target && news == ports::News::shut_down)
+      note_shutdown(stage_, pool_.hosts.at(host), vm);
     return migrations_.tell(side->id, Heard{side->end, news});
+  }
   if (news == ports::News::suspended_migrating) return;
   const bool other_definitions =
       news == ports::News::changed || news == ports::News::started || news == ports::News::saved;

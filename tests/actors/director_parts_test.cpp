@@ -258,6 +258,19 @@ TEST_CASE("director: the owner ends our source: the rest goes once no third host
   life.check_replays();
 }
 
+TEST_CASE("director: shut down on its target: saved at once for the next controller") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  const HostRecord& record = life.seen().hosts.at(kTarget).record;
+  REQUIRE(record.last_end(kVm) < 0);
+  life.turn({});
+  life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
+  CHECK(record.last_end(kVm) == kEndedUnseen);
+}
+
 TEST_CASE("director: a VM is shut down in somebody's migration: the rest is reported") {
   Life life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
