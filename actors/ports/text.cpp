@@ -76,7 +76,8 @@ std::string clean(std::string_view text, std::size_t most) {
 }
 
 std::string in_quotes(std::string_view text) {
-  std::string out = clean(text);
+  constexpr std::size_t kLongest = 700;  // the whole message is cut, too, and must keep both quotes
+  std::string out = clean(text, kLongest);
   std::ranges::replace(out, '"', '\'');
   return '"' + out + '"';
 }

@@ -54,3 +54,8 @@ TEST_CASE("text: all texts of what comes in are cleaned, but for XML that goes b
   CHECK(survey.vms[0].ties[0].what == "\\x07");
   CHECK(survey.cpus[0].xml == "<cpu>\n</cpu>");
 }
+
+TEST_CASE("text: a message with a very long quote keeps its closing quote") {
+  const std::string message = "libvirt says: " + actors::in_quotes(std::string(5'000, 'a'));
+  CHECK(actors::clean(message).ends_with("...\""));
+}
