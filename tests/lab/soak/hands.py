@@ -37,6 +37,7 @@ class Hands:
         self.typed = collections.Counter()
         self.wrong = []
         self.typed_on = {}  # guest: the host on which somebody typed last
+        self.typed_last = {}  # guest: what he typed
         self.ended_at = {}  # guest: when somebody ended it last; infinite: he is doing it
         self.tried_at = {}  # guest: when a command to end it failed last; it may have worked anyway
         self.ran_at = dict.fromkeys(pool.guests, time.monotonic())  # or was meant not to run
@@ -83,7 +84,7 @@ class Hands:
         self.typed[what] += 1
         before, self.wanted[vm] = self.wanted[vm], to
         self.against.pop(vm, None)
-        self.typed_on[vm] = host
+        self.typed_on[vm], self.typed_last[vm] = host, what
         ended_at = self.ended_at.get(vm, 0)
         if to == OFF:
             self.ended_at[vm] = float("inf")
@@ -149,10 +150,14 @@ class Hands:
             elif time.monotonic() - self.ran_at[vm] > STANDS_S:
                 self.ran_at[vm] = time.monotonic()
                 self.accuse(vm, f"{vm} has not run for {STANDS_S} s, and its owner has not stopped it")
-            if len(runs_on) < 2 and (self.wanted[vm] == RUNS or not runs_on):
+            if len(runs_on) < 2 and (self.wanted[vm] == RUNS or not runs_on or self.cannot_shut_down(vm, runs_on[0])):
                 self.against.pop(vm, None)
             elif time.monotonic() - self.against.setdefault(vm, time.monotonic()) > GRACE_S:
                 self.accuse(vm, f"{vm} runs on {runs_on}, and its owner wants it {self.wanted[vm]}")
+
+    def cannot_shut_down(self, vm, host):
+        """Whether the guest was asked to shut down, but may still wait for memory from its source."""
+        return self.typed_last.get(vm) == "shutdown" and "post-copy" in self.virsh(host, "domstate", "--reason", vm)
 
     def accuse(self, vm, what):
         say(f"  WRONG {what}")
