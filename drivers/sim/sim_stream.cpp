@@ -32,6 +32,13 @@ StreamId to_id(const IdNumbers& id) {
   return {std::to_string(id.first) + "-" + std::to_string(id.second)};
 }
 
+// Redis never gives a smaller id. If its clock goes back, it counts on from the last id.
+StreamId advance(IdNumbers& last, Duration wall_clock) {
+  const std::int64_t ms = wall_clock.count();
+  last = ms > last.first ? IdNumbers{ms, 0} : IdNumbers{last.first, last.second + 1};
+  return to_id(last);
+}
+
 IdNumbers numbers_of(const StreamId& id) {
   IdNumbers out;
   const char* end = id.text.data() + id.text.size();
@@ -77,19 +84,15 @@ Duration SimStream::wall_clock() const {
          faults_.by(FaultKind::clock_back);
 }
 
-// Redis never gives a smaller id. If its clock goes back, it counts on from the last id.
 StreamId SimStream::next_id() {
-  const std::int64_t ms = wall_clock().count();
-  last_id_ =
-      ms > last_id_.first ? IdNumbers{ms, 0} : IdNumbers{last_id_.first, last_id_.second + 1};
-  return to_id(last_id_);
+  return advance(last_id_, wall_clock());
 }
 
 // The entry is written at once, and the answer comes later. If Redis goes in between, the caller
 // cannot know that the entry was written.
 void SimStream::append(const actors::ports::JournalFields& entry, Done<StreamId> done) {
   const bool written = !gone();
-  const StreamId id = next_id();
+  const StreamId id = advance(last_journal_id_, wall_clock());
   if (written && !entry.empty()) keep_entry({id, entry});
   loop_.after(kRedisAnswers, [this, written, id, done = std::move(done)] {
     if (!written) return done(Error{Errc::unreachable, "XADD journal: Redis does not answer"});

@@ -92,7 +92,8 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   actors::ports::StreamListener* listener_ = nullptr;
   bool said_blind_ = false, was_gone_ = false;
   std::int64_t epoch_ = 0;
-  std::pair<std::int64_t, std::int64_t> last_id_{};
+  /// The journal has its own ids, so that a run is the same with and without a journal.
+  std::pair<std::int64_t, std::int64_t> last_id_{}, last_journal_id_{};
   std::vector<Entry> journal_;
   std::function<void(const Entry&)> reader_;
   Duration stats_kept_{};

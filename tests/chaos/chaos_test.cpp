@@ -115,6 +115,17 @@ TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: ano
   CHECK(hashes.size() == 10);
 }
 
+// Otherwise the journal of a seed would not show what broke a rule.
+TEST_CASE("chaos: a seed runs the same with and without a journal") {
+  for (const std::int64_t number : {1, 2, 3, 4, 5, 381'614'838}) {
+    INFO(chaos_command({number, kRate}));
+    const auto energy = [&](const RunWishes& wishes) {
+      return run(chaos_scenario({number, kRate}), RunKind::postcopy, wishes).summary.energy.mj;
+    };
+    CHECK(energy({}) == energy({.on_entry = [](const auto&, const auto&) {}}));
+  }
+}
+
 TEST_CASE("chaos: a replay of the journal agrees, start by start") {
   for (std::int64_t number = 1; number <= 10; ++number) {
     const ChaosSeed seed{number, kRate};

@@ -32,8 +32,7 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
       options_(std::move(options)),
       models_(loop_, scenario),
       referee_(loop_, models_, scenario.settings) {
-  if (options_.journal) models_.stream().keep_stats(kStatsKept);
-  if (!options_.journal && started_again(scenario)) models_.stream().keep_stats(settings_.window);
+  if (options_.journal || started_again(scenario)) models_.stream().keep_stats(kStatsKept);
   if (options_.audience) {
     recorder_.emplace(models_.world(), models_.migrator(), scenario.switches, *options_.audience);
     models_.migrator().on_end(
