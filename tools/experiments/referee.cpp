@@ -85,11 +85,17 @@ void Referee::forget_end(std::size_t vm) {
   models_.world().lose(vm);
 }
 
+// A new controller learns of an earlier stop only when it connects to the host.
 void Referee::controller_starts() {
   ended_.clear();
   followed_.clear();
-  for (std::size_t vm = 0; vm < models_.world().vms().size(); ++vm)
-    if (models_.world().vms()[vm].end_forgotten) forget_end(vm);
+  for (std::size_t vm = 0; vm < models_.world().vms().size(); ++vm) {
+    const Vm& known = models_.world().vms()[vm];
+    if (known.end_forgotten) forget_end(vm);
+    const bool has_remains = known.on.size() == 1 && known.left.host && known.wish == Wish::off &&
+                             is_part(models_.world().domain(known.on.front(), vm)->state);
+    if (has_remains) unheard_.insert(vm);
+  }
 }
 
 void Referee::power_changed(std::size_t host) {

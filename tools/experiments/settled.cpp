@@ -70,10 +70,13 @@ class Look {
     });
   }
 
-  // libvirt forgets how a VM ended when the VM is undefined. A new controller then cannot tell the
-  // owner's `virsh destroy` from a crash, so it reports the incomplete copy and leaves it alone.
+  // libvirt forgets how a VM ended when the VM is undefined or the host crashes. A new controller
+  // then cannot tell the owner's `virsh destroy` from a crash, so it reports the incomplete copy
+  // and leaves it alone.
   bool source_shows_its_end(const actors::ports::KeptMove& move) const {
-    return world_.hosts()[*world_.find(move.source)].defined.contains(*world_.find(move.vm));
+    const std::size_t vm = *world_.find(move.vm);
+    return world_.hosts()[*world_.find(move.source)].defined.contains(vm) &&
+           !world_.vms()[vm].end_forgotten;
   }
 
   bool can_be_started(std::size_t vm) const {
