@@ -62,9 +62,9 @@ pkg_check_modules(OPENIPMI REQUIRED IMPORTED_TARGET OpenIPMI)
 # because they take long.
 set_source_files_properties(
   drivers/agent/power_keeper.cpp actors/controller/journal.cpp actors/director/state.cpp
-  actors/host/admission_desk.cpp actors/host/host_actor.cpp actors/migration/lost_vm.cpp
-  actors/migration/migration.cpp actors/migration/phase.cpp actors/vm/vm_actor.cpp drivers/agent/incoming.cpp
-  drivers/redis/connection.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  actors/host/admission_desk.cpp actors/host/host_actor.cpp actors/migration/looks.cpp
+  actors/migration/lost_vm.cpp actors/migration/migration.cpp actors/migration/phase.cpp actors/vm/vm_actor.cpp
+  drivers/agent/incoming.cpp drivers/redis/connection.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
 

@@ -2,6 +2,7 @@
 // checks the VM's state on both. libvirt's return code alone never decides.
 //
 // Pure: on() takes an event and the time and gives back phase changes and effects.
+// migration.cpp follows the events, looks.cpp checks both hosts, and lost_vm.cpp handles a loss.
 // Source: design.md §7 "A migration"; libvirt.md §1 (order of events), §2 (how it breaks).
 #pragma once
 

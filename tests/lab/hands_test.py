@@ -338,6 +338,13 @@ class Ends(ByHand):
 class AtWork(ByHand):
     """A VM that its owner paused, or is at work on, is left as it is."""
 
+    def begin_slow_precopy(self):
+        self.run_pool({"migration": {"mode": "precopy"}})
+        self.settled()
+        self.slow_link("h1", 20)
+        self.lab.load("vm0", BUSY, 0)
+        until(self.is_copied, 60, "it is copied")
+
     def test_paused_as_its_move_begins(self):
         self.run_pool()
         self.is_paused_while_it_moves()
@@ -347,11 +354,7 @@ class AtWork(ByHand):
         self.is_paused_while_it_moves()
 
     def test_paused_while_it_is_copied_and_redis_takes_no_writes(self):
-        self.run_pool({"migration": {"mode": "precopy"}})
-        self.settled()
-        self.slow_link("h1", 20)
-        self.lab.load("vm0", BUSY, 0)
-        until(self.is_copied, 60, "it is copied")
+        self.begin_slow_precopy()
         with fault(self.lab, "redis-read-only"):
             self.virsh("h1", "suspend", "vm0")
             self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
@@ -400,11 +403,7 @@ class AtWork(ByHand):
 
     # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.
     def test_saved_while_a_precopy_fails(self):
-        self.run_pool({"migration": {"mode": "precopy"}})
-        self.settled()
-        self.slow_link("h1", 20)
-        self.lab.load("vm0", BUSY, 0)
-        until(self.is_copied, 60, "it is copied")
+        self.begin_slow_precopy()
         saves = self.types("h1", "managedsave", "vm0")
         time.sleep(1)  # libvirt does not show that a command waits
         target = next(host for host, state in self.states("vm0").items() if state == "paused")
