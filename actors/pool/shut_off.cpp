@@ -62,13 +62,13 @@ struct Outdated {
 // Hosts can have different names for a VM. So a command for an unknown host uses the UUID. The
 // start comes last: a running VM may migrate to the other host, and would lose its only definition
 // there.
-Outdated defined_twice(const HostId& other, const VmId& vm) {
+Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm) {
   return {
-      "it is also defined on " + other.text +
-          ", and nemuri cannot tell which definition is current",
-      fmt::format("wake both hosts, and check that the VM runs nowhere; keep the definition that "
+      fmt::format("it is also defined on {}, and nemuri cannot tell which definition is current",
+                  fmt::join(others, " and ")),
+      fmt::format("wake these hosts, and check that the VM runs nowhere; keep the definition that "
                   "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on "
-                  "the other host, then `virsh start {0}` on the host that still defines it",
+                  "each other host, then `virsh start {0}` on the host that still defines it",
                   vm.text())};
 }
 
@@ -80,8 +80,10 @@ std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, 
     return Outdated{"it may have run elsewhere since, so this definition may name old disks",
                     "Redis has the definition from its last migration; to compare them, see \"A VM "
                     "is lost\" in docs/failures.md"};
+  std::vector<std::string> others;
   for (const auto& [id, other] : pool.hosts)
-    if (&other != &host && other.record.is_shut_off(vm)) return defined_twice(id, vm);
+    if (&other != &host && other.record.is_shut_off(vm)) others.push_back(id.text);
+  if (!others.empty()) return also_defined_on(others, vm);
   if (!host.record.is_old(vm)) return std::nullopt;
   return Outdated{"it has probably run on another host since, and may still run there",
                   fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "

@@ -86,6 +86,17 @@ TEST_CASE("director: only an old definition is left: not offered, as the VM may 
   }
 }
 
+TEST_CASE("director: three hosts define a VM: the advice names all of them") {
+  Life life;
+  life.there = {{kSource, shut_off}, {kTarget, shut_off}, {kOther, shut_off}};
+  life.meet_all();
+  life.read(std::vector<ports::KeptMove>{});
+  life.run(1s);
+  const Json off = life.status()["shut_off"][0];
+  CHECK(off["host"] == "s1");
+  CHECK(off.value("why_not", "").starts_with("it is also defined on s2 and wh1,"));
+}
+
 TEST_CASE("director: killed, then saved on its target: not lost, and it ran last there") {
   Life life;
   life.there = {{kTarget, shut_off}};
