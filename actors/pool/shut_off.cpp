@@ -61,15 +61,16 @@ struct Outdated {
 
 // Hosts can have different names for a VM. So a command for an unknown host uses the UUID. The
 // start comes last: a running VM may migrate to the other host, and would lose its only definition
-// there.
+// there. Without --force-boot, libvirt would load an old managedsave image that it does not list.
 Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm) {
   return {
       fmt::format("it is also defined on {}, and nemuri cannot tell which definition is current",
                   fmt::join(others, " and ")),
-      fmt::format("wake these hosts, and check that the VM runs nowhere; keep the definition that "
-                  "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on "
-                  "each other host, then `virsh start {0}` on the host that still defines it",
-                  vm.text())};
+      fmt::format(
+          "wake these hosts, and check that the VM runs nowhere; keep the definition that "
+          "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on "
+          "each other host, then `virsh start --force-boot {0}` on the host that still defines it",
+          vm.text())};
 }
 
 // Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
@@ -87,7 +88,7 @@ std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, 
   if (!host.record.is_old(vm)) return std::nullopt;
   return Outdated{"it has probably run on another host since, and may still run there",
                   fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "
-                              "{0}`, then `virsh start {1}` on {0}",
+                              "{0}`, then `virsh start --force-boot {1}` on {0}",
                               host.plan.name.text, vm_word(host.record.shut_off().at(vm), vm))};
 }
 
@@ -127,8 +128,8 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 }
 
 // If saved memory also forbids the start, the text names both reasons, but gives only the advice
-// about saved memory. The advice about definitions says `virsh start`, which would load that
-// memory.
+// about saved memory. The advice about definitions says `virsh start --force-boot`, which would
+// delete that memory.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
   std::string memory = why_not_without_memory(pool, host, vm);
   const auto doubt = doubt_of_definition(pool, host, vm);
@@ -210,7 +211,8 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
       return fmt::format(
           "somebody saved its memory to a file, or removed its saved memory; type "
           "`nemuri wake {0}`; then type one of these commands on {0}: `virsh restore FILE` (only "
-          "if the VM has not run since), or `virsh start {1}` (boots it without that memory)",
+          "if the VM has not run since), or `virsh start --force-boot {1}` (boots it without that "
+          "memory)",
           id.text, word);
     return fmt::format(
         "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "

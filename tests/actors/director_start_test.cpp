@@ -46,7 +46,7 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
   CHECK(off[0]["host"] == "wh1");
   CHECK(off[0].value("why_not", "").starts_with("it is also defined on s1"));
   // On s1, the name from wh1 may belong to another VM.
-  CHECK(off[0].value("why_not", "").find("`virsh start " + vm_id("a").text() + "`") !=
+  CHECK(off[0].value("why_not", "").find("`virsh start --force-boot " + vm_id("a").text() + "`") !=
         std::string::npos);
   world.give(
       input::LookDone{{"s1"}, vm_id("a"), ports::DomainLook{.vm = vm_id("a")}});  // undefined
@@ -379,7 +379,7 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   const Json off = status(world)["shut_off"][0];
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
-  // No second advice follows, because its `virsh start` would load that memory.
+  // No second advice follows, because its `virsh start` would delete that memory.
   CHECK(off.value("why_not", "").ends_with("which definition is current"));
   unseen_save.look->has_memory = false;  // `virsh managedsave-remove`
   world.give(unseen_save);
