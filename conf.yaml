@@ -184,7 +184,7 @@ migration:
   # this long for the answer, then migrates anyway. [0s, or 100ms..1m]
   preflight_wait: 1s
 
-  # What to do when both hosts have lost a VM during a migration:
+  # What to do when a migration has lost a VM, so that no host has a complete copy:
   # leave: report it, and touch nothing.
   # restart: start the VM again on its old host. Its memory is lost, as after a power failure.
   on_lost: leave
