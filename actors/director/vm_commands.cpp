@@ -90,8 +90,8 @@ void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   say(*host, vm, {.code = ReasonCode::start_asked});
 }
 
-// `virsh create` and `virsh restore` need no definition on the host, and libvirt sends no event
-// until they have ended. So every host that answers is asked.
+// Asks every connected host whether the VM runs there. Somebody may be starting it with `virsh
+// create` or `virsh restore`. These need no definition, and libvirt sends no event until they end.
 void VmCommands::ask_hosts(const VmId& vm) {
   for (auto& [id, host] : pool_.hosts) {
     if (!host.linked) continue;
@@ -148,8 +148,8 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   stage_.touch_use(host);
 }
 
-// If `other` is waking, the time limit of its wake applies, and all hosts are asked again
-// afterwards.
+// Delays the start until the host `other` says whether the VM runs there. If `other` is still
+// waking, all hosts are asked again after its wake. If it is connected but silent, the start fails.
 void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other) {
   if (!pool_.hosts.at(other).linked)
     start.step = StartStep::wanted;

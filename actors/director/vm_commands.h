@@ -1,7 +1,7 @@
 // Creates, starts and stops VMs for an operator.
 //
-// Until a VM has started, it counts as a VM of its host. So the host is woken, its desk keeps the
-// memory free, and other VMs leave if the host is too full.
+// A VM that waits to start already counts on its host. So nemuri wakes the host, reserves the VM's
+// memory, and moves other VMs away if necessary.
 #pragma once
 
 #include "actors/director/input.h"

@@ -33,14 +33,14 @@ void Endings::only_target_is_left() {
   if (source_ == Ending::destroyed) meant_ = Meant{End::source, source_};
 }
 
-// True in these cases:
+// True if the VM may have been stopped on purpose, and not lost by the migration:
 // - A definition is missing. libvirt removes it from the source only when the target has
 // everything, and a VM that ran on the target is defined there.
 // - A host reports a complete migration. So the VM ended later, perhaps on a third host.
-// - A person ended it on the target, and only the source's libvirt noticed.
-// - A person destroyed its remains on the source. Or it was destroyed on the target after it had
-// run there, which libvirt never does.
-// - A person ended it on the target, where it may have run while nemuri was not connected.
+// - A person ended the VM on the target, and only the source's libvirt noticed.
+// - A person destroyed the incomplete copy on the source. Or the VM was destroyed on the target
+// after it had run there, which libvirt never does.
+// - A person ended the VM on the target, where it may have run while nemuri was not connected.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||

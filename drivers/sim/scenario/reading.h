@@ -1,6 +1,5 @@
-// The state while a scenario file is read: the parts read so far, and the reader with its faults
-// (here: errors in the file). Each part of the file has its own function. All of them continue
-// after a fault.
+// Holds the parts of a scenario file that are parsed so far, and the errors that were found. Each
+// part of the file has its own function. Parsing continues after an error.
 #pragma once
 
 #include <filesystem>
