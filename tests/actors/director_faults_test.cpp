@@ -177,8 +177,7 @@ TEST_CASE("director: chosen in the very turn in which it would be told to sleep:
 
 TEST_CASE("director: a host falls silent: nothing is moved to or from it, it is not suspended") {
   World world = quiet_world();
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   world.fail("s1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::silent; }, 5s));
   world.load("a", 10);

@@ -176,8 +176,7 @@ TEST_CASE("director: the budget of moves: a VM that wants back asks, and is told
   Settings settings = world.settings();
   settings.flapping.moves_per_hour = 1;
   world.set(settings);
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   world.load("a", 100);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::budget_spent) == 1; }));
   world.run(5min);
@@ -193,8 +192,7 @@ TEST_CASE("director: a VM goes to and fro: said, and it stays out for longer") {
   settings.flapping.trips = 3;
   world.set(settings);
   for (int trip = 1; trip <= 3; ++trip) {
-    world.load("a", 900);
-    REQUIRE(world.run_until([&] { return world.active("a"); }));
+    make_active(world);
     world.load("a", 100);
     REQUIRE(world.run_until([&] { return world.parked("a"); }));
   }

@@ -17,13 +17,6 @@ World with_waking_server() {
   return world;
 }
 
-World with_active_vm() {
-  World world = quiet_world();
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
-  return world;
-}
-
 bool at_peace(const World& world) {
   const auto& desk = world.seen("wh1").desk;
   return desk.tickets_out() == 0 && desk.waiting() == 0 && world.pool().migrations.empty();
@@ -33,8 +26,7 @@ bool at_peace(const World& world) {
 World two_active(Duration copy_takes) {
   World world = quiet_world(2, 1, copy_takes);
   world.add("c", "wh1");
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   world.load("c", 900);
   REQUIRE(world.run_until([&] { return world.active("c"); }));
   world.load("a", 50);
@@ -113,7 +105,8 @@ TEST_CASE("director: load comes back while it waits for a ticket: withdraws, the
 }
 
 TEST_CASE("director: moved by an operator: is where libvirt says") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   world.come_up("s2");
   world.move("b", "s2");
   REQUIRE(world.run_until([&] { return world.place("b") == "s2"; }, 5s));
@@ -190,7 +183,8 @@ TEST_CASE("director: settings: a server node added: it serves") {
 }
 
 TEST_CASE("director: settings: a server node taken out while in use: forgotten once it is empty") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   Settings settings = pool_of(1, 2);
   std::erase_if(settings.hosts, [](const HostPlan& plan) { return plan.name.text == "s1"; });
   world.set(settings);
@@ -262,7 +256,8 @@ TEST_CASE("director: nemuri migrate: wakes the host, and the VM stays there long
 }
 
 TEST_CASE("director: nemuri wake: a host that would sleep now stays awake for a while") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   respect_people(world);
   const std::string host = world.place("a");
   world.give(input::HostWanted{{host}});

@@ -30,8 +30,7 @@ bool called(const World& world, const std::string& target) {
 
 TEST_CASE("preflight: a host that can't take the VM: no candidate, the next one serves") {
   World world = choosy_world({"s2"});
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   CHECK(world.place("a") == "s2");
   CHECK_FALSE(called(world, "s1"));
   CHECK(world.wakes("s1") == 0);
@@ -116,8 +115,7 @@ TEST_CASE("preflight: the host says no only once it is awake: another is taken, 
   CHECK(world.vm_state("a") == VmState::unmanaged);  // by what both said before they slept
   world.come_up("s2");
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   CHECK(world.place("a") == "s2");
   CHECK_FALSE(called(world, "s1"));
   world.check_replays();

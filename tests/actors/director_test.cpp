@@ -16,8 +16,7 @@ TEST_CASE("director: empty server nodes sleep, the warehouse with VMs does not")
 
 TEST_CASE("director: the way of one VM: overload, distribution, hold, return, server asleep") {
   World world = quiet_world();
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   CHECK(world.place("a") == "s1");
   CHECK(world.path("a") ==
         Path{"unknown>resting", "resting>waiting", "waiting>moving", "moving>resting"});
@@ -59,8 +58,7 @@ TEST_CASE("director: load falls while the server node wakes: called off, and it 
 
 TEST_CASE("director: no server node free: said once, tried again") {
   World world = quiet_world(1);
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   world.add("c", "wh1");
   world.load("b", 500);
   world.load("c", 500);
@@ -103,8 +101,7 @@ TEST_CASE("director: fifty VMs return in a row to a filling warehouse: one after
 
 TEST_CASE("director: overloaded while others return to it: answered once, and not missed") {
   World world = quiet_world(3, 1, 20s);
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   world.load("a", 60);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.load("b", 950);

@@ -39,8 +39,7 @@ TEST_CASE("explanation: a VM: each host, and what it lacks") {
   World world = quiet_world();
   CHECK(why(world, vm_id("a").text(), "wh1") == "runs here");
   CHECK(why(world, "a", "s1") == "has room, and is asleep");
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  make_active(world);
   CHECK(why(world, "b", world.place("a")).find("takes at most 1 VM") != std::string::npos);
 }
 

@@ -31,8 +31,7 @@ const Json& real_snapshot() {
   static const Json kSnapshot = [] {
     World world = quiet_world(3, 2, 60s);
     world.add("c", "wh1");
-    world.load("a", 900);
-    REQUIRE(world.run_until([&] { return world.active("a"); }));
+    make_active(world);
     world.load("c", 900);
     REQUIRE(world.run_until([&] { return world.migrating("c"); }));
     world.load("a", 100);

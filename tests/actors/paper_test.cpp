@@ -7,21 +7,11 @@
 
 using namespace actors;
 
-namespace {
-
-World with_active_vm() {
-  World world = quiet_world();
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
-  return world;
-}
-
-}  // namespace
-
 // §III-B: "When all VMs on a host node are removed from it, VM Controller requests the host
 // operating system of the node to invoke the pm-suspend command."
 TEST_CASE("paper: all VMs removed from a host: it is suspended") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
   world.run(200ms);
@@ -56,7 +46,8 @@ TEST_CASE("paper: idle VMs end on the warehouse node, active ones on server node
 // §III-C: "An active VM is exclusively assigned to a Server Node; on the other hand, idle VMs share
 // a Warehouse Node."
 TEST_CASE("paper: an active VM has its server node to itself") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   world.add("c", "wh1");
   world.load("c", 900);
   REQUIRE(world.run_until([&] { return world.active("c"); }));
@@ -151,7 +142,8 @@ TEST_CASE("paper: consolidation: not moved for twenty seconds after its migratio
 // §III-C: "After that, the resource monitoring daemon of the VM is started to periodically check
 // whether the latest CPU load average of the VM is under a return threshold value (50%)."
 TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   world.load("a", 500);
   world.run(60s);
   CHECK(world.active("a"));
@@ -163,7 +155,8 @@ TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it")
 // VM." nemuri: below the distribution threshold by a margin, so that a return causes no overload.
 TEST_CASE("paper: consolidation: only to a warehouse node with enough CPU and memory") {
   for (const bool cpu : {true, false}) {
-    World world = with_active_vm();
+    World world = quiet_world();
+    make_active(world);
     world.add("c", "wh1", cpu ? 600 : 50, cpu ? 2 : 15);
     world.run(15s);
     world.load("a", 300);
@@ -208,7 +201,8 @@ TEST_CASE("paper: consolidation: tickets: first come, first served, one migratio
 // §III-C: "Otherwise, the VM remains at the Server Node; the daemon pauses at one second intervals
 // and tries the above steps again."
 TEST_CASE("paper: consolidation: no room: remains, and asks again at one second intervals") {
-  World world = with_active_vm();
+  World world = quiet_world();
+  make_active(world);
   world.load("b", 700);
   world.run(15s);
   world.load("a", 300);

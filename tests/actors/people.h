@@ -10,23 +10,19 @@ namespace people {
 
 using namespace actors;
 
-/// `a` runs on s1, which is left alone for ten minutes after a person used it; `b` on wh1.
-inline World with_active_vm(Duration after_hand = 10min) {
+/// s1 sleeps. If a person uses it, it stays awake for `after_hand`.
+inline World world_of_people(Duration after_hand = 10min) {
   World world = quiet_world(1);
   Settings settings = world.settings();
   settings.power.after_hand = after_hand;
   world.set(settings);
-  world.load("a", 900);
-  REQUIRE(world.run_until([&] { return world.active("a"); }));
   return world;
 }
 
-/// s1 sleeps. If a person uses it, it stays awake for ten minutes.
-inline World world_of_people() {
-  World world = quiet_world(1);
-  Settings settings = world.settings();
-  settings.power.after_hand = 10min;
-  world.set(settings);
+/// `a` runs on s1, and `b` on wh1.
+inline World with_active_vm(Duration after_hand = 10min) {
+  World world = world_of_people(after_hand);
+  make_active(world);
   return world;
 }
 

@@ -27,3 +27,9 @@ inline World quiet_world(int servers = 2, int warehouses = 1, actors::Duration c
       60s));
   return world;
 }
+
+/// Makes `a` busy, and waits until it runs on a server node.
+inline void make_active(World& world) {
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.active("a"); }));
+}
