@@ -91,10 +91,10 @@ bool Migration::ended_on_target() const {
 std::optional<std::string> Migration::why_not_again() const {
   if (!seen_) return detail_;
   if (not_yet_switched()) return kEndedAtSource;
+  if (was_complete(End::target)) return "not started again, as it ended after it had arrived";
   // Before the switch, the owner may have paused or ended the VM. And a target may lie.
-  if (!source_switched_ && !source_gone_ && phase_ != clearing)
+  if (!source_switched_ && phase_ != clearing)
     return "not started again, as its source did not confirm that the VM had left it";
-  if (has_all_) return "not started again, as it ended after it had arrived";
   if (may_be_meant_ || endings_.may_be_meant(*source_, *target_)) return kMayBeMeant;
   if (owner_paused_ || paused_there_) return "not started again, as its owner had paused it";
   return std::nullopt;

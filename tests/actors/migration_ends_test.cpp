@@ -271,6 +271,16 @@ TEST_CASE("migration: ended at its target, and no news of it was heard: not star
   CHECK(found(moved, DomainState::absent, Ending::destroyed) == ended);
 }
 
+TEST_CASE("migration: it was complete, and later both hosts show no VM: not started anew") {
+  Life life = to_be_restarted(switched_one());
+  life.on(EndUnlinked{kTarget});
+  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(CallEnded{});
+  // Meanwhile its owner moved it back and shut it down, and the source lost power.
+  look_twice(life, DomainState::shut_off, DomainState::absent);
+  CHECK(life.phase() == lost);
+}
+
 // The target has an old definition that says destroyed. Before the switch, the VM's owner may have
 // ended it while nemuri could not reach the source.
 TEST_CASE("migration: both hosts crashed: started anew only if it had left its source") {
