@@ -23,9 +23,12 @@ bool is_by_people(Ending how) {
 void Endings::heard(End end, Ending how, bool whole) {
   if (how == Ending::destroyed)
     (end == End::source ? source_ : target_) = how;  // a look may show no reason
-  if (end == End::target && how == Ending::destroyed && !source_unheard_) ended_connected_ = true;
   const bool ran_here = how == Ending::destroyed && runs_on_ == end;
   if (is_by_people(how) || ran_here || (whole && is_meant(how))) meant_ = Meant{end, how};
+  // Before the switch, the event may be about an earlier domain of this name.
+  const bool after_switch = end == End::source ? !whole : ran_at_target_;
+  if (after_switch && (is_by_people(how) || how == Ending::destroyed)) heard_person_ = true;
+  if (end == End::target && how == Ending::destroyed && !source_unheard_) heard_person_ = true;
 }
 
 // libvirt never destroys the copy on the source. nemuri does so only if the target has no copy.
@@ -37,7 +40,8 @@ void Endings::only_target_is_left() {
 // - A definition is missing. libvirt removes it from the source only when the target has
 // everything, and a VM that ran on the target is defined there.
 // - A host reports a complete migration. So the VM ended later, perhaps on a third host.
-// - A person ended the VM on the target, and only the source's libvirt noticed.
+// - An event or the migrate call showed that a person ended the VM. This still counts after a
+// failed start, which makes libvirt forget the end.
 // - A person destroyed the incomplete copy on the source. Or the VM was destroyed on the target
 // after it had run there, which libvirt never does.
 // - A person ended the VM on the target, where it may have run while nemuri was not connected.
@@ -48,7 +52,7 @@ bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
-  return undefined || migrated || ended_connected_ || destroyed ||
+  return undefined || migrated || heard_person_ || destroyed ||
          (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
 }
 

@@ -33,7 +33,7 @@ class Endings {
   void only_target_is_left();
   /// The copy on the target ended while the two libvirts were connected. So libvirt had no reason
   /// to destroy it, and perhaps a person did.
-  void ended_connected() { ended_connected_ = true; }
+  void ended_connected() { heard_person_ = true; }
 
   /// Where and how somebody ended the VM; none: nobody did, as far as is known.
   struct Meant {
@@ -53,7 +53,7 @@ class Endings {
   static void fields(auto& archive, auto& self) {
     archive("meant", self.meant_)("runs_on", self.runs_on_)("target_unheard", self.target_unheard_);
     archive("source", self.source_)("target", self.target_)("ran_at_target", self.ran_at_target_);
-    archive("ended_connected", self.ended_connected_)("source_unheard", self.source_unheard_);
+    archive("heard_person", self.heard_person_)("source_unheard", self.source_unheard_);
   }
 
  private:
@@ -61,7 +61,7 @@ class Endings {
   std::optional<End> runs_on_;
   bool source_unheard_ = false, target_unheard_ = false;
   bool ran_at_target_ = false;
-  bool ended_connected_ = false;
+  bool heard_person_ = false;  ///< an event showed that a person may have ended the VM
   ports::Ending source_ = ports::Ending::unknown, target_ = ports::Ending::unknown;
 };
 

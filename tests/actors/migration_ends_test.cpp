@@ -271,6 +271,20 @@ TEST_CASE("migration: ended at its target, and no news of it was heard: not star
   CHECK(found(moved, DomainState::absent, Ending::destroyed) == ended);
 }
 
+TEST_CASE("migration: its owner ended the VM, and his start failed: not started anew") {
+  using enum DomainState;
+  for (const auto& [end, news] :
+       {std::pair{kSource, News::destroyed}, std::pair{kTarget, News::shut_down}}) {
+    Life life = to_be_restarted(resumed_one());
+    life.on(Heard{end, news});
+    life.on(CallEnded{kBroken});
+    life.on(Looked{end, paused_migrating});  // this is how libvirt shows a VM that starts
+    look_twice(life, end == kSource ? shut_off : paused_postcopy_failed,
+               end == kSource ? running_postcopy_failed : shut_off);
+    CHECK(life.phase() == lost);
+  }
+}
+
 TEST_CASE("migration: it was complete, and later both hosts show no VM: not started anew") {
   Life life = to_be_restarted(switched_one());
   life.on(EndUnlinked{kTarget});
