@@ -6,6 +6,7 @@
 #include <array>
 #include <optional>
 
+#include "actors/ports/text.h"
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
@@ -17,6 +18,7 @@ using actors::Kib;
 using actors::VmId;
 using actors::ports::CpuFit;
 using actors::ports::CpuVerdict;
+using actors::ports::DefinedDomain;
 using actors::ports::FreePages;
 using actors::ports::GuestCpu;
 using actors::ports::HostOffers;
@@ -26,6 +28,25 @@ using reactor::Errc;
 using reactor::Result;
 
 namespace {
+
+// Limits a list in the answer, because the controller's loop must process all of it. An ordinary
+// VM needs less than 1 KB.
+class Budget {
+ public:
+  /// True if the item fits. Counts it as the journal stores it, where a control character needs
+  /// five bytes.
+  bool admits(auto item) {
+    actors::clean_texts(item);
+    const std::size_t bytes = actors::json_text(item).size();
+    used_ += bytes;
+    return bytes <= kPerItem && !is_spent();
+  }
+  bool is_spent() const { return used_ > kPerList; }
+
+ private:
+  static constexpr std::size_t kPerItem = 32 << 10, kPerList = 4 << 20;
+  std::size_t used_ = 0;
+};
 
 // libvirt copies as many counts as the host sends, even if we asked for fewer. So the buffer has
 // room for the maximum of libvirt's protocol (REMOTE_NODE_MAX_CELLS).
@@ -53,10 +74,14 @@ void read_memory(const Conn& conn, HostOffers& into) {
 void read_defined(const Conn& conn, HostOffers& into) {
   const auto domains = all_domains(conn, VIR_CONNECT_LIST_DOMAINS_INACTIVE);
   if (!domains) return;
-  for (const Domain& domain : *domains)
-    into.defined.push_back({id_of(domain.get()), virDomainGetName(domain.get()),
-                            virDomainIsPersistent(domain.get()) != 0,
-                            virDomainHasManagedSaveImage(domain.get(), 0) == 1});
+  Budget budget;
+  for (const Domain& domain : *domains) {
+    if (budget.is_spent()) return;
+    DefinedDomain one{id_of(domain.get()), virDomainGetName(domain.get()),
+                      virDomainIsPersistent(domain.get()) != 0,
+                      virDomainHasManagedSaveImage(domain.get(), 0) == 1};
+    if (budget.admits(one)) into.defined.push_back(std::move(one));
+  }
 }
 
 HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) {
@@ -72,16 +97,26 @@ HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) 
   return out;
 }
 
-void read_vm(const Conn& conn, const VmId& vm, const std::string& host_cpu, Survey& into) {
+std::optional<xml::DomainFacts> read_vm(const Conn& conn, const VmId& vm,
+                                        const std::string& host_cpu) {
   const Domain domain{conn, vm};
-  if (domain.get() == nullptr) return;
+  if (domain.get() == nullptr) return std::nullopt;
   // Do not use the migratable XML: its CPU model may have features that the running guest lacks.
   const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
-  auto read = text ? xml::read_domain(*text, host_cpu) : std::nullopt;
-  if (!read) return;
-  into.vms.push_back(std::move(read->needs));
-  if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) return;
-  if (into.cpus.size() < actors::ports::kMostCpus) into.cpus.push_back(*std::move(read->cpu));
+  return text ? xml::read_domain(*text, host_cpu) : std::nullopt;
+}
+
+void read_vms(const Conn& conn, const std::vector<VmId>& vms, const std::string& host_cpu,
+              Survey& into) {
+  Budget budget;
+  for (const VmId& vm : vms) {
+    if (budget.is_spent()) return;
+    auto read = read_vm(conn, vm, host_cpu);
+    if (!read || !budget.admits(read->needs)) continue;
+    into.vms.push_back(std::move(read->needs));
+    if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) continue;
+    if (into.cpus.size() < actors::ports::kMostCpus) into.cpus.push_back(*std::move(read->cpu));
+  }
 }
 
 // Compares a guest's CPU model with the CPUs that QEMU offers on this host. A host's CPU
@@ -117,8 +152,7 @@ Result<Survey> survey(const Conn& conn, const SurveyCall& call) {
                   "asked again when it is linked again");
   Survey out;
   out.offers = read_offers(conn, *capabilities);
-  for (const VmId& vm : call.vms)
-    read_vm(conn, vm, capabilities->cpu, out);
+  read_vms(conn, call.vms, capabilities->cpu, out);
   for (const GuestCpu& cpu : call.cpus)
     out.fits.push_back(compare(conn, cpu));
   if (virConnectIsAlive(conn.get()) == 1) return out;

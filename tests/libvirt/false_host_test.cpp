@@ -5,6 +5,7 @@
 #include <netdb.h>
 
 #include <atomic>
+#include <cstring>
 #include <thread>
 
 #include "drivers/libvirt/hypervisor.h"
@@ -38,6 +39,8 @@ class FalseDaemon {
   enum Call : std::uint32_t {
     kOpen = 1,
     kClose = 2,
+    kCapabilities = 7,
+    kDomainXml = 14,
     kDomainInfo = 16,
     kLookUp = 24,
     kHasFeature = 60,
@@ -64,6 +67,15 @@ class FalseDaemon {
     }};
   }
   ~FalseDaemon() { shutdown(port_.fd(), SHUT_RDWR); }
+  /// A string in libvirt's protocol.
+  static Words text(std::string value) {
+    Words out{static_cast<std::uint32_t>(value.size())};
+    value.resize((value.size() + 3) / 4 * 4);
+    out.resize(1 + value.size() / 4);
+    std::memcpy(&out[1], value.data(), value.size());
+    std::transform(out.begin() + 1, out.end(), out.begin() + 1, ntohl);
+    return out;
+  }
   std::string uri() const { return port_.uri(); }
   /// A client has left after the false event.
   bool client_left() const { return client_left_; }
@@ -193,6 +205,31 @@ TEST_CASE("false host: it is asked for one VM, and answers with another: no answ
   };
   CHECK(answers({1, 2}));
   CHECK_FALSE(answers({1, 3}));
+}
+
+TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below 4 MiB") {
+  const auto vms_in_survey = [](char letter) {
+    std::string xml = "<domain><name>a</name><devices>";
+    for (int disk = 0; disk < 50; ++disk)
+      xml += "<disk type='file'><source file='" + std::string(250, letter) + "'/></disk>";
+    const FalseDaemon daemon{
+        {{FalseDaemon::kListDomains, {0, 0}},
+         {FalseDaemon::kCapabilities, FalseDaemon::text("<capabilities><host/></capabilities>")},
+         {FalseDaemon::kLookUp, {4, 0x61616161, 0, 1, 0, 2, 7}},
+         {FalseDaemon::kDomainXml, FalseDaemon::text(xml + "</devices></domain>")},
+         {FalseDaemon::kStopHearingClose, {}}}};
+    tests::World world;
+    tests::Heard heard;
+    drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+    hypervisor.open({"false"}, daemon.uri());
+    REQUIRE(world.until([&] { return heard.links == 1; }));
+    const std::vector vms(400, actors::VmId{1, 2});
+    const auto ask = [&](auto done) { hypervisor.survey({{"false"}, vms, {}}, done); };
+    return world.answer<actors::ports::Survey>(ask).value().value().vms.size();
+  };
+  const std::size_t count = vms_in_survey('a');  // 13 KB each
+  CHECK((300 < count && count < 330));
+  CHECK(vms_in_survey('\x01') == 0);  // 63 KB each, after they are escaped
 }
 
 TEST_CASE("false host: it accepts the connection of a migration, and says nothing: the call ends") {
