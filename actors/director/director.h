@@ -126,7 +126,7 @@ class Director {
   Readiness readiness_{stage_, guard_};
   Hosts hosts_{stage_, guard_, readiness_, links_};
   Samples samples_{stage_, vms_, links_, hosts_};
-  Migrations migrations_{stage_, vms_};
+  Migrations migrations_{stage_, vms_, surveys_};
   Sightings sightings_{stage_, guard_, vms_, surveys_, migrations_};
   KeptMoves kept_moves_{stage_, guard_, sightings_};
   Moves moves_{stage_, vms_, surveys_, migrations_, readiness_};

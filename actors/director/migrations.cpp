@@ -362,7 +362,7 @@ void Migrations::look_where_it_is(const Migration& migration) {
   if (!pool_.vms.contains(plan.vm)) return;
   const HostId host = migration.taken_to().value_or(end);
   stage_.ask(effect::LookAt{host, plan.vm});
-  stage_.ask(effect::Survey{{host, {plan.vm}, {}}});
+  surveys_.ask(host, plan.vm);
 }
 
 // A lost VM is reported once, even by several controllers. Its definition stays saved, so that it

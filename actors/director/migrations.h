@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/director/input.h"
+#include "actors/director/surveys.h"
 #include "actors/director/vms.h"
 #include "actors/pool/passing.h"
 
@@ -16,7 +17,8 @@ class Migrations {
     End end;
   };
 
-  Migrations(Stage& stage, Vms& vms) : stage_(stage), pool_(stage.pool), vms_(vms) {}
+  Migrations(Stage& stage, Vms& vms, Surveys& surveys)
+      : stage_(stage), pool_(stage.pool), vms_(vms), surveys_(surveys) {}
 
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);
@@ -64,6 +66,7 @@ class Migrations {
   Stage& stage_;
   Pool& pool_;
   Vms& vms_;
+  Surveys& surveys_;
   std::int64_t begun_ = 0;
 };
 

@@ -1,14 +1,25 @@
 #include "actors/director/surveys.h"
 
 #include <algorithm>
+#include <iterator>
+#include <utility>
 
 #include "actors/pool/passing.h"
+#include "actors/ports/json_text.h"
 
 namespace actors {
 
 using enum ReasonCode;
 
 namespace {
+
+constexpr Duration kAnswerLimit{15'000};
+constexpr std::size_t kBytesPerMs = 256;  // of one host's answers, as the journal stores them
+
+ports::SurveyCall& next_survey(Host& host) {
+  if (!host.next_survey) host.next_survey = {host.plan.name, {}, {}};
+  return *host.next_survey;
+}
 
 bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
   return is_named(settings.excluded, id, vm) || has_label(vm, kLeaveAlone) ||
@@ -59,11 +70,25 @@ void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
   for (const auto& [id, cpu] : pool_.cpus)
     call.cpus.push_back(cpu);
   host.surveying_until = stage_.now + pool_.settings.migration.preflight_wait;
-  stage_.ask(effect::Survey{std::move(call)});
+  host.next_survey = std::move(call);
+  send(host);
 }
 
-void Surveys::ask(const HostId& host, const VmId& vm) {
-  stage_.ask(effect::Survey{{host, {vm}, {}}});
+void Surveys::ask(const HostId& id, const VmId& vm) {
+  Host* host = pool_.find(id);
+  if (!host) return;
+  auto& vms = next_survey(*host).vms;
+  if (std::ranges::find(vms, vm) == vms.end()) vms.push_back(vm);
+  send(*host);
+}
+
+// One short event of a host causes a survey, and the answer can be very long. So a host has one
+// survey at a time, and a pause after each answer. The questions of that time become one survey.
+void Surveys::send(Host& host) {
+  if (!host.next_survey) return;
+  if (stage_.now < host.next_survey_at) return stage_.agenda.look_again(host, host.next_survey_at);
+  host.next_survey_at = stage_.now + kAnswerLimit;
+  stage_.ask(effect::Survey{*std::exchange(host.next_survey, std::nullopt)});
 }
 
 // Saved memory on a host keeps its VM from moving there. So does a transient domain that is shut
@@ -71,11 +96,13 @@ void Surveys::ask(const HostId& host, const VmId& vm) {
 // away.
 void Surveys::ask_again(Host& host) {
   constexpr Duration kEvery{30'000};
+  send(host);
   const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
   if (!host.linked || !host.offers || std::ranges::none_of(host.offers->defined, blocks)) return;
   if (stage_.now >= host.survey_again) {
     host.survey_again = stage_.now + kEvery;
-    stage_.ask(effect::Survey{{host.plan.name, {}, {}}});
+    next_survey(host);
+    send(host);
   }
   stage_.agenda.look_again(host, host.survey_again);
 }
@@ -83,8 +110,10 @@ void Surveys::ask_again(Host& host) {
 void Surveys::take(const input::Surveyed& event) {
   Host* host = pool_.find(event.host);
   if (!host) return;
-  host->surveying_until = {};
+  if (!host->next_survey) host->surveying_until = {};
+  host->next_survey_at = stage_.now + Duration{json_text(event).size() / kBytesPerMs};
   stage_.touch_use(*host);
+  send(*host);
   if (!event.survey) return;
   const bool concerns_all = offers_change(*host, *event.survey);
   host->offers = event.survey->offers;
@@ -129,8 +158,11 @@ void Surveys::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus) {
   std::erase_if(pool_.cpus, is_unused);
   for (auto& [id, host] : pool_.hosts)
     std::erase_if(host.fits, is_unused);
-  for (const auto& [id, host] : pool_.hosts)
-    if (host.linked && &host != &from) stage_.ask(effect::Survey{{id, {}, fresh}});
+  for (auto& [id, host] : pool_.hosts) {
+    if (!host.linked || &host == &from) continue;
+    std::ranges::copy(fresh, std::back_inserter(next_survey(host).cpus));
+    send(host);
+  }
 }
 
 bool Surveys::answered(const HostId& host) const {

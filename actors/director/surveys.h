@@ -18,9 +18,9 @@ class Surveys {
   /// Asks about a newly connected host and its VMs.
   void ask(Host& host, const std::vector<ports::DomainLook>& domains);
   /// Reads the VM's definition on this host again, for example after a start or an edit.
-  void ask(const HostId& host, const VmId& vm);
-  /// Repeats the survey if a saved or transient domain is there. Call it for each host on the
-  /// agenda.
+  void ask(const HostId& id, const VmId& vm);
+  /// Sends a survey that had to wait, and repeats the survey if a saved or transient domain is
+  /// there. Call it for each host on the agenda.
   void ask_again(Host& host);
   void take(const input::Surveyed& event);
   /// True if the host has answered the survey, or the wait for its answer has timed out.
@@ -32,6 +32,7 @@ class Surveys {
   void judge_all();
 
  private:
+  void send(Host& host);
   void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
 
   Stage& stage_;

@@ -132,8 +132,10 @@ struct Host {
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
-  reactor::Instant surveying_until{};  ///< a migration waits for the answer until then
-  reactor::Instant survey_again{};     ///< when to check saved or transient domains again
+  reactor::Instant surveying_until{};            ///< a migration waits for the answer until then
+  reactor::Instant survey_again{};               ///< when to check saved or transient domains again
+  std::optional<ports::SurveyCall> next_survey;  ///< questions that wait; see Surveys::send()
+  reactor::Instant next_survey_at{};
   std::optional<OrderId> suspend_order;
   HostRecord record;
   reactor::Instant keep_record_at{};  ///< `record` is not written before this time
@@ -163,7 +165,8 @@ struct Host {
     archive("passing", self.passing)("look_again", self.look_again);
     archive("searches", self.searches)("new_cpus", self.new_cpus);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
-    archive("survey_again", self.survey_again);
+    archive("survey_again", self.survey_again)("next_survey", self.next_survey);
+    archive("next_survey_at", self.next_survey_at);
     archive("suspend_order", self.suspend_order)("record", self.record);
     archive("record_changed", self.record_changed)("keep_record_at", self.keep_record_at);
     archive("to_start", self.to_start);

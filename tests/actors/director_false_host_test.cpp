@@ -24,9 +24,16 @@ class Names {
   const Pool& pool() const { return director_.pool(); }
   Turn turn(std::vector<Input> inputs) {
     now_ += 1s;
+    for (const HostId& host : std::exchange(surveyed_, {}))
+      inputs.insert(inputs.begin(), input::Surveyed{host, answer});
     inputs.emplace_back(input::Ticked{});
-    return director_.turn(now_, inputs);
+    Turn done = director_.turn(now_, inputs);
+    for (const Effect& effect : done.effects)
+      if (const auto* survey = std::get_if<effect::Survey>(&effect))
+        surveyed_.push_back(survey->call.host);
+    return done;
   }
+  std::optional<ports::Survey> answer;  ///< to each survey, in the next turn
   bool agents_report_machines = false;  ///< older agents do not
   /// Its agent says hello, and its libvirt answers.
   void meet(const HostId& name, const std::string& machine, const std::vector<VmId>& vms) {
@@ -45,6 +52,7 @@ class Names {
  private:
   Director director_;
   reactor::Instant now_{1h};
+  std::vector<HostId> surveyed_;
 };
 
 /// The host changes its hello each second. How often is it read in 20 s?
@@ -340,6 +348,28 @@ TEST_CASE("director: a false host: its VM has a new CPU model each time: few rea
   }
   CHECK(surveys >= ports::kMostCpus);
   CHECK(surveys < 2 * ports::kMostCpus);
+}
+
+TEST_CASE("director: a false host: many events, long answers: few surveys, and no VM is left out") {
+  Names names;
+  names.meet({"s1"}, "pc2", {});
+  names.answer = {.offers = {.guests = {{.machines = {std::string(1'000'000, 'x')}}}}};
+  int surveys = 0;
+  std::set<VmId> asked;
+  for (int second = 0; second < 30; ++second) {
+    std::vector<Input> events;
+    for (int i = 0; i < 30 && second < 20; ++i) {
+      const VmId vm = vm_id("vm" + std::to_string(second * 30 + i));
+      events.emplace_back(input::News{{{"s1"}, vm, ports::News::changed}});
+    }
+    for (const Effect& effect : names.turn(events).effects)
+      if (const auto* survey = std::get_if<effect::Survey>(&effect)) {
+        ++surveys;
+        asked.insert(survey->call.vms.begin(), survey->call.vms.end());
+      }
+  }
+  CHECK(surveys <= 6);
+  CHECK(asked.size() == 600);
 }
 
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {

@@ -27,7 +27,7 @@ struct TwoHosts {
   Vms vms{stage};
   Surveys surveys{stage, vms};
   Readiness readiness{stage, guard};
-  Migrations migrations{stage, vms};
+  Migrations migrations{stage, vms, surveys};
   Moves moves{stage, vms, surveys, migrations, readiness};
 };
 
