@@ -10,7 +10,7 @@ constexpr auto names(ActorKind) {
   return std::array{"vm"sv, "host"sv, "migration"sv, "pool"sv};
 }
 
-/// Some tail lines about the pool, such as new settings, show `running` instead of one of these.
+/// The states of the pool. Tail lines that report no change of state show `running` instead.
 enum class PoolState { leading, held, blind, paused };
 constexpr auto names(PoolState) {
   return std::array{"leading"sv, "held"sv, "blind"sv, "paused"sv};

@@ -81,8 +81,8 @@ void Director::tick(Host& host) {
   sightings_.look_again(host);
 }
 
-// Puts the host on the agenda for its next deadline. Deadlines come from its actor, its desk, its
-// maintenance, a pending hello or look, and the dry run.
+// Schedules the host's next check at its earliest deadline: a change of its power state, the end of
+// a ticket or of a maintenance, a question to repeat, or a pretended sleep in a dry run.
 void Director::note_due(Host& host) {
   const auto at = [&](std::optional<Instant> when) {
     if (when) stage_.agenda.look_again(host, *when);

@@ -94,9 +94,9 @@ MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settin
   return out;
 }
 
-/// The host at `end` has a part of the VM. Returns a third host that may have the other part: then
-/// these two hosts may be in another migration. Parts marked as left over count too, because a
-/// false report can cause that mark. `paused_migrating` can be either side of a migration.
+/// Returns a third host that may have the rest of the incomplete copy at `end`. That copy may then
+/// belong to another migration. Copies that are marked as left over count too, because the mark can
+/// be wrong. A copy in state `paused_migrating` can be on a source or on a target.
 std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, End end) {
   using ports::DomainState;
   const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };

@@ -29,7 +29,7 @@ constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
     {silent, asleep},      // its agent last reported that the host goes to sleep
     {awake, silent},       // no samples, or no libvirt
     {awake, suspending},   // no VM on it, coming or leaving
-    {suspending, asleep},  // its agent said goodbye, samples stopped, verify passed
+    {suspending, asleep},  // the agent announced it, samples stopped, and the check confirmed it
     {suspending, awake},   // in use, order lost, or awake again at once
     {suspending, faulty},  // refused, or not asleep in time
     {asleep, waking},      // needed

@@ -109,7 +109,8 @@ DomainState Migration::state_at_target() const {
   return restored && source_ == DomainState::absent ? DomainState::paused : *target_;
 }
 
-// If libvirtd dies during a migration, a VM that its owner paused keeps the state of the migration.
+// If libvirtd dies during a migration, a VM that its owner paused still shows `paused (migrating)`,
+// although it is complete.
 bool Migration::is_whole_at_source() const {
   const bool paused = source_ == DomainState::paused_migrating && !left_ && !resumed_at_;
   return runs_here(*source_) || (paused && phase_ != clearing);

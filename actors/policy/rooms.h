@@ -9,7 +9,7 @@
 
 namespace actors {
 
-/// A host and what its VMs need: now or usually, whichever is more.
+/// A host and the load of its VMs. It takes their current or their usual load, whichever is higher.
 struct Room {
   const Host* host = nullptr;
   Load used;  ///< includes VMs that are coming, but not VMs that are leaving

@@ -105,7 +105,7 @@ std::optional<News> to_news(int event, int detail) {
     case VIR_DOMAIN_EVENT_STOPPED: return stopped(detail);
     case VIR_DOMAIN_EVENT_PMSUSPENDED:
     case VIR_DOMAIN_EVENT_CRASHED: return News::suspended;  // does not run, but is still there
-    case VIR_DOMAIN_EVENT_SHUTDOWN: return std::nullopt;    // STOPPED follows
+    case VIR_DOMAIN_EVENT_SHUTDOWN: return std::nullopt;    // libvirt sends STOPPED next
     default: return News::changed;
   }
 }
