@@ -48,6 +48,9 @@ struct TextCleaner {
   template <class T>
   TextCleaner& operator()(std::string_view key, T& value) {
     if (key != "xml") clean_texts(value);
+    // A VM's name is repeated in each of its tail lines. Real names are file names, so they fit.
+    if constexpr (std::same_as<T, std::string>)
+      if (key == "name") value = clean(value, 255);
     return *this;
   }
 };

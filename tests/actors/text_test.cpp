@@ -55,6 +55,13 @@ TEST_CASE("text: all texts of what comes in are cleaned, but for XML that goes b
   CHECK(survey.cpus[0].xml == "<cpu>\n</cpu>");
 }
 
+TEST_CASE("text: a VM's name is no longer than a file name") {
+  actors::ports::VmNeeds needs{.name = std::string(900, 'a'), .files = {std::string(900, 'a')}};
+  actors::clean_texts(needs);
+  CHECK(needs.name.size() == 255);
+  CHECK(needs.files[0].size() == 900);
+}
+
 TEST_CASE("text: a message with a very long quote keeps its closing quote") {
   const std::string message = "libvirt says: " + actors::in_quotes(std::string(5'000, 'a'));
   CHECK(actors::clean(message).ends_with("...\""));
