@@ -107,27 +107,35 @@ void Surveys::ask_again(Host& host) {
   stage_.agenda.look_again(host, host.survey_again);
 }
 
+// The pause also counts the changes that the answer caused. A short answer can change all VMs.
 void Surveys::take(const input::Surveyed& event) {
   Host* host = pool_.find(event.host);
   if (!host) return;
   if (!host->next_survey) host->surveying_until = {};
-  host->next_survey_at = stage_.now + Duration{json_text(event).size() / kBytesPerMs};
   stage_.touch_use(*host);
+  const std::vector<Change>& changes = stage_.out.changes;
+  std::size_t next = changes.size(), bytes = json_text(event).size();
+  if (event.survey) learn(*host, *event.survey);
+  for (; next < changes.size(); ++next)
+    bytes += json_text(changes[next]).size();
+  host->next_survey_at = stage_.now + Duration{bytes / kBytesPerMs};
   send(*host);
-  if (!event.survey) return;
-  const bool concerns_all = offers_change(*host, *event.survey);
-  host->offers = event.survey->offers;
-  for (const ports::CpuVerdict& verdict : event.survey->fits)
-    host->fits.insert_or_assign(verdict.cpu, verdict);
-  for (const ports::VmNeeds& needs : event.survey->vms)
+}
+
+void Surveys::learn(Host& host, const ports::Survey& survey) {
+  const bool concerns_all = offers_change(host, survey);
+  host.offers = survey.offers;
+  for (const ports::CpuVerdict& verdict : survey.fits)
+    host.fits.insert_or_assign(verdict.cpu, verdict);
+  for (const ports::VmNeeds& needs : survey.vms)
     if (const auto known = pool_.vms.find(needs.vm);
-        known != pool_.vms.end() && is_on(known->second, event.host)) {
+        known != pool_.vms.end() && is_on(known->second, host.plan.name)) {
       known->second.needs = needs;
       pool_.regroup(needs.vm);
     }
-  learn_cpus(*host, event.survey->cpus);
+  learn_cpus(host, survey.cpus);
   if (concerns_all) return judge_all();
-  for (const ports::VmNeeds& needs : event.survey->vms)
+  for (const ports::VmNeeds& needs : survey.vms)
     if (pool_.vms.contains(needs.vm)) judge(needs.vm);
 }
 

@@ -33,6 +33,7 @@ class Surveys {
 
  private:
   void send(Host& host);
+  void learn(Host& host, const ports::Survey& survey);
   void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
 
   Stage& stage_;

@@ -372,6 +372,35 @@ TEST_CASE("director: a false host: many events, long answers: few surveys, and n
   CHECK(asked.size() == 600);
 }
 
+TEST_CASE("director: a false host: each short answer changes all its VMs: few surveys") {
+  Names names;
+  const std::int64_t old = 8'000'000, good = 9'000'000;
+  names.answer = {.offers = {.libvirt_version = good,
+                             .qemu_version = good,
+                             .guests = {{"kvm", "x86_64", {"pc"}}}}};
+  names.meet({"wh1"}, "pc1", {});
+  ports::HostHello hello = hello_of(1, 4'000);
+  hello.boot = {"pc2"};
+  hello.address = "pc2";
+  std::vector<VmId> vms;
+  ports::Survey all = *names.answer;
+  for (const ports::InventoryVm& one : hello.vms) {
+    vms.push_back(one.vm);
+    all.vms.push_back(
+        {.vm = one.vm, .name = one.name, .virt = "kvm", .arch = "x86_64", .machine = "pc"});
+  }
+  names.meet({"s1"}, "pc2", vms);
+  names.turn({input::Hello{{"s1"}, hello}, input::Surveyed{{"s1"}, all}});
+  std::size_t changes = 0;
+  for (int second = 0; second < 60; ++second) {
+    auto& version = names.answer->offers.libvirt_version;
+    version = names.pool().hosts.at({"s1"}).offers->libvirt_version == old ? good : old;
+    changes += names.turn({input::News{{{"s1"}, vms[0], ports::News::changed}}}).changes.size();
+  }
+  CHECK(changes >= 2 * 4'000);
+  CHECK(changes <= 15 * 4'000);
+}
+
 TEST_CASE("director: a false host: its duties cannot pass for a request of nemuri") {
   World world{pool_of(1, 1)};
   world.host("s1").duties = {kCommand};
