@@ -118,6 +118,7 @@ bool Links::accept(const input::Linked& event) {
   host->refused.reset();
   host->accepted_uri = host->link_uri;
   host->linked = host->known = host->met = true;
+  host->linked_at = stage_.now;
   stage_.touch(*host);
   return true;
 }

@@ -78,11 +78,19 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
 ports::Order end_incoming(const Stage& stage, const MigrationPlan& plan) {
   const Host& target = stage.pool.hosts.at(plan.target);
   return {.kind = ports::OrderKind::end_incoming,
-          .boot = target.hello ? target.hello->boot : BootId{},
+          .boot = target.boot(),
           .epoch = stage.epoch_for(target),
           .ttl = Recovery::order_holds(stage.pool.settings.migration),
           .of = {},
           .vm = plan.vm};
+}
+
+/// Only the agent knows the boot. After a reboot, it reports a little later than libvirt answers.
+Rebooted rebooted_since(const BootId& old, const Host& host, reactor::Instant now) {
+  constexpr Duration kAgentFollows{30'000};
+  if (!old.text.empty() && host.hello && host.boot() != old) return Rebooted::yes;
+  const bool silent = host.actor.state() == HostState::silent;
+  return silent && now < host.linked_at + kAgentFollows ? Rebooted::unknown : Rebooted::no;
 }
 
 /// A dry run repairs nothing: it reports the problem and the commands to fix it. A VM that was lost
@@ -150,7 +158,9 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
                      .source = known.actor.host(),
                      .target = target,
                      .mode = pool_.mode_of(vm),
-                     .memory = known.max_memory};
+                     .memory = known.max_memory,
+                     .source_boot = pool_.hosts.at(known.actor.host()).boot(),
+                     .target_boot = pool_.hosts.at(target).boot()};
   const MigrationId migration = plan.id;
   follow(Migration{std::move(plan)});
   vms_.tell(vm, MigrationBegan{});
@@ -164,7 +174,9 @@ void Migrations::adopt(const VmId& vm, const Ends& ends, Found found, bool ours)
                            .source = source,
                            .target = target,
                            .memory = pool_.vms.at(vm).max_memory,
-                           .ours = ours};
+                           .ours = ours,
+                           .source_boot = pool_.hosts.at(source).boot(),
+                           .target_boot = pool_.hosts.at(target).boot()};
   const bool ended = pool_.hosts.at(target).record.last_end(vm) >= 0;
   const Migration migration = Migration::adopted(plan, found, stage_.now, ended);
   follow(migration);
@@ -188,6 +200,16 @@ std::optional<Migrations::Side> Migrations::side(const HostId& host, const VmId&
   if (plan.source == host) return Side{plan.id, End::source};
   if (plan.target == host) return Side{plan.id, End::target};
   return std::nullopt;
+}
+
+void Migrations::looked(const Side& side, const ports::DomainLook& look) {
+  const MigrationPlan& plan = pool_.migrations.at(side.id).plan();
+  const bool at_source = side.end == End::source;
+  const Rebooted rebooted =
+      rebooted_since(at_source ? plan.source_boot : plan.target_boot,
+                     pool_.hosts.at(at_source ? plan.source : plan.target), stage_.now);
+  const bool job = look.job == ports::Job::migration;
+  tell(side.id, Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted});
 }
 
 void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {

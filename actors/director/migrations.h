@@ -20,6 +20,8 @@ class Migrations {
   Migrations(Stage& stage, Vms& vms, Surveys& surveys)
       : stage_(stage), pool_(stage.pool), vms_(vms), surveys_(surveys) {}
 
+  /// Gives a look at one of its two hosts to a migration.
+  void looked(const Side& side, const ports::DomainLook& look);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);
   /// Follows a migration that this controller did not start, and tells its VM.

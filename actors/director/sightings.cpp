@@ -97,10 +97,7 @@ void Sightings::take(const input::LookDone& event) {
 
 void Sightings::place(Host& host, ports::DomainLook look) {
   const HostId& here = host.plan.name;
-  if (const auto side = migrations_.side(here, look.vm))
-    return migrations_.tell(side->id,
-                            Looked{side->end, look.state, look.job == ports::Job::migration,
-                                   likely_ending(look), look.run});
+  if (const auto side = migrations_.side(here, look.vm)) return migrations_.looked(*side, look);
   const auto kept = pool_.kept.find(look.vm);
   const bool may_migrate = kept != pool_.kept.end() && !is_over(kept->second.move.stage);
   if (is_restored(look) && !may_migrate) look.state = DomainState::paused;

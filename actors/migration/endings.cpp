@@ -45,6 +45,7 @@ void Endings::only_target_is_left() {
 // - A person destroyed the incomplete copy on the source. Or the VM was destroyed on the target
 // after it had run there, which libvirt never does.
 // - A person ended the VM on the target, where it may have run while nemuri was not connected.
+// - A copy vanished, although its host did not reboot.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
       source == DomainState::absent ||
@@ -52,15 +53,25 @@ bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
-  return undefined || migrated || heard_person_ || destroyed ||
+  return undefined || migrated || heard_person_ || destroyed || vanished(Rebooted::no) ||
          (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
 }
 
-// libvirt forgets how a VM ended when the host loses power.
+// libvirt itself removes only a copy on the target that has not run yet (libvirt.md §2 C1).
+bool Endings::vanished(Rebooted rebooted) const {
+  return (source_unheard_ && source_vanished_ == rebooted) ||
+         (target_unheard_ && ran_at_target_ && target_vanished_ == rebooted);
+}
+
+// libvirt forgets how a VM ended when it restarts, when a start fails, and when the VM is
+// undefined.
 void Endings::looked(const Looked& look, bool whole) {
   if (!look.state) return;
   const bool forgotten = look.ending == Ending::unknown && is_gone(*look.state);
-  if (!forgotten) (look.end == End::source ? source_ : target_) = look.ending;
+  Ending& known = look.end == End::source ? source_ : target_;
+  if (!forgotten) known = look.ending;
+  (look.end == End::source ? source_vanished_ : target_vanished_) =
+      forgotten && known != Ending::crashed ? std::optional{look.rebooted} : std::nullopt;
   if (meant_ && meant_->end == look.end && is_there(*look.state)) meant_.reset();
   const bool ran_here = look.end == End::target && ran_at_target_;
   const bool meant = whole ? is_meant(look.ending) : ran_here && is_by_people(look.ending);

@@ -47,6 +47,9 @@ class Endings {
   bool target_unheard() const { return target_unheard_; }
   /// True if a person may have ended the VM. Then nemuri must not start it again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
+  /// True if a copy is gone for no known reason, events of its host may have been missed, and the
+  /// last look there reported `rebooted`.
+  bool vanished(Rebooted rebooted) const;
   /// How the domain on this host ended, as far as is known.
   ports::Ending at(End end) const { return end == End::source ? source_ : target_; }
 
@@ -54,12 +57,14 @@ class Endings {
     archive("meant", self.meant_)("runs_on", self.runs_on_)("target_unheard", self.target_unheard_);
     archive("source", self.source_)("target", self.target_)("ran_at_target", self.ran_at_target_);
     archive("heard_person", self.heard_person_)("source_unheard", self.source_unheard_);
+    archive("source_vanished", self.source_vanished_)("target_vanished", self.target_vanished_);
   }
 
  private:
   std::optional<Meant> meant_;
   std::optional<End> runs_on_;
   bool source_unheard_ = false, target_unheard_ = false;
+  std::optional<Rebooted> source_vanished_, target_vanished_;  ///< set if gone for no known reason
   bool ran_at_target_ = false;
   bool heard_person_ = false;  ///< an event showed that a person may have ended the VM
   ports::Ending source_ = ports::Ending::unknown, target_ = ports::Ending::unknown;

@@ -19,6 +19,12 @@ constexpr auto names(End) {
   return std::array{"source"sv, "target"sv};
 }
 
+/// Whether a host has rebooted during the migration. `unknown`: its agent is about to report.
+enum class Rebooted { no, yes, unknown };
+constexpr auto names(Rebooted) {
+  return std::array{"no"sv, "yes"sv, "unknown"sv};
+}
+
 struct Begin {};
 struct DefinitionKept {
   std::optional<std::string> error;
@@ -56,6 +62,7 @@ struct Looked {
   bool job = false;                               ///< a migration job is active on that side
   ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
   std::int64_t run = 0;                           ///< as in ports::DomainLook
+  Rebooted rebooted = Rebooted::no;
 };
 /// Result of asking all other hosts for the VM. If no field is set, none of them has the VM.
 struct Searched {

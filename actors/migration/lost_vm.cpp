@@ -54,11 +54,12 @@ void Migration::lose(Turn& turn) {
   if (phase_ != clearing && !searched(turn)) return;
   if (ended_on_target()) endings_.target_was_the_vm();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
+  const bool restarts = turn.settings.on_lost == OnLost::restart && phase_ != clearing;
+  if (restarts && endings_.vanished(Rebooted::unknown)) return;  // a later look will tell
   // Avoid a target that lost the VM, but only if the target itself showed that the VM was there.
   const bool was_at_target = target_spoke_ || target_run_ != 0;
   if (has_switched(*source_) && is_gone(*target_) && was_at_target && phase_ != clearing)
     turn.out.effects.push_back(MigrationEffect::shun_target);
-  const bool restarts = turn.settings.on_lost == OnLost::restart && phase_ != clearing;
   const auto why_not = why_not_again();
   may_be_meant_ = why_not.has_value();
   if (restarts && !why_not) {

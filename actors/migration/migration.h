@@ -25,9 +25,12 @@ struct MigrationPlan {
   Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
   /// False: somebody else began the migration. nemuri repairs it if it breaks, but never stops it.
   bool ours = true;
+  BootId source_boot{},
+      target_boot{};  ///< when nemuri began or found the migration; empty: unknown
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     archive("mode", self.mode)("memory_kib", self.memory)("ours", self.ours);
+    archive("source_boot", self.source_boot)("target_boot", self.target_boot);
   }
 };
 

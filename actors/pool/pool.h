@@ -118,6 +118,7 @@ struct Host {
   std::string link_uri;      ///< URI of the connection to its libvirt; empty: not connected
   std::string accepted_uri;  ///< the last URI that led to the right machine; empty: none yet
   bool linked = false;
+  reactor::Instant linked_at{};
   std::optional<Reason> refused;  ///< why nemuri stays away: the name leads to the wrong machine
   std::string machine;            ///< the machine at the other end of the link; empty: not known
   bool known = false;             ///< libvirt has listed its domains on the current link
@@ -154,12 +155,15 @@ struct Host {
   Occupancy use;
   std::optional<std::size_t> order;  ///< position in conf.yaml; none: it was removed
   reactor::Instant look_at = reactor::Instant::max();  ///< used by Agenda
+  /// The boot that its agent has reported; empty: none yet.
+  BootId boot() const { return hello ? hello->boot : BootId{}; }
   static void fields(auto& archive, auto& self) {
     archive("plan", self.plan)("actor", self.actor)("guard", self.guard)("load", self.load);
     archive("terms", self.terms)("desk", self.desk);
     archive("hello", self.hello)("reading_hello", self.reading_hello);
     archive("read_hello_again", self.read_hello_again)("own_sample_at", self.own_sample_at);
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
+    archive("linked_at", self.linked_at);
     archive("accepted_uri", self.accepted_uri);
     archive("refused", self.refused)("machine", self.machine)("met", self.met);
     archive("passing", self.passing)("look_again", self.look_again);

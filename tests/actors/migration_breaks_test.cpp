@@ -198,6 +198,7 @@ TEST_CASE("migration: only its kept definition tells of it, then a part shows: s
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);
   life.after(1s, Tick{});
   life.look(DomainState::paused_postcopy, DomainState::running_postcopy);
+  life.target_rebooted = Rebooted::yes;
   for (int i = 0; i < 2; ++i) {
     life.after(1s, Tick{});
     life.look(DomainState::paused_postcopy, DomainState::absent);
@@ -228,6 +229,7 @@ TEST_CASE("migration: started anew before our call came back: it is left running
   Life life = resumed_one();
   life.settings.on_lost = OnLost::restart;
   life.on(EndUnlinked{kTarget});
+  life.target_rebooted = Rebooted::yes;
   for (int i = 0; i < 2; ++i) {
     life.after(1s, Tick{});
     life.look(DomainState::paused_postcopy, DomainState::absent);

@@ -160,6 +160,7 @@ TEST_CASE("migration: ended on the target while nemuri did not reach it, then th
     Life life = to_be_restarted(resumed_one());
     life.on(CallEnded{connected ? reactor::Error{reactor::Errc::vanished, "no domain"} : kBroken});
     life.on(EndUnlinked{kTarget});
+    life.target_rebooted = Rebooted::yes;
     look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
     CHECK(life.phase() == (connected ? lost : clearing));
   }
@@ -283,6 +284,26 @@ TEST_CASE("migration: its owner ended the VM, and his start failed: not started 
                end == kSource ? running_postcopy_failed : shut_off);
     CHECK(life.phase() == lost);
   }
+}
+
+// Its owner may have destroyed it, and then restarted libvirtd or failed to start it.
+TEST_CASE("migration: a copy vanished unheard: started anew only if its host has rebooted") {
+  using enum DomainState;
+  for (const End end : {kSource, kTarget})
+    for (const auto& [rebooted, then] :
+         {std::pair{Rebooted::yes, clearing}, std::pair{Rebooted::no, lost},
+          std::pair{Rebooted::unknown, resumed}}) {
+      Life life = to_be_restarted(resumed_one());
+      life.on(EndUnlinked{end});
+      life.on(CallEnded{kBroken});
+      for (int i = 0; i < 2; ++i) {
+        life.after(life.settings.look_again, Tick{});
+        life.on(Looked{.end = end, .state = shut_off, .rebooted = rebooted});
+        life.on(end == kSource ? Looked{kTarget, running_postcopy_failed}
+                               : Looked{kSource, paused_postcopy_failed});
+      }
+      CHECK(life.phase() == then);
+    }
 }
 
 TEST_CASE("migration: it was complete, and later both hosts show no VM: not started anew") {

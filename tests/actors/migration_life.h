@@ -54,10 +54,11 @@ struct Life {
   }
   MigrationOutcome look(DomainState source, DomainState target) {
     const auto first = on(Looked{kSource, source}).effects;
-    MigrationOutcome out = on(Looked{kTarget, target});
+    MigrationOutcome out = on(Looked{.end = kTarget, .state = target, .rebooted = target_rebooted});
     out.effects.insert(out.effects.begin(), first.begin(), first.end());
     return out;
   }
+  Rebooted target_rebooted = Rebooted::no;  ///< what look() reports
   Phase phase() const { return migration.phase(); }
 };
 

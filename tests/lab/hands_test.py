@@ -260,6 +260,23 @@ class Ends(ByHand):
               "status says how to start it")
         return target
 
+    # The new libvirtd does not know how the VM ended.
+    def test_destroyed_on_its_source_unheard(self):
+        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "doubt_limit": "4s"}})
+        self.settled()
+        resumed = self.busy_until(0, actor="migration", to="resumed")
+        target = next(host for host in self.states("vm0") if host != "h1")
+        self.addCleanup(self.virsh, target, "destroy", "vm0", check=False)
+        self.lab("cut", "h1")
+        try:
+            self.lab("in", "h1", "virsh", "destroy", "vm0")
+            self.lab("restart-libvirtd", "h1")
+        finally:
+            self.lab("heal", "h1")
+        self.wait(actor="vm", name="vm0", to="gone", after=resumed)
+        self.assertEqual(self.tail.find(actor="migration", to="clearing"), [])
+        self.assertEqual(self.states("vm0")["h1"], "shut off")
+
     def test_halted_by_a_snapshot_on_its_target(self):
         self.ends_on_its_target("snapshot-create-as", "vm0", "--memspec", "file=/var/lib/libvirt/vm0.mem", "--halt",
                                 "--no-metadata")

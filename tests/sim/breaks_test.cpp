@@ -83,6 +83,15 @@ TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it run
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
+TEST_CASE("breaks: a host crashes after the VM has run on its target: started anew") {
+  for (const char* fault : {"{kind: host_crash, host: srv, at: 15s, until: 25s}",
+                            "{kind: host_crash, host: wh, at: 15s, until: 25s}"}) {
+    const std::string tail = tail_of("postcopy, on_lost: restart", fault);
+    INFO(tail);
+    CHECK(tail.find("started again on srv") != std::string::npos);
+  }
+}
+
 // Whoever shut it down does not want it started again.
 TEST_CASE("breaks: its guest shuts itself down on its way: ended, wherever that was") {
   for (const char* fault : {"{kind: guest_off, host: srv, at: 9040ms}",  // as libvirt is called
