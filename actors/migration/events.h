@@ -72,14 +72,16 @@ struct Searched {
   std::optional<HostId> silent;  ///< this host did not answer, so it may run the VM
   bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
+/// Somebody started the VM on a third host. A search may find no trace of that later.
+struct StartedElsewhere {};
 struct Counted {
   ports::MigrationStats stats;
 };
 struct EndUnlinked {
   End end;
 };
-using MigrationEvent =
-    std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered, IncomingEnded,
-                 NotCleared, Heard, Looked, Searched, Counted, EndUnlinked, reactor::Tick>;
+using MigrationEvent = std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered,
+                                    IncomingEnded, NotCleared, Heard, Looked, Searched,
+                                    StartedElsewhere, Counted, EndUnlinked, reactor::Tick>;
 
 }  // namespace actors

@@ -152,6 +152,7 @@ class Migration {
   void take(const Heard& event, Turn& turn);
   void take(const Looked& event, Turn& turn);
   void take(const Searched& event, Turn& turn);
+  void take(const StartedElsewhere&, Turn&) { may_be_meant_ = true; }
   void take(const Counted& event, Turn& turn);
   void take(const EndUnlinked& event, Turn& turn);
   void take(const reactor::Tick&, Turn& turn);

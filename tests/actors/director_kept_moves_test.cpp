@@ -280,6 +280,24 @@ TEST_CASE("director: no advice to destroy an incomplete copy while a host may ha
   CHECK(advice().find("destroy") != std::string::npos);
 }
 
+TEST_CASE("director: its owner ran it on a third host, which kept no trace: not restarted") {
+  for (const bool ran : {false, true}) {
+    Life life;
+    life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(1s);
+    if (ran) life.turn({input::News{{kOther, kVm, ports::News::started}}});
+    life.there[kTarget] = shut_off;
+    life.endings[kTarget] = ports::Ending::crashed;
+    life.turn({input::News{{kTarget, kVm, ports::News::stopped_failed}}});
+    life.run(1min);
+    CHECK(life.starts == (ran ? 0 : 1));
+    CHECK(life.record() == nullptr);
+    life.check_replays();
+  }
+}
+
 TEST_CASE("director: an earlier loss on a third host does not prevent a restart") {
   Life life;
   life.recall_old_definition(ports::Ending::crashed);
