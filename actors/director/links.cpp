@@ -63,7 +63,8 @@ void Links::take(const input::Hello& event) {
     host->read_hello_again = stage_.now + kHelloAgain;
     return stage_.touch(*host);  // its deadline is earlier now
   }
-  // If we refuse this hello, we retry soon, because the right agent may write a new one.
+  // An agent with a wrong --host may have described this host. So if we refuse the description,
+  // we read it again soon: the host's own agent may have replaced it by then.
   const Duration soon = std::max(kHelloAgain * 5, pause_after(*event.hello));
   if (Host* twin = same_boot(*host, *event.hello)) return refuse(*host, *twin, soon);
   if (takes_a_name(stage_, *host, *event.hello)) {

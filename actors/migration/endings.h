@@ -47,8 +47,8 @@ class Endings {
   bool target_unheard() const { return target_unheard_; }
   /// True if a person may have ended the VM. Then nemuri must not start it again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
-  /// True if a copy is gone for no known reason, events of its host may have been missed, and the
-  /// last look there reported `rebooted`.
+  /// True if a copy disappeared while nemuri could not watch its host. `rebooted` selects the case:
+  /// if the host did not reboot, a person probably ended the copy.
   bool vanished(Rebooted rebooted) const;
   /// How the domain on this host ended, as far as is known.
   ports::Ending at(End end) const { return end == End::source ? source_ : target_; }

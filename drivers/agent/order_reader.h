@@ -21,8 +21,8 @@ struct HeardOrder {
 };
 
 struct OrderEvents {
-  /// Called when the end of the stream is known; no later order will be missed. `epoch` is the
-  /// highest epoch of the last orders in the stream, so a restarted agent still knows it.
+  /// Called once the reader will miss no new order. `epoch` is the number of the newest controller
+  /// that has sent orders. With it, a restarted agent can refuse orders of older controllers.
   std::function<void(std::int64_t epoch)> listening;
   std::function<void(HeardOrder)> order;
 };

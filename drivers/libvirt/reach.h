@@ -32,10 +32,10 @@ class Reach {
   Reach(const Reach&) = delete;
   Reach& operator=(const Reach&) = delete;
 
-  /// Calls `done(silent)` once, on the loop, never from inside this call. `silent`: no answer
-  /// within `limit`. If the name has several addresses, only the first one is tried. All name
-  /// lookups share two threads, so each `asker` may run only one. While its earlier lookup still
-  /// runs, a new question with a host name ends as silent.
+  /// Tries a TCP connection to the endpoint's first address. Calls `done(true)` if nothing answers
+  /// within `limit`, else `done(false)`: once, on the loop, never from inside this call. All DNS
+  /// lookups share two threads. So while a lookup for this `asker` still runs, another call that
+  /// needs one counts as not answered.
   void ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
            std::function<void(bool)> done);
 
