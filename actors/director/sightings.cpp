@@ -340,18 +340,20 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   Host* other = known == pool_.vms.end() ? nullptr : pool_.find(known->second.actor.host());
   if (!other || other == &host || !other->linked || pool_.migration_of(look.vm)) return false;
   const auto here = host.passing.find(look.vm);
-  // A domain with another name must not take over the record of the VM.
-  const bool differs = look.name != known->second.name;
+  // This domain takes over the VM's record at once only if it has the same name, and the known host
+  // has shown that the VM leaves. Otherwise any host could make a VM look as if it had moved.
+  const bool leaves = known->second.migrated_away || other->passing.contains(look.vm);
+  const bool waits = look.name != known->second.name || !leaves;
   if (here == host.passing.end() || !here->second.maybe_twice) {
-    if (differs) stage_.ask(effect::LookAt{other->plan.name, look.vm});
-    if (differs) host.look_again = stage_.now + pool_.settings.migration.look_again;
-    Host& second = differs ? host : *other;
+    if (waits) stage_.ask(effect::LookAt{other->plan.name, look.vm});
+    if (waits) host.look_again = stage_.now + pool_.settings.migration.look_again;
+    Host& second = waits ? host : *other;
     Part& part = second.passing[look.vm];
     part.state = DomainState::running;
     part.maybe_twice = true;
-    part.run = differs ? look.run : known->second.run;
+    part.run = waits ? look.run : known->second.run;
     stage_.touch_use(second);
-    return differs;
+    return waits;
   }
   const HostId &one = host.plan.name, &two = other->plan.name;
   for (const Ends& ends : {Ends{one, two}, Ends{two, one}}) {

@@ -216,7 +216,7 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
   if (known == vms.end()) return std::nullopt;
   const auto part = target.passing.find(id);
   const auto there = part == target.passing.end() ? ports::DomainState::absent : part->second.state;
-  const bool twice = there == ports::DomainState::running;
+  const bool twice = ports::runs_here(there);
   if (twice || ports::is_part(there))
     return preflight::Finding{
         .check = preflight::Check::name,

@@ -238,6 +238,9 @@ TEST_CASE("director: a false host: after its copy of a VM, the real definition i
   const auto shows = [&](const char* host, DomainState state) {
     return names.turn({input::LookDone{{host}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}}});
   };
+  const ports::DomainLook leaves{
+      .vm = vm_id("a"), .state = DomainState::running, .job = ports::Job::migration};
+  names.turn({input::LookDone{{"s1"}, leaves.vm, leaves}});  // so nemuri believes wh1's copy
   shows("wh1", DomainState::running);
   shows("wh1", DomainState::absent);
   CHECK(std::ranges::any_of(shows("s1", DomainState::running).effects, [](const Effect& effect) {
@@ -245,6 +248,38 @@ TEST_CASE("director: a false host: after its copy of a VM, the real definition i
     return survey && survey->call.host == HostId{"s1"} &&
            survey->call.vms == std::vector{vm_id("a")};
   }));
+}
+
+TEST_CASE("director: a false host: a copy that it shows for a moment does not move the VM") {
+  using ports::DomainState;
+  Names names;
+  names.meet({"s1"}, "pc1", {vm_id("a")});
+  names.meet({"wh1"}, "pc2", {});
+  for (const DomainState state : {DomainState::running, DomainState::absent}) {
+    names.turn({input::LookDone{{"wh1"}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}}});
+    CHECK(names.pool().residents({"s1"}).contains(vm_id("a")));
+  }
+}
+
+TEST_CASE("director: a false host: its copy never moves to a host that runs the real VM") {
+  using enum ports::DomainState;
+  for (const auto state : {running, running_migrated, running_canceled, paused}) {
+    World world = quiet_world();
+    world.load("a", 900);
+    REQUIRE(world.run_until([&] { return world.migrating("a"); }));
+    REQUIRE_FALSE(world.pool().obstacle(world.seen("s2"), vm_id("a")));
+    world.give(input::LookDone{{"s2"}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}});
+    CHECK(world.pool().obstacle(world.seen("s2"), vm_id("a")));
+  }
+}
+
+// The owner may have started the real VM there meanwhile.
+TEST_CASE("director: a false host: after it has refused a migration, the target is checked") {
+  World world = quiet_world();
+  world.fail("wh1", FaultKind::migration_refused);
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::migration_failed) == 1; }));
+  CHECK(world.effects<effect::LookAt>("s1").size() == 1);
 }
 
 TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when it is over") {
@@ -260,10 +295,10 @@ TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when 
     return std::ranges::any_of(names.turn({input::LookDone{{host}, look.vm, look}}).changes,
                                [&](const Change& change) { return change.reason.code == code; });
   };
-  CHECK(says("wh1", DomainState::running, ReasonCode::moved_by_operator));
-  CHECK(says("s1", DomainState::running, ReasonCode::runs_on_both));
-  CHECK_FALSE(says("s1", DomainState::paused_migrating, ReasonCode::excluded));
-  CHECK(says("s1", DomainState::absent, ReasonCode::excluded));
+  CHECK_FALSE(says("wh1", DomainState::running, ReasonCode::runs_on_both));  // it may have moved
+  CHECK(says("wh1", DomainState::running, ReasonCode::runs_on_both));
+  CHECK_FALSE(says("wh1", DomainState::paused_migrating, ReasonCode::excluded));
+  CHECK(says("wh1", DomainState::absent, ReasonCode::excluded));
 }
 
 TEST_CASE("director: two hosts swap their names: both are used again") {

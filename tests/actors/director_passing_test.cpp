@@ -329,7 +329,7 @@ TEST_CASE("director: started elsewhere beside a part of it: it does not run twic
   CHECK_FALSE(also_runs_on(life.seen(), kVm));
 }
 
-TEST_CASE("director: a VM that came here has left where it was: looked at once, no more is said") {
+TEST_CASE("director: a VM that came here has left where it was: found, and then no more looks") {
   using enum ports::DomainState;
   Life life{absent};
   life.meet({"wh1"}, {Life::look(running)});
@@ -338,6 +338,6 @@ TEST_CASE("director: a VM that came here has left where it was: looked at once, 
   const int looks = life.looks;
   life.turn({input::News{{kHost, kVm, ports::News::resumed_migrated}}});
   life.run(10s);
-  CHECK(life.looks == looks + 2);
+  CHECK(life.looks == looks + 3);  // the new host, the old one, and the new one again
   CHECK(life.vm().host() == kHost);
 }

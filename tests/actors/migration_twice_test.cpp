@@ -9,6 +9,7 @@ constexpr auto kWhole = DomainState::running, kCame = DomainState::running_migra
 /// Both ends run it, and the call came back with an error.
 Life twice() {
   Life life = copying_one();
+  life.on(Heard{kTarget, News::arriving});
   life.on(CallEnded{kBroken});
   life.look(kWhole, kCame);
   REQUIRE(life.phase() == copying);  // the looks were not of one moment
@@ -84,7 +85,8 @@ TEST_CASE("migration: whole at both ends before it has begun") {
 TEST_CASE("migration: whole at both ends, but not by our precopy: no copy is suspended") {
   Life started = copying_one();
   started.on(Heard{kTarget, News::started});
-  for (Life life : {resumed_one(), started}) {
+  const Life nothing_came = copying_one();  // a lying source; the target has always run the VM
+  for (Life life : {resumed_one(), started, nothing_came}) {
     life.on(CallEnded{kBroken});
     life.look(kWhole, kCame);
     CHECK(life.look(kWhole, kCame).effects.empty());
