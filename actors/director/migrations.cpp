@@ -365,6 +365,9 @@ void Migrations::finish(const Migration& migration, Reason why) {
     vanish(migration, std::move(why));
   }
   if (arrived ? migration.started_again() : !stayed) expect_remains(plan);
+  // A source that lies may report a failure, while the owner has started the VM on the target.
+  if (Host* target = pool_.find(plan.target); stayed && target && target->linked)
+    stage_.may_run(plan.vm, *target);
   vms_.tell_desk(plan.target, Ended{plan.vm, arrived});
   look_where_it_is(migration);
 }
@@ -377,8 +380,7 @@ void Migrations::vanish(const Migration& migration, Reason why) {
 }
 
 // The VM's owner may have paused it, started a job on it or changed its labels meanwhile. Only the
-// migration's record got these events, so check the VM and its definition again. Check the target
-// of a failed migration, too: somebody may have started the VM there.
+// migration's record got these events, so check the VM and its definition again.
 void Migrations::look_where_it_is(const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
   const HostId& end = migration.phase() == Phase::complete ? plan.target : plan.source;
@@ -386,9 +388,6 @@ void Migrations::look_where_it_is(const Migration& migration) {
   const HostId host = migration.taken_to().value_or(end);
   stage_.ask(effect::LookAt{host, plan.vm});
   surveys_.ask(host, plan.vm);
-  const Host* target = pool_.find(plan.target);
-  if (migration.phase() == Phase::stayed && target && target->linked)
-    stage_.ask(effect::LookAt{plan.target, plan.vm});
 }
 
 // A lost VM is reported once, even by several controllers. Its definition stays saved, so that it

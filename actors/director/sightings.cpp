@@ -65,8 +65,9 @@ void Sightings::take(const input::Unlinked& event) {
 void Sightings::take(const input::News& event) {
   const auto& [host, vm, news] = event.news;
   if (!pool_.find(host)) return;
-  if (const auto known = pool_.vms.find(vm);
-      known != pool_.vms.end() && news != ports::News::suspended_migrating)
+  if (const auto known = pool_.vms.find(vm); known != pool_.vms.end() &&
+                                             known->second.actor.host() == host &&
+                                             news != ports::News::suspended_migrating)
     known->second.migrated_away = news == ports::News::stopped_migrated;
   if (const auto side = migrations_.side(host, vm)) {
     if (side->end == End::target && news == ports::News::shut_down)

@@ -187,10 +187,8 @@ void Migration::resume(Turn& turn) {
 // Two running copies can destroy the VM's disk. libvirt continues with the copy on the source, so
 // suspend the one on the target. If somebody resumes that copy later, leave it alone. If the VM
 // has switched to postcopy, or was started again, our migration did not cause the second copy.
-// The same is true if we watched the target, and nothing arrived there. The source may lie.
 void Migration::part(DomainState target, Turn& turn) {
-  const bool may_have_come = target_spoke_ || endings_.target_unheard() || adopted_;
-  if (!twice_ && (left_ || anew_ || !plan_.ours || !may_have_come))
+  if (!twice_ && (left_ || anew_ || !plan_.ours || !target_may_have_copy()))
     return taken(plan_.target, turn);
   if (!std::exchange(twice_, true))
     move_to(stranded, {.code = Code::runs_twice, .about = plan_.source.text}, turn);

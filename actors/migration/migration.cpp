@@ -256,9 +256,16 @@ ports::MigrationMode Migration::mode(const MigrationSettings& settings) const {
   return adopted_ ? settings.mode : plan_.mode;
 }
 
+// False if we watched the target, and nothing arrived there. A VM on the target is then not ours to
+// pause, whatever the source says.
+bool Migration::target_may_have_copy() const {
+  return target_spoke_ || endings_.target_unheard() || adopted_;
+}
+
 void Migration::finish(Turn& turn) {
   ended_at_ = turn.now;
-  if (owner_paused_ && !twice_) turn.out.effects.push_back(MigrationEffect::suspend_target);
+  if (owner_paused_ && !twice_ && target_may_have_copy())
+    turn.out.effects.push_back(MigrationEffect::suspend_target);
   move_to(complete, stats_ && !adopted_ ? summary() : arrival(), turn);
 }
 

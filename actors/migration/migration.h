@@ -195,6 +195,7 @@ class Migration {
   void keep_to_limit(Turn& turn);
   void give_up(Duration limit, Turn& turn);
   bool not_yet_switched() const;
+  bool target_may_have_copy() const;
   bool may_have_arrived() const;
   bool was_complete(End end) const;
   void note_pause(ports::News news, Turn& turn);

@@ -53,6 +53,12 @@ preflight::HostSide side_of(const Host& host, const Domains* running) {
           .clock_ahead = {}};
 }
 
+const char* words_for_copy(ports::DomainState there) {
+  if (ports::runs_here(there)) return "it runs there, too";
+  return ports::is_part(there) ? "the host has an incomplete copy of it"
+                               : "the host may have a copy of it";
+}
+
 }  // namespace
 
 Reason cannot_take(const HostId& target, const preflight::Finding& no) {
@@ -214,15 +220,11 @@ std::string Pool::name_of_vm(const VmId& vm) const {
 std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId& id) const {
   const auto known = vms.find(id);
   if (known == vms.end()) return std::nullopt;
-  const auto part = target.passing.find(id);
-  const auto there = part == target.passing.end() ? ports::DomainState::absent : part->second.state;
-  const bool twice = ports::runs_here(there);
-  if (twice || ports::is_part(there))
-    return preflight::Finding{
-        .check = preflight::Check::name,
-        .severity = preflight::Severity::no,
-        .what = twice ? "it runs there, too" : "the host has an incomplete copy of it",
-        .mend = "see nemuri status"};
+  if (const auto part = target.passing.find(id); part != target.passing.end())
+    return preflight::Finding{.check = preflight::Check::name,
+                              .severity = preflight::Severity::no,
+                              .what = words_for_copy(part->second.state),
+                              .mend = "see nemuri status"};
   const Domains running = running_as(known->second.name, target);
   return obstacle(target, id, &running);
 }

@@ -209,7 +209,7 @@ struct Vm {
   /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
   std::optional<ReasonCode> in_hands;
   std::optional<ports::VmNeeds> needs;  ///< what its definition needs from a host
-  bool migrated_away = false;           ///< libvirt last reported that it migrated away
+  bool migrated_away = false;           ///< its host last reported that it migrated away
   std::int64_t unnamed = 0;             ///< number of samples in a row without this VM
   Mcores usual;                         ///< its usual CPU load, when its last migration began
   Place place;                          ///< derived

@@ -255,6 +255,7 @@ TEST_CASE("director: a false host: a copy that it shows for a moment does not mo
   Names names;
   names.meet({"s1"}, "pc1", {vm_id("a")});
   names.meet({"wh1"}, "pc2", {});
+  names.turn({input::News{{{"wh1"}, vm_id("a"), ports::News::stopped_migrated}}});
   for (const DomainState state : {DomainState::running, DomainState::absent}) {
     names.turn({input::LookDone{{"wh1"}, vm_id("a"), {{.vm = vm_id("a"), .state = state}}}});
     CHECK(names.pool().residents({"s1"}).contains(vm_id("a")));
@@ -279,7 +280,10 @@ TEST_CASE("director: a false host: after it has refused a migration, the target 
   world.fail("wh1", FaultKind::migration_refused);
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::migration_failed) == 1; }));
+  CHECK(world.pool().obstacle(world.seen("s1"), vm_id("a")));  // until it has answered
+  world.run(2s);
   CHECK(world.effects<effect::LookAt>("s1").size() == 1);
+  CHECK_FALSE(world.seen("s1").passing.contains(vm_id("a")));
 }
 
 TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when it is over") {

@@ -82,6 +82,15 @@ TEST_CASE("migration: whole at both ends before it has begun") {
   CHECK(life.phase() == stranded);
 }
 
+TEST_CASE("migration: its source claims a pause and an arrival, but nothing came: not suspended") {
+  Life life = copying_one();
+  life.on(Heard{kSource, News::suspended});
+  life.on(CallEnded{kBroken});
+  life.look(DomainState::absent, kWhole);
+  CHECK(life.look(DomainState::absent, kWhole).effects.empty());
+  CHECK(life.phase() == complete);
+}
+
 TEST_CASE("migration: whole at both ends, but not by our precopy: no copy is suspended") {
   Life started = copying_one();
   started.on(Heard{kTarget, News::started});
