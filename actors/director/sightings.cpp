@@ -174,6 +174,7 @@ void Sightings::seek(const VmId& vm, Host& left) {
 void Sightings::place_whole(const Host& host, const ports::DomainLook& look) {
   if (!pool_.migration_of(look.vm)) describe(look);  // else it may be a wrong copy
   note_left_over(host, look.vm);
+  note_second_copies(host, look.vm);
   const bool moved = look.state == DomainState::running_migrated || pool_.kept.contains(look.vm);
   vms_.tell(look.vm, Placed{host.plan.name, host.terms.stay, moved});
   surveys_.judge(look.vm);
@@ -188,6 +189,17 @@ void Sightings::note_left_over(const Host& whole, const VmId& vm) {
     const auto here = host.passing.find(vm);
     if (&host != &whole && here != host.passing.end() && is_part(here->second.state))
       here->second.left_over = true;
+  }
+}
+
+// Marks the complete copies that other hosts showed earlier. If such a host still shows its copy at
+// the next look, the VM did not just migrate: it runs twice.
+void Sightings::note_second_copies(const Host& whole, const VmId& vm) {
+  for (auto& [id, host] : pool_.hosts) {
+    const auto here = host.passing.find(vm);
+    if (&host == &whole || here == host.passing.end()) continue;
+    Part& part = here->second;
+    if (runs_here(part.state) && !part.migrates) part.maybe_twice = true;
   }
 }
 
@@ -332,6 +344,25 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
   surveys_.judge(look.vm);
 }
 
+// A second host shows the VM. It takes over the VM's record at once only if the name is the same,
+// and the known host has shown that the VM leaves. Otherwise any host could make a VM look as if it
+// had moved. True: the record stays. In both cases, the host without the record is checked again.
+bool Sightings::doubts(Host& host, Host& known, const ports::DomainLook& look) {
+  const Vm& vm = pool_.vms.at(look.vm);
+  const bool moved = look.name == vm.name && (vm.migrated_away || known.passing.contains(look.vm));
+  if (!moved) {
+    stage_.ask(effect::LookAt{known.plan.name, look.vm});
+    host.look_again = stage_.now + pool_.settings.migration.look_again;
+  }
+  Host& second = moved ? known : host;
+  Part& part = second.passing[look.vm];
+  part.state = DomainState::running;
+  part.migrates = false;
+  part.run = moved ? vm.run : look.run;
+  stage_.touch_use(second);
+  return !moved;
+}
+
 // A VM that rests here should have left its known host, so check that host once more. If the VM
 // rests there too, it runs twice. nemuri repairs this only if its own migration may be the cause:
 // the migration's record then suspends the second copy. In all other cases, nemuri leaves the VM
@@ -341,21 +372,7 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   Host* other = known == pool_.vms.end() ? nullptr : pool_.find(known->second.actor.host());
   if (!other || other == &host || !other->linked || pool_.migration_of(look.vm)) return false;
   const auto here = host.passing.find(look.vm);
-  // This domain takes over the VM's record at once only if it has the same name, and the known host
-  // has shown that the VM leaves. Otherwise any host could make a VM look as if it had moved.
-  const bool leaves = known->second.migrated_away || other->passing.contains(look.vm);
-  const bool waits = look.name != known->second.name || !leaves;
-  if (here == host.passing.end() || !here->second.maybe_twice) {
-    if (waits) stage_.ask(effect::LookAt{other->plan.name, look.vm});
-    if (waits) host.look_again = stage_.now + pool_.settings.migration.look_again;
-    Host& second = waits ? host : *other;
-    Part& part = second.passing[look.vm];
-    part.state = DomainState::running;
-    part.maybe_twice = true;
-    part.run = waits ? look.run : known->second.run;
-    stage_.touch_use(second);
-    return waits;
-  }
+  if (here == host.passing.end() || !here->second.maybe_twice) return doubts(host, *other, look);
   const HostId &one = host.plan.name, &two = other->plan.name;
   for (const Ends& ends : {Ends{one, two}, Ends{two, one}}) {
     if (!moved_by_us(pool_, look.vm, ends)) continue;

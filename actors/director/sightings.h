@@ -53,11 +53,13 @@ class Sightings {
   void adopt(const ports::DomainLook& look, const Ends& ends, Found found);
   void note_broken(const Host& host, const VmId& vm);
   void let_go(const VmId& vm);
+  void note_second_copies(const Host& whole, const VmId& vm);
   void note_left_over(const Host& whole, const VmId& vm);
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
   void tell_if_alone(Host& host, const VmId& vm, Part& part);
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
+  bool doubts(Host& host, Host& known, const ports::DomainLook& look);
   bool found_twice(Host& host, const ports::DomainLook& look);
   void describe(const ports::DomainLook& look);
 

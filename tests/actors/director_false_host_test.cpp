@@ -299,7 +299,9 @@ TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when 
     return std::ranges::any_of(names.turn({input::LookDone{{host}, look.vm, look}}).changes,
                                [&](const Change& change) { return change.reason.code == code; });
   };
-  CHECK_FALSE(says("wh1", DomainState::running, ReasonCode::runs_on_both));  // it may have moved
+  for (int i = 0; i < 3; ++i)  // it may have moved, as long as s1 has not answered
+    CHECK_FALSE(says("wh1", DomainState::running, ReasonCode::runs_on_both));
+  CHECK_FALSE(says("s1", DomainState::running, ReasonCode::runs_on_both));
   CHECK(says("wh1", DomainState::running, ReasonCode::runs_on_both));
   CHECK_FALSE(says("wh1", DomainState::paused_migrating, ReasonCode::excluded));
   CHECK(says("wh1", DomainState::absent, ReasonCode::excluded));

@@ -142,6 +142,7 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
       vm_id("a"),
       {{.vm = vm_id("a"), .state = ports::DomainState::running, .name = "junk"}}};
   world.give(junk);
+  world.run(100ms);  // h1 answers that it still runs the VM
   world.give(junk);
   world.run(100ms);
   CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("it runs on h1 and on h2"));
