@@ -197,9 +197,8 @@ void Sightings::note_left_over(const Host& whole, const VmId& vm) {
 void Sightings::note_second_copies(const Host& whole, const VmId& vm) {
   for (auto& [id, host] : pool_.hosts) {
     const auto here = host.passing.find(vm);
-    if (&host == &whole || here == host.passing.end()) continue;
-    Part& part = here->second;
-    if (runs_here(part.state) && !part.migrates) part.maybe_twice = true;
+    if (&host != &whole && here != host.passing.end() && here->second.rests())
+      here->second.maybe_twice = true;
   }
 }
 
@@ -344,12 +343,14 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
   surveys_.judge(look.vm);
 }
 
-// A second host shows the VM. It takes over the VM's record at once only if the name is the same,
-// and the known host has shown that the VM leaves. Otherwise any host could make a VM look as if it
-// had moved. True: the record stays. In both cases, the host without the record is checked again.
+// A second host shows the VM. It takes over the VM's record only if the known host has shown that
+// the VM does not rest there. So no host can take a resting VM's record, or keep a record by never
+// showing a resting VM. True: the record stays. The host without the record is checked again.
 bool Sightings::doubts(Host& host, Host& known, const ports::DomainLook& look) {
   const Vm& vm = pool_.vms.at(look.vm);
-  const bool moved = look.name == vm.name && (vm.migrated_away || known.passing.contains(look.vm));
+  const auto there = known.passing.find(look.vm);
+  const bool leaves = there != known.passing.end() && !there->second.rests();
+  const bool moved = leaves || (vm.migrated_away && look.name == vm.name);
   if (!moved) {
     stage_.ask(effect::LookAt{known.plan.name, look.vm});
     host.look_again = stage_.now + pool_.settings.migration.look_again;

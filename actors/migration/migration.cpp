@@ -256,9 +256,10 @@ ports::MigrationMode Migration::mode(const MigrationSettings& settings) const {
   return adopted_ ? settings.mode : plan_.mode;
 }
 
-// False if we watched the target, and nothing arrived there. A VM on the target is then not ours to
-// pause, whatever the source says.
+// False if we watched the target and nothing arrived, or if a person has started or resumed the VM
+// there. A VM on the target is then not ours to pause, whatever the source says.
 bool Migration::target_may_have_copy() const {
+  if (target_ == ports::DomainState::running) return false;  // a migration leaves running_migrated
   return target_spoke_ || endings_.target_unheard() || adopted_;
 }
 

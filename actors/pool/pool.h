@@ -80,6 +80,7 @@ struct Part {
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
   bool maybe_twice = false;  ///< the last looks showed the complete VM here and on another host
   bool told = false;         ///< the tail reported that the VM runs twice
+  bool rests() const { return ports::runs_here(state) && !migrates; }
   static void fields(auto& archive, auto& self) {
     archive("state", self.state)("run", self.run)("migrates", self.migrates);
     archive("left_over", self.left_over)("name", self.name);

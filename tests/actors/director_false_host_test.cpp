@@ -262,6 +262,21 @@ TEST_CASE("director: a false host: a copy that it shows for a moment does not mo
   }
 }
 
+TEST_CASE("director: a false host: its copy came first and always migrates: the real VM is seen") {
+  Names names;
+  names.meet({"s1"}, "pc1", {});
+  names.meet({"wh1"}, "pc2", {});
+  const ports::DomainLook real{.vm = vm_id("a"), .state = ports::DomainState::running, .name = "a"};
+  ports::DomainLook junk = real;
+  junk.name = "junk";
+  names.turn({input::LookDone{{"s1"}, junk.vm, junk}});
+  junk.job = ports::Job::migration;
+  for (int i = 0; i < 3; ++i)
+    names.turn({input::LookDone{{"wh1"}, real.vm, real}, input::LookDone{{"s1"}, junk.vm, junk}});
+  CHECK(names.pool().residents({"wh1"}).contains(real.vm));
+  CHECK(names.pool().vms.at(real.vm).name == "a");
+}
+
 TEST_CASE("director: a false host: its copy never moves to a host that runs the real VM") {
   using enum ports::DomainState;
   for (const auto state : {running, running_migrated, running_canceled, paused}) {

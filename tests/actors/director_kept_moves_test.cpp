@@ -211,7 +211,7 @@ TEST_CASE("director: killed, then the VM runs on both ends: only our target's co
       CAPTURE(order.size());
       CAPTURE(started_by_hand);
       Life life;
-      life.there = {{kSource, running}, {kTarget, running}};
+      life.there = {{kSource, running}, {kTarget, running_migrated}};
       ports::KeptMove move = move_of(KeptStage::moving);
       move.source_run = started_by_hand ? 7 : 1;
       life.read(std::vector{move});

@@ -82,12 +82,21 @@ TEST_CASE("migration: whole at both ends before it has begun") {
   CHECK(life.phase() == stranded);
 }
 
+TEST_CASE("migration: the VM on its target was booted while nemuri did not watch: not suspended") {
+  Life life = copying_one();
+  life.on(EndUnlinked{kTarget});
+  life.on(CallEnded{kBroken});
+  life.look(kWhole, kWhole);
+  CHECK(life.look(kWhole, kWhole).effects.empty());
+  CHECK(life.phase() == ended);
+}
+
 TEST_CASE("migration: its source claims a pause and an arrival, but nothing came: not suspended") {
   Life life = copying_one();
   life.on(Heard{kSource, News::suspended});
   life.on(CallEnded{kBroken});
-  life.look(DomainState::absent, kWhole);
-  CHECK(life.look(DomainState::absent, kWhole).effects.empty());
+  life.look(DomainState::absent, kCame);
+  CHECK(life.look(DomainState::absent, kCame).effects.empty());
   CHECK(life.phase() == complete);
 }
 
