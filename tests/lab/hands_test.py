@@ -126,7 +126,7 @@ class Places(ByHand):
         self.wait(name="vm1", to="resting", after=self.vm1_is_busy())  # all others go on
 
     # The guest ignores the power button, so `stop` waits.
-    def test_a_second_one_ends_while_stop_waits(self):
+    def test_a_second_one_starts_while_stop_waits(self):
         self.run_pool({"power": {"never_sleep": ["h1", "h2"]}})
         self.wait(actor="vm", name="vm0", to="resting")
         mark = self.tail.mark()
@@ -134,20 +134,11 @@ class Places(ByHand):
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(stop.kill)
         self.wait(actor="vm", name="vm0", after=mark)
-        # `stop` fails only if nemuri took the copy for the VM. That depends on when nemuri first sees the copy.
-        until(lambda: self.copy_comes_and_goes().get("host") == "h2", 60, "nemuri takes the copy for the VM")
-        self.assertIn("may still run on h1", stop.communicate(timeout=60)[0])
-        self.assertEqual(stop.returncode, 1)
-        self.assertEqual(self.states("vm0"), {"h1": "running"})
-
-    def copy_comes_and_goes(self):
-        """Starts and destroys a copy of vm0 on h2. Returns the first line of the tail about it."""
-        mark = self.tail.mark()
         self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        said = self.wait(name="vm0", text="h2", after=mark)
-        self.virsh("h2", "destroy", "vm0")
-        self.wait(name="vm0", to="unknown", after=said)
-        return said
+        self.addCleanup(self.virsh, "h2", "destroy", "vm0")
+        self.assertIn("only one copy was told to stop", stop.communicate(timeout=60)[0])
+        self.assertEqual(stop.returncode, 1)
+        self.assertEqual(self.states("vm0"), {"h1": "running", "h2": "running"})
 
     def test_two_hosts_define_it(self):
         self.run_pool({"power": {"never_sleep": self.lab.names}})

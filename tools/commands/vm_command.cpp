@@ -60,6 +60,8 @@ std::optional<int> has_started(const Json& line, const Json& /*answer*/) {
 std::optional<int> has_stopped(const Json& line, const Json& answer) {
   const bool left = line["reason"]["detail"] == words_of(actors::ports::Ending::migrated);
   if (line["reason"]["code"] == "not_stopped" || left) return kFailed;
+  if (line["reason"]["code"] == "runs_on_both")
+    return fail("stop", "the VM now runs twice, and only one copy was told to stop");
   if (line.value("to", "") != "gone") return std::nullopt;
   const std::string host = answer.value("host", "");  // empty: only a start was cancelled
   if (host.empty() || line.value("host", "") == host) return 0;
