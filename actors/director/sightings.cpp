@@ -343,9 +343,9 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
   surveys_.judge(look.vm);
 }
 
-// A second host shows the VM. It takes over the VM's record only if the known host has shown that
-// the VM does not rest there. So no host can take a resting VM's record, or keep a record by never
-// showing a resting VM. True: the record stays. The host without the record is checked again.
+// A second host shows the VM. It takes over the VM's record only if the VM leaves the known host,
+// or that host owes an answer about it. So no host can keep a record by never showing the VM at
+// rest. True: the record stays. The host without the record is checked again.
 bool Sightings::doubts(Host& host, Host& known, const ports::DomainLook& look) {
   const Vm& vm = pool_.vms.at(look.vm);
   const auto there = known.passing.find(look.vm);
@@ -360,6 +360,7 @@ bool Sightings::doubts(Host& host, Host& known, const ports::DomainLook& look) {
   part.state = DomainState::running;
   part.migrates = false;
   part.run = moved ? vm.run : look.run;
+  part.name = moved ? vm.name : look.name;
   stage_.touch_use(second);
   return !moved;
 }

@@ -39,6 +39,7 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
   if (const auto other = also_runs_on(pool, id))
     return Reason{.code = runs_on_both, .about = vm.actor.host().text, .detail = other->text};
   if (is_excluded(pool.settings, id, vm)) return Reason{.code = excluded};
+  if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
   if (vm.in_hands) return Reason{.code = *vm.in_hands};
   if (vm.unmovable) return Reason{.code = unmovable, .detail = *vm.unmovable};
   auto nowhere = pool.why_nowhere(id);
@@ -177,11 +178,14 @@ bool Surveys::answered(const HostId& host) const {
   return stage_.now >= pool_.hosts.at(host).surveying_until;
 }
 
-// A VM stays `unknown` until an agent has reported whether it can move.
+// A VM stays `unknown` until an agent has reported whether it can move. But a second copy is
+// reported at once, because an agent may never report a false one.
 void Surveys::judge(const VmId& id) {
   Vm& vm = pool_.vms.at(id);
   look_up(pool_.find(vm.actor.host()), id, vm);
-  if (!vm.listed && !is_excluded(pool_.settings, id, vm)) return;
+  const bool was_judged = vm.actor.state() == VmState::unmanaged;
+  if (!vm.listed && !was_judged && !is_excluded(pool_.settings, id, vm) && !also_runs_on(pool_, id))
+    return;
   vms_.tell(id, Movable{why_unmovable(pool_, id, vm)});
 }
 

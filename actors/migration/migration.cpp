@@ -256,10 +256,11 @@ ports::MigrationMode Migration::mode(const MigrationSettings& settings) const {
   return adopted_ ? settings.mode : plan_.mode;
 }
 
-// False if we watched the target and nothing arrived, or if a person has started or resumed the VM
+// False if we watched the target and nothing arrived, or if a person has started or paused the VM
 // there. A VM on the target is then not ours to pause, whatever the source says.
 bool Migration::target_may_have_copy() const {
-  if (target_ == ports::DomainState::running) return false;  // a migration leaves running_migrated
+  if (target_ && runs_here(*target_) && target_ != ports::DomainState::running_migrated)
+    return false;
   return target_spoke_ || endings_.target_unheard() || adopted_;
 }
 

@@ -277,6 +277,26 @@ TEST_CASE("director: a false host: its copy came first and always migrates: the 
   CHECK(names.pool().vms.at(real.vm).name == "a");
 }
 
+TEST_CASE("director: a false host: its agent hides a copy that came first: reported all the same") {
+  Names names;
+  names.meet({"s1"}, "pc1", {});
+  names.meet({"wh1"}, "pc2", {});
+  const auto says = [&](const char* host, const ports::DomainLook& look, ReasonCode code) {
+    return std::ranges::any_of(names.turn({input::LookDone{{host}, look.vm, look}}).changes,
+                               [&](const Change& change) { return change.reason.code == code; });
+  };
+  const ports::DomainLook real{.vm = vm_id("a"), .state = ports::DomainState::running, .name = "a"};
+  ports::DomainLook junk = real;
+  junk.name = "junk";
+  says("s1", junk, ReasonCode::runs_on_both);
+  says("wh1", real, ReasonCode::runs_on_both);
+  says("s1", junk, ReasonCode::runs_on_both);
+  CHECK(says("wh1", real, ReasonCode::runs_on_both));
+  CHECK(names.pool().hosts.at({"wh1"}).passing.at(real.vm).name == "a");  // for `nemuri create`
+  CHECK(says("wh1", {.vm = real.vm, .state = ports::DomainState::absent},
+             ReasonCode::not_in_samples));
+}
+
 TEST_CASE("director: a false host: its copy never moves to a host that runs the real VM") {
   using enum ports::DomainState;
   for (const auto state : {running, running_migrated, running_canceled, paused}) {

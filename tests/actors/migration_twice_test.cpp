@@ -83,12 +83,14 @@ TEST_CASE("migration: whole at both ends before it has begun") {
 }
 
 TEST_CASE("migration: the VM on its target was booted while nemuri did not watch: not suspended") {
-  Life life = copying_one();
-  life.on(EndUnlinked{kTarget});
-  life.on(CallEnded{kBroken});
-  life.look(kWhole, kWhole);
-  CHECK(life.look(kWhole, kWhole).effects.empty());
-  CHECK(life.phase() == ended);
+  for (const DomainState there : {kWhole, DomainState::paused}) {
+    Life life = copying_one();
+    life.on(EndUnlinked{kTarget});
+    life.on(CallEnded{kBroken});
+    life.look(kWhole, there);
+    CHECK(life.look(kWhole, there).effects.empty());
+    CHECK(life.phase() == ended);
+  }
 }
 
 TEST_CASE("migration: its source claims a pause and an arrival, but nothing came: not suspended") {
