@@ -345,8 +345,8 @@ void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found fou
 
 // A second host shows the VM. It takes over the VM's record only if the VM leaves the known host,
 // or that host owes an answer about it. So no host can keep a record by never showing the VM at
-// rest. True: the record stays. The host without the record is checked again.
-bool Sightings::doubts(Host& host, Host& known, const ports::DomainLook& look) {
+// rest. The host without the record is checked again.
+bool Sightings::record_stays(Host& host, Host& known, const ports::DomainLook& look) {
   const Vm& vm = pool_.vms.at(look.vm);
   const auto there = known.passing.find(look.vm);
   const bool leaves = there != known.passing.end() && !there->second.rests();
@@ -374,7 +374,8 @@ bool Sightings::found_twice(Host& host, const ports::DomainLook& look) {
   Host* other = known == pool_.vms.end() ? nullptr : pool_.find(known->second.actor.host());
   if (!other || other == &host || !other->linked || pool_.migration_of(look.vm)) return false;
   const auto here = host.passing.find(look.vm);
-  if (here == host.passing.end() || !here->second.maybe_twice) return doubts(host, *other, look);
+  if (here == host.passing.end() || !here->second.maybe_twice)
+    return record_stays(host, *other, look);
   const HostId &one = host.plan.name, &two = other->plan.name;
   for (const Ends& ends : {Ends{one, two}, Ends{two, one}}) {
     if (!moved_by_us(pool_, look.vm, ends)) continue;

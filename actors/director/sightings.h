@@ -59,7 +59,7 @@ class Sightings {
   void tell_if_alone(Host& host, const VmId& vm, Part& part);
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
-  bool doubts(Host& host, Host& known, const ports::DomainLook& look);
+  bool record_stays(Host& host, Host& known, const ports::DomainLook& look);
   bool found_twice(Host& host, const ports::DomainLook& look);
   void describe(const ports::DomainLook& look);
 
