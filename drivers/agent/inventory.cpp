@@ -76,6 +76,18 @@ std::optional<actors::ports::InventoryVm> read_inventory(std::string_view xml,
                                     why_unmovable(needs, is_shared)};
 }
 
+std::optional<std::string> why_next_start_ties(std::string_view running, std::string_view next,
+                                               const IsShared& is_shared) {
+  const std::string then = "after its next start: ";
+  if (const auto vm = read_inventory(next, is_shared); vm && vm->unmovable)
+    return then + *vm->unmovable;
+  const auto in_use = xml::files_to_start(running);
+  for (const std::string& file : xml::files_to_start(next))
+    if (std::ranges::count(in_use, file) == 0 && !is_shared(file))
+      return then + "needs " + file + " (not on shared storage)";
+  return std::nullopt;
+}
+
 reactor::Result<DomainList> read_counters(virConnectPtr connection) {
   virDomainStatsRecordPtr* records = nullptr;
   const int count = virConnectGetAllDomainStats(connection, kGroups, &records, kFlags);

@@ -30,6 +30,11 @@ using IsShared = std::function<bool(const std::string& path)>;
 std::optional<actors::ports::InventoryVm> read_inventory(std::string_view xml,
                                                          const IsShared& is_shared);
 
+/// Returns why the definition for the next start ties the VM to this host. A migration also moves
+/// this definition, but libvirt checks only that the target has the files of the running VM.
+std::optional<std::string> why_next_start_ties(std::string_view running, std::string_view next,
+                                               const IsShared& is_shared);
+
 /// True if the path is on NFS, CIFS, Ceph, GFS2, OCFS2, GPFS, Lustre, 9P or FUSE (GlusterFS).
 /// Blocks while the file system hangs.
 bool on_network_file_system(const std::string& path);

@@ -82,20 +82,18 @@ std::string read_machine(virConnectPtr connection) {
   return capabilities ? capabilities->uuid : std::string{};
 }
 
-std::optional<InventoryVm> read_definition(virDomainPtr domain, unsigned flags) {
+std::string definition_of(virDomainPtr domain, unsigned flags) {
   const std::unique_ptr<char, void (*)(void*)> xml{virDomainGetXMLDesc(domain, flags), std::free};
-  return xml ? read_inventory(xml.get(), on_network_file_system) : std::nullopt;
+  return xml ? xml.get() : "";
 }
 
-// Finds reasons against a migration that the live XML does not show. A migration also moves the
-// definition for the next start, and libvirt does not check that definition.
-std::optional<std::string> why_else_unmovable(virDomainPtr domain) {
+// Finds reasons against a migration that the live XML does not show.
+std::optional<std::string> why_else_unmovable(virDomainPtr domain, const std::string& running) {
   if (virDomainSnapshotNum(domain, 0) > 0) return std::string{actors::ports::kHasSnapshots};
   if (virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
     return std::string{actors::ports::kHasCheckpoints};
-  const auto next = read_definition(domain, VIR_DOMAIN_XML_INACTIVE);
-  if (next && next->unmovable) return "after its next start: " + *next->unmovable;
-  return std::nullopt;
+  return why_next_start_ties(running, definition_of(domain, VIR_DOMAIN_XML_INACTIVE),
+                             on_network_file_system);
 }
 
 Result<Inventory> read_inventories(virConnectPtr connection) {
@@ -104,9 +102,10 @@ Result<Inventory> read_inventories(virConnectPtr connection) {
   if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
   for (virDomainPtr domain : domains) {
-    auto vm = read_definition(domain, 0);
+    const std::string running = definition_of(domain, 0);
+    auto vm = read_inventory(running, on_network_file_system);
     if (!vm) continue;  // the domain has ended meanwhile
-    if (!vm->unmovable) vm->unmovable = why_else_unmovable(domain);
+    if (!vm->unmovable) vm->unmovable = why_else_unmovable(domain, running);
     inventory.push_back(*std::move(vm));
   }
   std::ranges::sort(inventory, {}, &InventoryVm::vm);

@@ -236,6 +236,17 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   return out;
 }
 
+std::vector<std::string> files_to_start(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  std::vector<std::string> out;
+  for (const pugi::xpath_node& found : document.child("domain").select_nodes(
+           "devices/disk//source[not(@startupPolicy='optional')]/@file | devices/emulator/text() | "
+           "os/*[self::kernel or self::initrd or self::dtb or self::loader]/text()"))
+    out.emplace_back(found.attribute() ? found.attribute().value() : found.node().value());
+  return out;
+}
+
 std::string with_uuid(const std::string& xml, const std::string& uuid) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());

@@ -72,6 +72,11 @@ TEST_CASE("agent: a VM with a checkpoint, or with a host's disk at its next star
         "web1", "<disk type='block'><source dev='/dev/sdb'/><target dev='vdb'/></disk>"));
     why = "after its next start: local disk";
   }
+  SUBCASE("an ISO file at the next start") {
+    virDomainFree(bench.libvirt.define(
+        "web1", "<disk device='cdrom'><source file='/tmp/a.iso'/><target dev='hdc'/></disk>"));
+    why = "after its next start: needs /tmp/a.iso";
+  }
   virDomainFree(domain);
   REQUIRE(bench.start_and_wait());
   const auto hello = bench.controller.hello();

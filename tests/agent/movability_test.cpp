@@ -120,6 +120,27 @@ TEST_CASE("inventory: what the inventory takes from it") {
   CHECK(vm->unmovable == "host device (pci)");
 }
 
+TEST_CASE("inventory: a local file that only the next start needs ties the VM to its host") {
+  const auto domain = [](const std::string& inside) {
+    return "<domain><name>a</name>" + inside + "</domain>";
+  };
+  const auto disk = [](const std::string& inside) {
+    return "<devices><disk type='file'><readonly/>" + inside + "</disk></devices>";
+  };
+  for (const std::string& added : std::vector<std::string>{
+           "<os><kernel>/srv/a</kernel></os>", "<os><loader type='pflash'>/srv/a</loader></os>",
+           "<devices><emulator>/srv/a</emulator></devices>", disk("<source file='/srv/a'/>"),
+           disk("<source file='/nfs/a'/><backingStore><source file='/srv/a'/></backingStore>")}) {
+    CAPTURE(added);
+    CHECK(why_next_start_ties(domain(""), domain(added), shared) ==
+          "after its next start: needs /srv/a (not on shared storage)");
+    CHECK(!why_next_start_ties(domain(added), domain(added), shared));
+  }
+  for (const char* source :
+       {"<source file='/nfs/a'/>", "<source file='/srv/a' startupPolicy='optional'/>"})
+    CHECK(!why_next_start_ties(domain(""), domain(disk(source)), shared));
+}
+
 TEST_CASE("inventory: without a name: none") {
   CHECK(!read_inventory("<domain><uuid>x</uuid></domain>", shared));
 }
