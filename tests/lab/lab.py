@@ -1,4 +1,5 @@
 """The machine's lab: its hosts and guests for a test class, and what must not be left of them."""
+import fcntl
 import glob
 import json
 import os
@@ -14,6 +15,7 @@ sys.path.insert(0, os.path.join(REPO, "tools", "lab.d"))
 from fault import LAB_TOOL, RunningLab, fault, run  # noqa: E402, F401
 
 NEMURI = os.environ.get("NEMURI", os.path.join(REPO, "build", "nemuri"))
+SCRATCH = "nemuri-lab-test."
 REDIS_PORT = 7379
 LAB_IS_FREE_WITHIN = int(os.environ.get("NEMURI_LAB_WAIT", "60"))  # s; one machine has one lab
 ADDRESS = "10.77.0.254"
@@ -67,7 +69,8 @@ class Lab(RunningLab):
     """One of a test's own; see docs/lab.md."""
 
     def __init__(self):
-        self.scratch = tempfile.mkdtemp(prefix="nemuri-lab-test.")
+        self.scratch = tempfile.mkdtemp(prefix=SCRATCH)
+        locked(self.scratch)  # until this process ends
         super().__init__(dict(os.environ, NEMURI_LAB=os.path.join(self.scratch, "lab"), NEMURI=NEMURI))
         self.names = []
         self.limit = 240  # s: of `up`, on a machine that is busy
@@ -76,6 +79,7 @@ class Lab(RunningLab):
 
     def up(self, hosts, guests, host_options=(), guest_options=()):
         self.names = [f"h{n + 1}" for n in range(hosts)]
+        remove_lab_of_killed_test()
         until(lambda: not owner_of_bridge(), LAB_IS_FREE_WITHIN, "the machine's lab is free")
         self("up", str(hosts), *host_options)
         starts = [subprocess.Popen([LAB_TOOL, "guest", "h1", name, *guest_options], env=self.environment)
@@ -145,6 +149,25 @@ def owner_of_bridge():
         return content_of("/sys/class/net/labbr/ifalias").strip()
     except OSError:
         return ""
+
+
+def locked(folder):
+    """Locks the folder, and returns its descriptor. None: the folder is gone, or another process has locked it."""
+    try:
+        descriptor = os.open(folder, os.O_RDONLY)
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return descriptor
+    except OSError:
+        return None
+
+
+def remove_lab_of_killed_test():
+    """ctest kills a test at its time limit. Its lab would make all later tests fail."""
+    folder = owner_of_bridge()
+    scratch = os.path.dirname(folder)
+    if os.path.basename(scratch).startswith(SCRATCH) and locked(scratch) is not None:
+        run(LAB_TOOL, "down", env=dict(os.environ, NEMURI_LAB=folder), check=False)
+        shutil.rmtree(scratch, ignore_errors=True)
 
 
 def mentions(path, word):
