@@ -104,7 +104,9 @@ std::string vm_word(std::string_view name, const VmId& vm) {
   // libvirt also reads a UUID without its dashes.
   const bool like_uuid =
       name.size() >= 32 && name.find_first_not_of("0123456789abcdefABCDEF-") == name.npos;
-  const bool is_safe = shell_word(name) == name && !name.starts_with('-') && !like_uuid;
+  // virsh reads a number as the id of a running VM.
+  const bool like_id = name.find_first_not_of("+0123456789") == name.npos;
+  const bool is_safe = shell_word(name) == name && !name.starts_with('-') && !like_uuid && !like_id;
   return is_safe ? std::string{name} : vm.text();
 }
 

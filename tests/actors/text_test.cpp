@@ -40,6 +40,7 @@ TEST_CASE("text: a host can't speak in nemuri's name") {
 TEST_CASE("text: a command never has a name that could mean another VM") {
   const VmId vm = *VmId::parse("aaaaaaaa-0000-4000-8000-000000000001");
   CHECK(vm_word("db1", vm) == "db1");
+  CHECK(vm_word("32", vm) == vm.text());
   CHECK(vm_word("aaaaaaaa-0000-4000-8000-000000000002", vm) == vm.text());
   CHECK(vm_word("aaaaaaaa000040008000000000000002", vm) == vm.text());
 }
