@@ -301,7 +301,7 @@ void Controller::carry_out(const effect::ResumePostcopy& effect) {
   });
 }
 
-// The director hears only the result of a start, and the failure of a destroy or a stop. The next
+// The director hears only the result of a start or a destroy, and the failure of a stop. The next
 // look at the domain shows all other results.
 void Controller::carry_out(const effect::Act& effect) {
   ports_.hypervisor.act(
@@ -310,9 +310,9 @@ void Controller::carry_out(const effect::Act& effect) {
 }
 
 void Controller::done(const effect::Act& effect, std::optional<input::Failure> failure) {
-  const bool starts = effect.act == ports::DomainAct::start;
-  const bool ends = effect.act == ports::DomainAct::destroy || stops(effect.act);
-  if (starts || (failure && ends))
+  const bool always =
+      effect.act == ports::DomainAct::start || effect.act == ports::DomainAct::destroy;
+  if (always || (failure && stops(effect.act)))
     put(input::ActDone{effect.host, effect.vm, effect.act, std::move(failure)});
 }
 

@@ -142,7 +142,7 @@ struct ResumeDone : CallDone {
   static constexpr auto kKind = "resume_returned"sv;
 };
 
-/// The result of starting a domain, or a failure to destroy or stop one.
+/// The result of starting or destroying a domain, or a failure to stop one.
 struct ActDone {
   static constexpr auto kKind = "act_done"sv;
   HostId host;

@@ -486,8 +486,10 @@ void Migrations::take(const input::ResumeDone& event) {
 
 void Migrations::take(const input::ActDone& event) {
   const auto at = side(event.host, event.vm);
-  if (at && event.failure)
-    tell(at->id, NotCleared{event.act, event.failure->detail, event.failure->code});
+  if (!at) return;
+  if (event.failure)
+    return tell(at->id, NotCleared{event.act, event.failure->detail, event.failure->code});
+  if (event.act == DomainAct::destroy) tell(at->id, Destroyed{});
 }
 
 void Migrations::take(const input::AgentReply& event) {

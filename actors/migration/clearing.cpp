@@ -9,19 +9,28 @@ namespace actors {
 using ports::DomainState;
 using reactor::Errc;
 
+void Clearing::Side::shows_remains() {
+  unheard = false;
+  advance(Remains::none, Remains::seen);
+}
+
 std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState target) {
   using enum ClearingStep;
   if (is_gone(source)) source_.was_empty = true;
   if (is_gone(target)) target_.was_empty = true;
-  if (has_switched(source)) source_.unheard = false;
-  if (runs_in_part(target)) target_.unheard = false;
+  if (has_switched(source)) source_.shows_remains();
+  if (runs_in_part(target)) target_.shows_remains();
   if (!has_definition_) return {check_definition};
   if (++tries_ > kTries) return {give_up};
   counts_ = true;
   std::vector<ClearingStep> steps;
   if (source != DomainState::absent) destroyed_ = has_switched(source);
-  if (has_switched(source)) steps.push_back(destroy_at_source);
-  if (is_part(target)) steps.push_back(destroy_at_target);
+  const auto destroy = [&](Side& side, ClearingStep step) {
+    side.advance(Remains::seen, Remains::destroying);
+    steps.push_back(step);
+  };
+  if (has_switched(source)) destroy(source_, destroy_at_source);
+  if (is_part(target)) destroy(target_, destroy_at_target);
   if (!is_gone(source) || !is_gone(target)) return steps;
   if (start_ == Start::refused) return {give_up};
   if (std::exchange(start_, Start::sent) == Start::sent) return {};
@@ -31,9 +40,18 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
 // If the owner destroys the VM while it starts, libvirt only reports that the start failed.
 void Clearing::failed(ports::DomainAct act, Errc why) {
   if (why == Errc::busy && std::exchange(counts_, false)) --tries_;
+  if (act == ports::DomainAct::destroy)
+    for (Side* side : {&source_, &target_})
+      side->advance(Remains::destroying, Remains::seen);
   if (act != ports::DomainAct::start || start_ != Start::sent) return;
   start_ = why == Errc::refused ? Start::refused : Start::due;
   if (why == Errc::outcome_unknown) unheard(End::source);
+}
+
+// Remains are on one host only.
+void Clearing::destroyed() {
+  for (Side* side : {&source_, &target_})
+    if (side->remains != Remains::none) side->remains = Remains::destroyed;
 }
 
 void Clearing::unheard(End end) {
@@ -46,10 +64,17 @@ void Clearing::unheard(End end) {
   if (start_ == Start::sent) start_ = Start::due;
 }
 
+bool Clearing::awaits_answer(DomainState source, DomainState target) const {
+  return (source_.remains == Remains::destroying && is_gone(source)) ||
+         (target_.remains == Remains::destroying && is_gone(target));
+}
+
 // A transient domain is also absent after nemuri has destroyed it. That case does not count.
 bool Clearing::may_be_meant(End end, DomainState state, ports::Ending how) const {
-  if (state == DomainState::absent) return end == End::source && !destroyed_;
-  return state == DomainState::shut_off && at(end).unheard && how == ports::Ending::destroyed;
+  const bool not_by_us = at(end).remains == Remains::seen;
+  if (state == DomainState::absent) return end == End::source && (!destroyed_ || not_by_us);
+  return state == DomainState::shut_off && how == ports::Ending::destroyed &&
+         (at(end).unheard || not_by_us);
 }
 
 }  // namespace actors

@@ -1,7 +1,7 @@
 // Starts a lost VM again on its source: checks that Redis has its definition, destroys the
-// remains on both hosts, and starts the VM. The states of both hosts decide the next step, not the
-// result of a call. No step is saved for the next controller, because that controller cannot know
-// what people did meanwhile.
+// remains on both hosts, and starts the VM. The states of both hosts decide the next step. Only the
+// answer to our call tells who destroyed the remains. No step is saved for the next controller,
+// because that controller cannot know what people did meanwhile.
 //
 // Pure. Source: design.md §7 (`on_lost: restart`); libvirt.md §2 C1.
 #pragma once
@@ -35,13 +35,17 @@ class Clearing {
   /// Records a failed call. If it was never sent (`busy`), the attempt does not count. A start that
   /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
   void failed(ports::DomainAct act, reactor::Errc why);
+  /// Records that libvirt has confirmed our call to destroy the remains.
+  void destroyed();
   /// The VM may have run on this host without nemuri's knowledge.
   void unheard(End end);
 
   /// True if the host once had no remains. Whatever appears there later belongs to somebody else.
   bool was_empty(End end) const { return at(end).was_empty; }
-  /// True if somebody removed the VM's definition from its source, or may have destroyed the VM on
-  /// this host unnoticed. `how`: why the domain is shut off there.
+  /// True if the remains are gone, and we do not know yet whether our call destroyed them.
+  bool awaits_answer(ports::DomainState source, ports::DomainState target) const;
+  /// True if somebody removed the VM's definition from its source, or may have destroyed the VM or
+  /// its remains on this host. `how`: why the domain is shut off there.
   bool may_be_meant(End end, ports::DomainState state, ports::Ending how) const;
 
   static void fields(auto& archive, auto& self) {
@@ -51,11 +55,19 @@ class Clearing {
   }
 
  private:
+  /// How far we are with the remains of a VM that has switched. libvirt never destroys these.
+  enum class Remains { none, seen, destroying, destroyed };
+  friend constexpr auto names(Remains) {
+    return std::array{"none"sv, "seen"sv, "destroying"sv, "destroyed"sv};
+  }
   struct Side {
+    Remains remains = Remains::none;
     bool was_empty = false;
     bool unheard = false;  ///< events may have been missed since the remains were last seen
+    void shows_remains();
+    void advance(Remains from, Remains to) { remains = remains == from ? to : remains; }
     static void fields(auto& archive, auto& self) {
-      archive("was_empty", self.was_empty)("unheard", self.unheard);
+      archive("remains", self.remains)("was_empty", self.was_empty)("unheard", self.unheard);
     }
   };
   enum class Start { due, sent, refused };

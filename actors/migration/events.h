@@ -36,6 +36,8 @@ struct CallEnded {
 struct ResumeEnded {
   std::optional<reactor::Error> error;
 };
+/// libvirt has destroyed the remains, as nemuri asked.
+struct Destroyed {};
 /// The remains could not be destroyed, or the VM could not be started.
 struct NotCleared {
   ports::DomainAct act;
@@ -81,7 +83,7 @@ struct EndUnlinked {
   End end;
 };
 using MigrationEvent = std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered,
-                                    IncomingEnded, NotCleared, Heard, Looked, Searched,
+                                    IncomingEnded, Destroyed, NotCleared, Heard, Looked, Searched,
                                     StartedElsewhere, Counted, EndUnlinked, reactor::Tick>;
 
 }  // namespace actors

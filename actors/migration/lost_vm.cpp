@@ -169,6 +169,7 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   const Ending how = endings_.at(End::source);
   const bool meant = how == Ending::saved || how == Ending::shut_down;
   if (is_gone(source) && meant) return end(plan_.source, how, turn);
+  if (clearing_.awaits_answer(source, target)) return forget_looks();
   const bool undefined = resumed_at_ && target_run_ != 0 && target == DomainState::absent &&
                          source == DomainState::shut_off;
   if (may_be_meant_ || undefined || clearing_.may_be_meant(End::source, source, how) ||
@@ -196,6 +197,12 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
     case ClearingStep::start_at_source: return ask(MigrationEffect::start_at_source);
     case ClearingStep::give_up: return lose(turn);
   }
+}
+
+void Migration::take(const Destroyed&, Turn& turn) {
+  if (phase_ != clearing) return;
+  clearing_.destroyed();
+  doubt(turn.now);
 }
 
 void Migration::take(const NotCleared& event, Turn&) {

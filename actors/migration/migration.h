@@ -148,6 +148,7 @@ class Migration {
   void take(const ResumeEnded& event, Turn& turn);
   void take(const IncomingOrdered& event, Turn&) { recovery_.ordered(event.order); }
   void take(const IncomingEnded& event, Turn& turn);
+  void take(const Destroyed& event, Turn& turn);
   void take(const NotCleared& event, Turn& turn);
   void take(const Heard& event, Turn& turn);
   void take(const Looked& event, Turn& turn);

@@ -134,6 +134,7 @@ Life clearing_one() {
   CHECK(life.on(Tick{}).effects == kLooks);
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
         std::vector{MigrationEffect::destroy_at_source});
+  life.on(Destroyed{});
   return life;
 }
 

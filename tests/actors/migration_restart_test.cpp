@@ -107,12 +107,34 @@ TEST_CASE("migration: cleared away, and destroyed while its host was not connect
     for (const bool unlinked : {false, true}) {
       Life life = cleared_one();
       life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+      life.on(Destroyed{});
       if (unlinked) life.on(EndUnlinked{end});
       life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
       const auto out = life.on(Looked{kTarget, DomainState::shut_off, false, Ending::destroyed});
       CHECK(out.effects.empty() == unlinked);
       CHECK(life.phase() == (unlinked ? lost : clearing));
     }
+}
+
+TEST_CASE("migration: the remains are destroyed: started again only if nemuri's call did it") {
+  const auto finds_them_destroyed = [](Life& life) {
+    life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::destroyed});
+    return life.on(Looked{kTarget, DomainState::absent}).effects;
+  };
+  Life early = unchecked_one();  // Redis does not answer, so nemuri has not asked yet
+  CHECK(finds_them_destroyed(early).empty());
+  CHECK(early.phase() == lost);
+
+  Life asked = cleared_one();
+  asked.look(DomainState::paused_postcopy_failed, DomainState::absent);
+  CHECK(finds_them_destroyed(asked).empty());
+  CHECK(asked.phase() == clearing);
+  Life late = asked;
+  late.on(NotCleared{ports::DomainAct::destroy, "domain is not running"});
+  CHECK(finds_them_destroyed(late).empty());
+  CHECK(late.phase() == lost);
+  asked.on(Destroyed{});
+  CHECK(finds_them_destroyed(asked) == std::vector{MigrationEffect::start_at_source});
 }
 
 TEST_CASE("migration: cleared away, and its owner starts it on the target: the remains go") {

@@ -430,6 +430,7 @@ MigrationEvent any_event(Dice& dice, bool shuts_down) {
     case 6: return Counted{};
     case 7: return EndUnlinked{end};
     case 9:
+      if (dice.one_in(3)) return Destroyed{};
       return NotCleared{dice.one_in(2) ? ports::DomainAct::start : ports::DomainAct::destroy, "no",
                         dice.one_in(2) ? reactor::Errc::refused : reactor::Errc::busy};
     default: return Tick{};

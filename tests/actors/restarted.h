@@ -135,6 +135,7 @@ class Life {
     if (effect.act != ports::DomainAct::destroy) return;
     ++destroyed;
     there.erase(effect.host);
+    answers_.emplace_back(input::ActDone{effect.host, effect.vm, effect.act, std::nullopt});
   }
   void carry(const effect::StartAnew& effect) {
     ++starts;

@@ -268,6 +268,19 @@ class Ends(ByHand):
         self.assertEqual(self.tail.find(actor="migration", to="clearing"), [])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
+    # Without Redis, nemuri cannot destroy the remains itself.
+    def test_destroyed_while_nemuri_wants_to_restart_it(self):
+        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart"}})
+        self.settled()
+        resumed = self.busy_until(0, actor="migration", to="resumed")
+        target = next(host for host in self.states("vm0") if host != "h1")
+        with fault(self.lab, "redis-read-only"):
+            self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
+            self.wait(actor="migration", to="clearing", after=resumed)
+            self.virsh("h1", "destroy", "vm0")
+        self.assertIn("somebody may have ended", self.wait(actor="migration", to="lost", after=resumed)["text"])
+        self.assertEqual(self.states("vm0")["h1"], "shut off")
+
     def test_halted_by_a_snapshot_on_its_target(self):
         self.ends_on_its_target("snapshot-create-as", "vm0", "--memspec", "file=/var/lib/libvirt/vm0.mem", "--halt",
                                 "--no-metadata")
