@@ -39,7 +39,7 @@ void Hands::undo(const Deed& deed) {
 
 bool Hands::act(const Deed& deed) {
   const std::size_t vm = deed.vm;
-  const auto host = home(vm);
+  const auto host = deed.kind == DeedKind::destroy_remains ? remains(vm) : home(vm);
   if (!host || !reaches(*host) || world_.domain(*host, vm)->busy) return false;
   const Spot at{vm, *host};
   switch (deed.kind) {
@@ -48,6 +48,7 @@ bool Hands::act(const Deed& deed) {
     case DeedKind::pause: return pause(at);
     case DeedKind::save: return save(at);
     case DeedKind::shut_down: return end_unless_moving(at, Ending::shut_down);
+    case DeedKind::destroy_remains:
     case DeedKind::destroy: end(vm, *host, Ending::destroyed); return true;
     case DeedKind::destroy_source: return destroy_source(at);
     case DeedKind::undefine:
@@ -84,6 +85,7 @@ bool Hands::act_back(const Deed& deed) {
     case DeedKind::shut_down:
     case DeedKind::rename:
     case DeedKind::destroy:
+    case DeedKind::destroy_remains:
     case DeedKind::destroy_source: return begin(vm);
     case DeedKind::job:
       for (const std::size_t host : world_.vms()[vm].on)
@@ -216,6 +218,12 @@ std::optional<std::size_t> Hands::home(std::size_t vm) const {
     if (executes(here.state) || here.state == DomainState::paused) return host;
   }
   return std::nullopt;
+}
+
+// The host that has the last part of a lost VM.
+std::optional<std::size_t> Hands::remains(std::size_t vm) const {
+  const Vm& known = world_.vms()[vm];
+  return known.lost && known.on.size() == 1 ? std::optional{known.on.front()} : std::nullopt;
 }
 
 // A host that defines the VM. A host from which the VM was migrated counts only if there is no

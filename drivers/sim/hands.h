@@ -49,6 +49,7 @@ class Hands {
   bool clear_remains(std::size_t vm);
   bool reaches(std::size_t host);
   std::optional<std::size_t> home(std::size_t vm) const;
+  std::optional<std::size_t> remains(std::size_t vm) const;
   std::optional<std::size_t> defined_on(std::size_t vm) const;
 
   reactor::Scheduler& loop_;

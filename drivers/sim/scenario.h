@@ -154,17 +154,18 @@ enum class DeedKind {
   save,  ///< `virsh managedsave`
   shut_down,
   destroy,
-  undefine,       ///< shut down and undefined, then defined again on `to`
-  rename,         ///< shut down and renamed; it keeps the new name
-  redefine,       ///< `virsh edit` of the running VM
-  job,            ///< a block copy, snapshot or backup
-  destroy_source  ///< `virsh destroy` on the source, while a postcopy runs on its target
+  undefine,        ///< shut down and undefined, then defined again on `to`
+  rename,          ///< shut down and renamed; it keeps the new name
+  redefine,        ///< `virsh edit` of the running VM
+  job,             ///< a block copy, snapshot or backup
+  destroy_source,  ///< `virsh destroy` on the source, while a postcopy runs on its target
+  destroy_remains  ///< `virsh destroy` of the incomplete copy of a lost VM
 };
 constexpr auto names(DeedKind) {
   using namespace std::string_view_literals;
-  return std::array{"migrate"sv,   "migrate_bare"sv, "pause"sv,         "save"sv,
-                    "shut_down"sv, "destroy"sv,      "undefine"sv,      "rename"sv,
-                    "redefine"sv,  "job"sv,          "destroy_source"sv};
+  return std::array{"migrate"sv,   "migrate_bare"sv, "pause"sv,          "save"sv,
+                    "shut_down"sv, "destroy"sv,      "undefine"sv,       "rename"sv,
+                    "redefine"sv,  "job"sv,          "destroy_source"sv, "destroy_remains"sv};
 }
 
 /// True if the deed uses `to`.

@@ -77,9 +77,10 @@ void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
   deeds.push_back({kStops.at(place(random, kStops.size())), vm, 0, stop});
 }
 
-// This deed needs a postcopy, so it seldom happens. It does not keep other deeds away from its VM.
-Deed late_destroy(Random random, const Scenario& scenario, Duration calm) {
-  return {.kind = DeedKind::destroy_source,
+// These deeds need a postcopy, so they seldom happen. They do not keep other deeds away from the
+// VM.
+Deed late_destroy(DeedKind kind, Random random, const Scenario& scenario, Duration calm) {
+  return {.kind = kind,
           .vm = place(random, scenario.vms.size()),
           .at = ms(random, 0, (calm / 2).count())};
 }
@@ -99,7 +100,8 @@ std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& s
     if (std::ranges::none_of(out, busy)) out.push_back(next);
   }
   add_unseen_deeds(random.branch(number), scenario, calm, out);
-  out.push_back(late_destroy(random.branch(number + 1), scenario, calm));
+  for (const DeedKind kind : {DeedKind::destroy_source, DeedKind::destroy_remains})
+    out.push_back(late_destroy(kind, random.branch(++number), scenario, calm));
   return out;
 }
 
