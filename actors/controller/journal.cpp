@@ -37,9 +37,7 @@ class FieldReader {
   template <class T>
   void json(std::string_view name, T& value) {
     const std::string* text = find(name);
-    if (!text) return;
-    const Json in = parse_json(*text);
-    if (in.is_discarded() || !from_json(in, value)) fail(name);
+    if (text && !from_json_text(*text, value)) fail(name);
   }
 
   void fail(std::string_view name) {
@@ -112,7 +110,7 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   in.number("t_ms", t);
   in.number("wall_ms", wall);
   const std::string* kind = in.find("kind");
-  if (version != 1 || !kind || !from_json(Json(*kind), entry.kind)) in.fail("kind");
+  if (version != 1 || !kind || !fields_detail::from_text(*kind, entry.kind)) in.fail("kind");
   if (const std::string* run = in.find("run")) entry.run = *run;
   if (const std::string* by = in.find("version")) entry.version = *by;
   if (const std::string* lost = in.find("lost")) entry.lost = *lost;
@@ -124,7 +122,7 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   in.json("effects", entry.effects);
   if (const std::string* state = in.find("state")) {
     entry.state = *state;
-    if (parse_json(*state).is_discarded()) in.fail("state");
+    if (!Reader{ParsedJson{*state}.tree()}.complete()) in.fail("state");
   }
   if (in.wrong().empty()) return entry;
   return Error{Errc::malformed, "journal entry: field '" + in.wrong() + "' does not parse"};

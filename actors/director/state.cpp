@@ -22,9 +22,9 @@ std::string Director::snapshot() const {
 }
 
 reactor::Result<std::unique_ptr<Director>> Director::restore(std::string_view snapshot) {
-  const Json tree = parse_json(snapshot);
+  const ParsedJson parsed{snapshot};
   std::unique_ptr<Director> director{new Director};
-  Reader in{tree};
+  Reader in{parsed.tree()};
   fields(in, *director);
   Stage& stage = director->stage_;
   if (!in.complete() || !director->moves_.use_policy() || !stage.pool.consistent())

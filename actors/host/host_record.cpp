@@ -194,8 +194,7 @@ std::string HostRecord::kept(Duration ahead) const {
 
 std::optional<HostRecord> HostRecord::read(std::string_view text, Duration ahead) {
   HostRecord out;
-  const Json tree = parse_json(text);
-  if (tree.is_discarded() || !from_json(tree, out)) return std::nullopt;
+  if (!from_json_text(text, out)) return std::nullopt;
   out.shift(-ahead);
   return out;
 }

@@ -3,10 +3,13 @@
 // A wrong type, a number out of range, or a missing key that is not optional makes the whole value
 // malformed. Unknown keys are ignored, because another version of nemuri may have written them.
 // Integers only, no floats.
+//
+// This header does not include the JSON library, which takes seconds to compile. Include
+// <nlohmann/json.hpp> only where you work with a tree.
 #pragma once
 
 #include <concepts>
-#include <nlohmann/json.hpp>
+#include <memory>
 #include <span>
 
 #include "actors/ports/json_text.h"
@@ -19,13 +22,24 @@ Json parse_json(std::string_view text);
 
 /// Returns the value as a JSON tree, for callers that read or change it.
 template <class T>
-Json to_json(const T& value) {
+auto to_json(const T& value) {
   return parse_json(json_text(value));
 }
 
+/// Holds the result of parse_json(), for files that do not include the JSON library.
+class ParsedJson {
+ public:
+  explicit ParsedJson(std::string_view text);
+  ~ParsedJson();
+  const Json& tree() const { return *tree_; }
+
+ private:
+  std::unique_ptr<const Json> tree_;
+};
+
 class Reader {
  public:
-  explicit Reader(const Json& in) : in_(in), ok_(in.is_object()) {}
+  explicit Reader(const Json& in);
   template <class T>
   Reader& operator()(const char* key, T& value);
   /// True if all requested keys were present and valid.
@@ -50,49 +64,64 @@ namespace fields_detail {
 bool read(const Json& in, std::int64_t& value);
 bool read(const Json& in, bool& value);
 bool read(const Json& in, std::string& value);
-bool read(const Json& in, reactor::Duration& value);
-bool read(const Json& in, reactor::Instant& value);
-/// Returns the position of the text `in` among `names`.
-std::optional<std::size_t> position(const Json& in, std::span<const std::string_view> names);
+
+/// None: `in` is not an array, or not an object.
+std::optional<std::vector<const Json*>> items_of(const Json& in);
+std::optional<std::vector<std::pair<std::string, const Json*>>> members_of(const Json& in);
+
+// Values that are written as a number.
+bool from_number(std::int64_t number, reactor::Duration& value);
+bool from_number(std::int64_t number, reactor::Instant& value);
 
 template <std::integral Number>
-bool read(const Json& in, Number& value) {
-  std::int64_t number = 0;
-  if (!read(in, number) || !std::in_range<Number>(number)) return false;
+bool from_number(std::int64_t number, Number& value) {
   value = static_cast<Number>(number);
-  return true;
+  return std::in_range<Number>(number);
 }
 
 template <class Tag>
-bool read(const Json& in, Amount<Tag>& value) {
-  return read(in, value.count) && value.count >= 0;
+bool from_number(std::int64_t number, Amount<Tag>& value) {
+  value.count = number;
+  return number >= 0;
 }
 
+template <class T>
+requires requires(T& value) {
+  from_number(0, value);
+}
+bool read(const Json& in, T& value) {
+  std::int64_t number = 0;
+  return read(in, number) && from_number(number, value);
+}
+
+// Values that are written as a text.
 template <class Tag>
-bool read_id(const std::string& text, Id<Tag>& id) {
+bool from_text(const std::string& text, Id<Tag>& id) {
   id.text = text;
   return true;
 }
-inline bool read_id(const std::string& text, VmId& id) {
+inline bool from_text(const std::string& text, VmId& id) {
   const auto known = VmId::parse(text);
   id = known.value_or(VmId{});
   return known.has_value();
 }
 
-template <class AnyId>
-requires requires(AnyId& id) {
-  read_id({}, id);
-}
-bool read(const Json& in, AnyId& value) {
-  std::string text;
-  return read(in, text) && read_id(text, value);
-}
+std::optional<std::size_t> position(std::string_view text, std::span<const std::string_view> names);
 
 template <Named Enum>
-bool read(const Json& in, Enum& value) {
-  const auto found = position(in, names(Enum{}));
+bool from_text(const std::string& text, Enum& value) {
+  const auto found = position(text, names(Enum{}));
   if (found) value = static_cast<Enum>(*found);
   return found.has_value();
+}
+
+template <class T>
+requires requires(T& value) {
+  from_text({}, value);
+}
+bool read(const Json& in, T& value) {
+  std::string text;
+  return read(in, text) && from_text(text, value);
 }
 
 template <Described T>
@@ -109,11 +138,12 @@ bool read(const Json& in, std::optional<T>& value) {
 
 template <class T>
 bool read(const Json& in, std::vector<T>& value) {
-  if (!in.is_array()) return false;
+  const auto items = items_of(in);
+  if (!items) return false;
   value.clear();
-  for (const Json& item : *in.get_ptr<const Json::array_t*>()) {
+  for (const Json* item : *items) {
     T one{};
-    if (!from_json(item, one)) return false;
+    if (!from_json(*item, one)) return false;
     value.push_back(std::move(one));
   }
   return true;
@@ -121,12 +151,13 @@ bool read(const Json& in, std::vector<T>& value) {
 
 template <class Key, class T>
 bool read(const Json& in, std::map<Key, T>& value) {
-  if (!in.is_object()) return false;
+  const auto members = members_of(in);
+  if (!members) return false;
   value.clear();
-  for (const auto& [key, item] : *in.get_ptr<const Json::object_t*>()) {
+  for (const auto& [key, item] : *members) {
     Key id{};
     T one{};
-    if (!read_id(key, id) || !from_json(item, one)) return false;
+    if (!from_text(key, id) || !from_json(*item, one)) return false;
     value.emplace(std::move(id), std::move(one));
   }
   return true;
@@ -153,14 +184,10 @@ Reader& Reader::operator()(const char* key, T& value) {
   return *this;
 }
 
-/// Parses the output of json_text(). Errors: malformed, naming `what`.
+/// Reads the output of json_text(). Returns false if it is malformed. Then do not use `value`.
 template <class T>
-reactor::Result<T> parse(std::string_view text, std::string_view what) {
-  const Json in = parse_json(text);
-  T value{};
-  if (!in.is_discarded() && from_json(in, value)) return value;
-  return reactor::Error{reactor::Errc::malformed,
-                        std::string{what} + " does not parse: " + std::string{text.substr(0, 200)}};
+bool from_json_text(std::string_view text, T& value) {
+  return from_json(ParsedJson{text}.tree(), value);
 }
 
 }  // namespace actors

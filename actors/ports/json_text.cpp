@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <nlohmann/json.hpp>
 
 #include "actors/ports/json.h"
 
@@ -18,6 +19,10 @@ bool plain(char c) {
 Json parse_json(std::string_view text) {
   return Json::parse(text, nullptr, false);
 }
+
+ParsedJson::ParsedJson(std::string_view text) : tree_(std::make_unique<Json>(parse_json(text))) {}
+
+ParsedJson::~ParsedJson() = default;
 
 // Nearly all text needs no escapes. The JSON library escapes the rest.
 void append_quoted(std::string& out, std::string_view text) {
@@ -43,6 +48,8 @@ void Writer::begin(std::string_view key) {
 void Writer::end() {
   out_ += '}';
 }
+
+Reader::Reader(const Json& in) : in_(in), ok_(in.is_object()) {}
 
 const Json* Reader::find(const char* key, bool optional) {
   if (!ok_) return nullptr;
@@ -76,23 +83,35 @@ bool read(const Json& in, std::string& value) {
   return in.is_string();
 }
 
-bool read(const Json& in, reactor::Duration& value) {
-  std::int64_t number = 0;
-  const bool good = read(in, number);
+std::optional<std::vector<const Json*>> items_of(const Json& in) {
+  if (!in.is_array()) return std::nullopt;
+  std::vector<const Json*> out;
+  for (const Json& item : *in.get_ptr<const Json::array_t*>())
+    out.push_back(&item);
+  return out;
+}
+
+std::optional<std::vector<std::pair<std::string, const Json*>>> members_of(const Json& in) {
+  if (!in.is_object()) return std::nullopt;
+  std::vector<std::pair<std::string, const Json*>> out;
+  for (const auto& [key, item] : *in.get_ptr<const Json::object_t*>())
+    out.emplace_back(key, &item);
+  return out;
+}
+
+bool from_number(std::int64_t number, reactor::Duration& value) {
   value = reactor::Duration{number};
-  return good;
+  return true;
 }
 
-bool read(const Json& in, reactor::Instant& value) {
-  reactor::Duration since_start{};
-  const bool good = read(in, since_start);
-  value = reactor::Instant{since_start};
-  return good;
+bool from_number(std::int64_t number, reactor::Instant& value) {
+  value = reactor::Instant{reactor::Duration{number}};
+  return true;
 }
 
-std::optional<std::size_t> position(const Json& in, std::span<const std::string_view> names) {
-  if (!in.is_string()) return std::nullopt;
-  const auto found = std::ranges::find(names, in.get_ref<const std::string&>());
+std::optional<std::size_t> position(std::string_view text,
+                                    std::span<const std::string_view> names) {
+  const auto found = std::ranges::find(names, text);
   if (found == names.end()) return std::nullopt;
   return found - names.begin();
 }

@@ -1,5 +1,6 @@
 #include "actors/views/explanation.h"
 
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/policy/places.h"

@@ -1,5 +1,7 @@
 #include "actors/views/live_view.h"
 
+#include <nlohmann/json.hpp>
+
 #include "actors/ports/json.h"
 
 namespace actors {

@@ -1,5 +1,7 @@
 #include "actors/views/status.h"
 
+#include <nlohmann/json.hpp>
+
 #include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
 #include "actors/pool/shut_off.h"

@@ -110,7 +110,7 @@ class FlatReader {
     return is_word(text);
   }
   static bool read(const std::string& text, actors::VmId& value) {
-    return actors::from_json(actors::Json(text), value);
+    return actors::fields_detail::from_text(text, value);
   }
   static bool read(const std::string& text, std::string& value) {
     value = text;
@@ -118,7 +118,7 @@ class FlatReader {
   }
   template <actors::fields_detail::Named Enum>
   static bool read(const std::string& text, Enum& value) {
-    return actors::from_json(actors::Json(text), value);
+    return actors::fields_detail::from_text(text, value);
   }
   template <actors::fields_detail::Described T>
   static bool read(const std::string& text, T& value) {
@@ -131,14 +131,12 @@ class FlatReader {
   template <class T>
   static bool read(const std::string& text, T& value) {
     const auto amount = parse_amount(text);
-    return amount && actors::from_json(actors::Json(*amount), value);
+    return amount && actors::fields_detail::from_number(*amount, value);
   }
 
   template <class T>
   static bool read_json(const std::string& text, T& value) {
-    if (!actors::is_small_json(text)) return false;
-    const auto json = actors::parse_json(text);
-    return !json.is_discarded() && actors::from_json(json, value);
+    return actors::is_small_json(text) && actors::from_json_text(text, value);
   }
 
   const std::vector<Value>& in_;

@@ -4,7 +4,7 @@
 #include <ctime>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/ports/json_text.h"
 #include "drivers/log.h"
 #include "drivers/redis/wire.h"
 

@@ -122,9 +122,8 @@ Result<HostHello> decode_hello(const Value& fields) {
 std::vector<KeptMove> decode_moves(const Value& texts) {
   std::vector<KeptMove> out;
   for (const Value& text : texts.items) {
-    const auto tree = actors::parse_json(text.text);
     KeptMove move;
-    if (!tree.is_discarded() && actors::from_json(tree, move)) out.push_back(std::move(move));
+    if (actors::from_json_text(text.text, move)) out.push_back(std::move(move));
   }
   std::ranges::sort(out, {}, &KeptMove::vm);
   return out;

@@ -1,6 +1,8 @@
 // Old definitions of a VM, after a controller was killed or a migration broke.
 #include <doctest/doctest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "actors/pool/shut_off.h"
 #include "tests/actors/restarted.h"
 

@@ -1,4 +1,6 @@
 // VMs that are shut off: where nemuri lists them, and when `nemuri start` starts them.
+#include <nlohmann/json.hpp>
+
 #include "actors/pool/shut_off.h"
 #include "actors/views/explanation.h"
 #include "tests/actors/people.h"

@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "tests/actors/dice.h"
 #include "tests/actors/host_life.h"

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <chrono>
+#include <nlohmann/json.hpp>
 
 #include "tests/actors/dice.h"
 #include "tests/actors/snapshot.h"

@@ -2,6 +2,8 @@
 
 #include <doctest/doctest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "tests/actors/dice.h"
 #include "tests/actors/migration_life.h"
 #include "tests/actors/snapshot.h"

@@ -1,6 +1,8 @@
 // Small pools on which people work by hand.
 #pragma once
 
+#include <nlohmann/json.hpp>
+
 #include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/views/status.h"

@@ -1,6 +1,8 @@
 // A controller that starts and finds one VM, or parts of it, on three hosts.
 #pragma once
 
+#include <nlohmann/json.hpp>
+
 #include "actors/director/director.h"
 #include "actors/policy/places.h"
 #include "actors/pool/passing.h"

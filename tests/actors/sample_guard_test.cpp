@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <chrono>
+#include <nlohmann/json.hpp>
 
 #include "tests/actors/snapshot.h"
 #include "tests/vm_id.h"

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <nlohmann/json.hpp>
 
 #include "tests/actors/dice.h"
 #include "tests/actors/snapshot.h"

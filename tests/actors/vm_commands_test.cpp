@@ -1,4 +1,6 @@
 // nemuri create, start and stop, as the director carries them out.
+#include <nlohmann/json.hpp>
+
 #include "actors/ports/json.h"
 #include "actors/views/explanation.h"
 #include "actors/views/status.h"

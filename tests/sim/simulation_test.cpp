@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "actors/ports/json.h"
 #include "actors/views/status.h"
 

@@ -1,5 +1,6 @@
 #include <fstream>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/ports/json.h"

@@ -1,5 +1,7 @@
 #include "tools/commands/live_page.h"
 
+#include <nlohmann/json.hpp>
+
 #include "actors/ports/json.h"
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"

@@ -1,6 +1,7 @@
 // nemuri power test: puts hosts that no VM needs to sleep, and checks that they wake again.
 #include <cstdio>
 #include <memory>
+#include <nlohmann/json.hpp>
 #include <set>
 
 #include "actors/ports/json.h"

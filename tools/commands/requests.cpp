@@ -1,6 +1,7 @@
 #include "tools/commands/requests.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
@@ -73,8 +74,11 @@ Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controlle
 }
 
 std::string Requests::answer(const std::string& text, bool may_act) {
-  const auto request = actors::parse<Request>(text, "the request");
-  const Answer out = request.ok() ? answer(request.value(), may_act) : Answer{request.error()};
+  Request request;
+  const Answer out = actors::from_json_text(text, request)
+                         ? answer(request, may_act)
+                         : reactor::Error{reactor::Errc::malformed,
+                                          "the request does not parse: " + text.substr(0, 200)};
   return to_line(out.ok() ? out.value() : Json{{"type", "error"}, {"error", out.error().detail}});
 }
 

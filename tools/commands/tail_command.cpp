@@ -3,6 +3,7 @@
 
 #include <cstdio>
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "actors/ports/json.h"
 #include "tools/commands/commands.h"

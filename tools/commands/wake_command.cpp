@@ -4,6 +4,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <nlohmann/json.hpp>
 
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"

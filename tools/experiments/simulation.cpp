@@ -5,13 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/json.h"
-
 namespace experiments {
 
 using namespace drivers::sim;
-
-using actors::Json;
 
 namespace {
 

@@ -1,5 +1,7 @@
 #include "tools/journal/lines.h"
 
+#include <nlohmann/json.hpp>
+
 #include "actors/controller/journal.h"
 #include "actors/ports/json.h"
 #include "drivers/redis/wire.h"
