@@ -9,8 +9,9 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(SANITIZE "" CACHE STRING "empty, address (with undefined behaviour), thread, or fuzzer (clang)")
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER  # without this setting, ccache refuses precompiled headers
-      env CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
+  # DEPEND saves a run of the preprocessor. Without SLOPPINESS, ccache refuses precompiled headers.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
@@ -61,7 +62,7 @@ pkg_check_modules(OPENIPMI REQUIRED IMPORTED_TARGET OpenIPMI)
 # are compiled alone, because their names clash with others, because two libraries contain them, or
 # because they take long.
 set_source_files_properties(
-  drivers/agent/power_keeper.cpp actors/controller/journal.cpp actors/director/state.cpp
+  drivers/agent/power_keeper.cpp actors/controller/controller.cpp actors/controller/journal.cpp actors/director/state.cpp
   actors/host/admission_desk.cpp actors/host/host_actor.cpp actors/migration/looks.cpp
   actors/migration/lost_vm.cpp actors/migration/migration.cpp actors/migration/phase.cpp actors/vm/vm_actor.cpp
   drivers/agent/incoming.cpp drivers/redis/connection.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -69,15 +70,16 @@ set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
 
 # The libraries in HOT work on each sample, and get -O2. All other code gets -Og, which compiles fastest.
-# The standard headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
+# Common headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
 set(HOT reactor actors drivers_redis drivers_sim experiments)
-add_compile_options(-pthread -D_FILE_OFFSET_BITS=64)  # some libraries set these, and they change the headers
+add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(level Og O2)
   add_library(headers_${level} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
   target_compile_options(headers_${level} PRIVATE -${level})
-  target_precompile_headers(headers_${level} PRIVATE <algorithm> <array> <chrono> <deque> <functional> <map>
-    <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>)
+  target_precompile_headers(headers_${level} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
+    <functional> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>
+    <fmt/format.h> <nlohmann/json_fwd.hpp>)
 endforeach()
 function(compile_quickly target)
   if(CMAKE_BUILD_TYPE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
