@@ -28,7 +28,8 @@ void Hands::start() {
 
 void Hands::attempt(const Deed& deed) {
   const Duration now = loop_.now().time_since_epoch();
-  if (now >= std::min(deed.until, deed.at + kPatience)) return;
+  const bool waits_for_loss = deed.kind == DeedKind::destroy_remains;
+  if (now >= deed.until || (now >= deed.at + kPatience && !waits_for_loss)) return;
   if (!act(deed)) return loop_.after(kAgain, [this, &deed] { attempt(deed); });
   if (deed.until < Duration::max()) loop_.after(deed.until - now, [this, &deed] { undo(deed); });
 }

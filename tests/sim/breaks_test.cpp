@@ -83,6 +83,16 @@ TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it run
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
+TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not started anew") {
+  const std::string tail = tail_of("postcopy, on_lost: restart",
+                                   "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
+                                   "  - {kind: redis_gone, at: 15s, until: 60s}\n"
+                                   "deeds: [{kind: destroy_remains, vm: it, at: 55s}]");
+  INFO(tail);
+  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("BROKEN") == std::string::npos);
+}
+
 TEST_CASE("breaks: a host crashes after the VM has run on its target: started anew") {
   for (const char* fault : {"{kind: host_crash, host: srv, at: 15s, until: 25s}",
                             "{kind: host_crash, host: wh, at: 15s, until: 25s}"}) {
