@@ -9,6 +9,7 @@ from lab import BUSY, IDLE, fault, mentions, until
 from pool import PoolTest
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
+SWITCH_MBIT = 6     # the switch then takes about 2 s, so a fault can begin before the resume
 DIRTY_MIB_S, WSS_MIB = 20, 24
 # A break right after the resume may hang QEMU (libvirt.md C6). So this share of the memory arrives first.
 IN_ITS_STRIDE = 0.3
@@ -122,7 +123,7 @@ class NobodyCanSave(PoolTest):
     def is_started_anew(self, kind, host, seconds, settings=None):
         self.run_pool({"migration": {**SETTINGS["migration"], "on_lost": "restart", **(settings or {})}})
         self.settled()
-        self.slow_link("h1", LINK_MBIT)  # some seconds between the switch and the resume
+        self.slow_link("h1", SWITCH_MBIT)
         kill = self.begin_fault(kind, host, "--for", str(seconds), "--when", "vm0", "switched")
         switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
         clearing = self.wait(actor="migration", name="vm0", to="clearing", after=switched)
