@@ -37,13 +37,14 @@ bool ControlLane::end(std::uint64_t id) {
   const auto found = calls_.find(id);
   const Call call = std::move(found->second);
   calls_.erase(found);
-  --(call.answered ? hung_ : fresh_);
+  --(call.overdue ? hung_ : fresh_);
   std::set<Owner>& busy = busy_[call.line.host];
   busy.erase(call.line.owner);
   if (busy.empty()) busy_.erase(call.line.host);
-  if (call.answered) log::warn("libvirt: {} has come back late", call.what);
+  const bool answered = call.overdue && call.late;
+  if (answered) log::warn("libvirt: {} has come back late", call.what);
   start_waiting();
-  return !call.answered;
+  return !answered;
 }
 
 // Starts each host's waiting calls in order. The hosts take turns. A host must wait if it already
@@ -89,7 +90,9 @@ void ControlLane::deadline(std::uint64_t id) {
   }
   --fresh_;
   ++hung_;
-  answer(found->second, found->second.late, "no answer; it may still be carried out: look again");
+  Call& call = found->second;
+  call.overdue = true;
+  if (call.late) answer(call, *call.late, "no answer; it may still be carried out: look again");
   scope_.after((kHungLimits - 1) * settings_.call_limit, [this, id] { still_hung(id); });
   start_waiting();
 }
@@ -112,7 +115,6 @@ void ControlLane::still_hung(std::uint64_t id) {
 }
 
 void ControlLane::answer(Call& call, Errc code, const std::string& detail) {
-  call.answered = true;
   const auto fail = std::move(call.fail);
   fail({code, fmt::format("{} on {}, within {} ms: {}", call.what, call.line.host.text,
                           settings_.call_limit.count(), detail)});

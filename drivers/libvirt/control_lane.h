@@ -14,6 +14,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -43,10 +44,11 @@ class ControlLane {
   ControlLane(Scope& scope, const LibvirtSettings& settings, OnHung on_hung);
 
   /// Runs `call` in a thread, then `done` on the loop, once, never from inside this function.
-  /// `late` is the error for a call that has begun but not ended at its time limit. If the call has
-  /// not begun by then, or too many calls wait, the error is unreachable.
+  /// `late` is the error for a call that has begun but not ended at its time limit. None: `done`
+  /// waits until the call ends or is cut. If the call has not begun at its limit, or too many calls
+  /// wait, the error is unreachable.
   template <class T>
-  void run(const Line& line, const std::string& what, reactor::Errc late,
+  void run(const Line& line, const std::string& what, std::optional<reactor::Errc> late,
            std::function<reactor::Result<T>()> call, actors::ports::Done<T> done) {
     const auto fail = [done](reactor::Error error) { done(std::move(error)); };
     const std::uint64_t id =
@@ -66,13 +68,13 @@ class ControlLane {
   struct Call {
     Line line;
     std::string what;
-    reactor::Errc late = reactor::Errc::unreachable;
+    std::optional<reactor::Errc> late;
     std::function<void(reactor::Error)> fail;
     /// Gives the call to a thread. The function may hold the last reference to a connection.
     /// Closing a connection can take long, so never destroy this function on the loop.
     std::function<bool()> start;
     bool begun = false;
-    bool answered = false;
+    bool overdue = false;
   };
 
   std::uint64_t admit(Call call);

@@ -86,7 +86,7 @@ void Hypervisor::close(const HostId& host) {
 }
 
 template <class T>
-void Hypervisor::call(const HostId& host, const std::string& what, Errc late,
+void Hypervisor::call(const HostId& host, const std::string& what, std::optional<Errc> late,
                       std::function<Result<T>(const Conn&)> run, Done<T> done) {
   const auto link = links_.find(host);
   if (!link) return scope_.post([done, error = no_link(what, host)] { done(error); });
@@ -120,8 +120,11 @@ void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
 // paused the VM, perhaps while no controller ran.
 void Hypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> done) {
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
+  // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
+  // look can show who destroyed it, so wait for the answer.
+  const auto late = act == DomainAct::destroy ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
-      host, std::string{doing(act)} + " VM " + vm.text(), Errc::outcome_unknown,
+      host, std::string{doing(act)} + " VM " + vm.text(), late,
       [vm, act, job](const Conn& conn) { return libvirt::act(conn, vm, act, job.get()); },
       [=, this, done = std::move(done)](const Result<Unit>& result) {
         if (act == DomainAct::switch_over && !result.ok()) ask_who_paused(host, vm);

@@ -68,7 +68,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   };
 
   template <class T>
-  void call(const actors::HostId& host, const std::string& what, reactor::Errc late,
+  void call(const actors::HostId& host, const std::string& what, std::optional<reactor::Errc> late,
             std::function<reactor::Result<T>(const Conn&)> run, actors::ports::Done<T> done);
   LinkEvents link_events();
   void announced(const actors::HostId& host, const Announcement& announcement);

@@ -268,11 +268,21 @@ class Ends(ByHand):
         self.assertEqual(self.tail.find(actor="migration", to="clearing"), [])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
-    # Without Redis, nemuri cannot destroy the remains itself.
-    def test_destroyed_while_nemuri_wants_to_restart_it(self):
+    def slow_postcopy(self):
         self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart"}})
         self.settled()
-        resumed = self.busy_until(0, actor="migration", to="resumed")
+        return self.busy_until(0, actor="migration", to="resumed")
+
+    # libvirt needs more than `libvirt.call_limit` to destroy the remains on the target.
+    def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
+        resumed = self.slow_postcopy()
+        with fault(self.lab, "host-crashed", "h1"):
+            self.wait(actor="host", name="h1", to="silent", after=resumed)
+        self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
+
+    # Without Redis, nemuri cannot destroy the remains itself.
+    def test_destroyed_while_nemuri_wants_to_restart_it(self):
+        resumed = self.slow_postcopy()
         target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "redis-read-only"):
             self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")

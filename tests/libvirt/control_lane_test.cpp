@@ -99,6 +99,16 @@ TEST_CASE("control lane: a call that hangs: answers at its deadline, its thread 
   CHECK(answers.all.size() == 1);
 }
 
+TEST_CASE_FIXTURE(TwoHosts, "control lane: a slow call whose caller waits: gets its real answer") {
+  lane.run<int>(kSick, "destroying", std::nullopt, hanging.call(), sick.done());
+  CHECK(world.until([&] { return lane.hung() == 1; }));
+  CHECK(sick.all.empty());
+  hanging.end();
+  REQUIRE(world.until([&] { return sick.all.size() == 1; }));
+  CHECK(sick.all[0].ok());
+  CHECK(lane.hung() == 0);
+}
+
 TEST_CASE_FIXTURE(
     TwoHosts, "control lane: one connection hangs: it has one call at a time, others are served") {
   for (int i = 0; i < 10; ++i)
