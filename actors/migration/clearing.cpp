@@ -49,7 +49,8 @@ void Clearing::failed(ports::DomainAct act, Errc why) {
 }
 
 // Remains are on one host only.
-void Clearing::destroyed() {
+void Clearing::destroyed(reactor::Instant now) {
+  wait_until_ = now + kForDelayedCommands;
   for (Side* side : {&source_, &target_})
     if (side->remains != Remains::none) side->remains = Remains::destroyed;
 }
@@ -64,8 +65,8 @@ void Clearing::unheard(End end) {
   if (start_ == Start::sent) start_ = Start::due;
 }
 
-bool Clearing::awaits_answer(DomainState source, DomainState target) const {
-  return (source_.remains == Remains::destroying && is_gone(source)) ||
+bool Clearing::must_wait(reactor::Instant now, DomainState source, DomainState target) const {
+  return now < wait_until_ || (source_.remains == Remains::destroying && is_gone(source)) ||
          (target_.remains == Remains::destroying && is_gone(target));
 }
 

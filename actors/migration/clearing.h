@@ -25,6 +25,8 @@ class Clearing {
  public:
   /// Limit of attempts, because some failures are permanent, such as a missing definition.
   static constexpr std::int64_t kTries = 5;
+  /// libvirt delays other commands for the VM until our destroy is over. They get this time to run.
+  static constexpr reactor::Duration kForDelayedCommands{1'000};
 
   void found_definition() { has_definition_ = true; }
   bool has_definition() const { return has_definition_; }
@@ -36,21 +38,22 @@ class Clearing {
   /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
   void failed(ports::DomainAct act, reactor::Errc why);
   /// Records that libvirt has confirmed our call to destroy the remains.
-  void destroyed();
+  void destroyed(reactor::Instant now);
   /// The VM may have run on this host without nemuri's knowledge.
   void unheard(End end);
 
   /// True if the host once had no remains. Whatever appears there later belongs to somebody else.
   bool was_empty(End end) const { return at(end).was_empty; }
-  /// True if the remains are gone, and we do not know yet whether our call destroyed them.
-  bool awaits_answer(ports::DomainState source, ports::DomainState target) const;
+  /// True if it is too early to decide: we do not know yet whether our call destroyed the remains,
+  /// or it has just done so.
+  bool must_wait(reactor::Instant now, ports::DomainState source, ports::DomainState target) const;
   /// True if somebody removed the VM's definition from its source, or may have destroyed the VM or
   /// its remains on this host. `how`: why the domain is shut off there.
   bool may_be_meant(End end, ports::DomainState state, ports::Ending how) const;
 
   static void fields(auto& archive, auto& self) {
     archive("source", self.source_)("target", self.target_)("start", self.start_);
-    archive("has_definition", self.has_definition_);
+    archive("has_definition", self.has_definition_)("wait_until", self.wait_until_);
     archive("tries", self.tries_)("counts", self.counts_)("destroyed", self.destroyed_);
   }
 
@@ -77,6 +80,7 @@ class Clearing {
 
   Side source_, target_;
   bool has_definition_ = false;
+  reactor::Instant wait_until_{};
   Start start_ = Start::due;  ///< `due` again if libvirt did not answer
   std::int64_t tries_ = 0;    ///< attempts to remove the remains and start the VM
   bool counts_ = false;       ///< the last attempt is included in `tries_`

@@ -1,5 +1,6 @@
 // What a migration's record does when neither host has the complete VM: it asks the other hosts,
 // and calls the VM lost, or starts it again on its source (`on_lost: restart`).
+#include <algorithm>
 #include <utility>
 
 #include "actors/migration/both_ends.h"
@@ -169,7 +170,10 @@ void Migration::clear(DomainState source, DomainState target, Turn& turn) {
   const Ending how = endings_.at(End::source);
   const bool meant = how == Ending::saved || how == Ending::shut_down;
   if (is_gone(source) && meant) return end(plan_.source, how, turn);
-  if (clearing_.awaits_answer(source, target)) return forget_looks();
+  if (clearing_.must_wait(turn.now, source, target)) {
+    look_at_ = std::min(look_at_, turn.now + Clearing::kForDelayedCommands);
+    return forget_looks();
+  }
   const bool undefined = resumed_at_ && target_run_ != 0 && target == DomainState::absent &&
                          source == DomainState::shut_off;
   if (may_be_meant_ || undefined || clearing_.may_be_meant(End::source, source, how) ||
@@ -200,9 +204,7 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 }
 
 void Migration::take(const Destroyed&, Turn& turn) {
-  if (phase_ != clearing) return;
-  clearing_.destroyed();
-  doubt(turn.now);
+  if (phase_ == clearing) clearing_.destroyed(turn.now);
 }
 
 void Migration::take(const NotCleared& event, Turn&) {

@@ -108,6 +108,7 @@ TEST_CASE("migration: cleared away, and destroyed while its host was not connect
       Life life = cleared_one();
       life.look(DomainState::paused_postcopy_failed, DomainState::absent);
       life.on(Destroyed{});
+      life.after(1s, Tick{});
       if (unlinked) life.on(EndUnlinked{end});
       life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
       const auto out = life.on(Looked{kTarget, DomainState::shut_off, false, Ending::destroyed});
@@ -134,6 +135,8 @@ TEST_CASE("migration: the remains are destroyed: started again only if nemuri's 
   CHECK(finds_them_destroyed(late).empty());
   CHECK(late.phase() == lost);
   asked.on(Destroyed{});
+  CHECK(finds_them_destroyed(asked).empty());  // the owner's `virsh undefine` may be next
+  asked.after(1s, Tick{});
   CHECK(finds_them_destroyed(asked) == std::vector{MigrationEffect::start_at_source});
 }
 

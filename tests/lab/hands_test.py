@@ -280,6 +280,18 @@ class Ends(ByHand):
             self.wait(actor="host", name="h1", to="silent", after=resumed)
         self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
 
+    # libvirt delays the command until nemuri's destroy is over.
+    def test_undefined_while_nemuri_destroys_its_remains(self):
+        resumed = self.slow_postcopy()
+        target = next(host for host in self.states("vm0") if host != "h1")
+        with fault(self.lab, "host-crashed", "h1"):
+            self.wait(actor="host", name="h1", to="silent", after=resumed)
+        self.wait(actor="migration", to="clearing", after=resumed)
+        time.sleep(3)  # the destroy takes 10 s
+        self.virsh(target, "undefine", "vm0")
+        self.wait(actor="migration", to="lost", after=resumed)
+        self.assertEqual(self.states("vm0"), {"h1": "shut off"})
+
     # Without Redis, nemuri cannot destroy the remains itself.
     def test_destroyed_while_nemuri_wants_to_restart_it(self):
         resumed = self.slow_postcopy()
