@@ -4,10 +4,11 @@
 // A connection never has two calls at the same time. Otherwise libvirt before 10.4 can crash its
 // client (CVE-2024-4418), and Debian 12 has 9.0.
 //
-// At the limit, `done` gets an error, but the thread may still hang. Half of the threads are spares
-// for this case. One host can run at most control_calls / 2 calls at a time (at least one). After
-// kHungLimits times the limit, `on_hung` must cut the connection of a hung call, which ends the
-// call. So all threads are free again after kHungLimits * call_limit, whatever libvirtd does.
+// At the limit, `done` gets an error, unless the caller chose to wait. The thread may still hang,
+// so half of the threads are spares. One host can run at most control_calls / 2 calls at a time (at
+// least one). After kHungLimits times the limit, `on_hung` must cut the connection of a hung call,
+// which ends the call. So all threads are free again after kHungLimits * call_limit, whatever
+// libvirtd does.
 #pragma once
 
 #include <cstdint>
