@@ -68,16 +68,20 @@ std::string give_up(const Trouble& trouble) {
   return std::string{kGiveUp} + destroy_both(trouble);
 }
 
+// Moves the definition, too, as nemuri's own resume does. Otherwise the source could start the VM a
+// second time.
+std::string resume(const Trouble& trouble) {
+  return virsh(trouble.source_uri,
+               "migrate --live --p2p --persistent --undefinesource --postcopy --postcopy-resume " +
+                   trouble.vm.text() + " " + shell_word(trouble.target_uri));
+}
+
 }  // namespace
 
 std::string commands_for(ReasonCode code, const Trouble& trouble) {
   switch (code) {
     case ReasonCode::half_open: return end_incoming(trouble) + give_up(trouble);
-    case ReasonCode::needs_operator:
-      return virsh(trouble.source_uri, "migrate --live --p2p --postcopy --postcopy-resume " +
-                                           trouble.vm.text() + " " +
-                                           shell_word(trouble.target_uri)) +
-             give_up(trouble);
+    case ReasonCode::needs_operator: return resume(trouble) + give_up(trouble);
     case ReasonCode::waits_for_nothing:
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);

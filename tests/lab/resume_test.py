@@ -2,6 +2,7 @@
 """Postcopies that break half way: resumed, and the guest goes on with all of its memory; or started anew."""
 import glob
 import re
+import subprocess
 import time
 import unittest
 
@@ -16,11 +17,12 @@ IN_ITS_STRIDE = 0.3
 SETTINGS = {"migration": {"doubt_limit": "4s", "resume_wait": "1s", "half_open_after": "5s"}}
 
 
-class Broken(PoolTest):
+class HalfWay(PoolTest):
     """vm0 runs on h2 already, and the rest of its memory comes slowly."""
+    settings = SETTINGS
 
     def setUp(self):
-        self.run_pool(SETTINGS)
+        self.run_pool(self.settings)
         self.settled()
         self.heal = self.slow_link("h1", LINK_MBIT)
         self.resumed = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="resumed")
@@ -37,6 +39,26 @@ class Broken(PoolTest):
     def on_source(self, command, *options):
         return self.lab("in", "h1", "virsh", "-q", command, *options, "vm0")
 
+
+class LeftToTheOperator(HalfWay):
+    settings = {"migration": {**SETTINGS["migration"], "resume_tries": 0}}
+
+    def setUp(self):
+        self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        super().setUp()
+
+    def test_the_printed_command_resumes_it_and_moves_its_definition(self):
+        with fault(self.lab, "connection-broken", "h1"):
+            asked = self.wait(actor="migration", name="vm0", text="--postcopy-resume", after=self.resumed)
+        self.heal()
+        subprocess.run(["sh", "-c", asked["text"].split("NEEDS OPERATOR: ")[1]], check=True, timeout=60)
+        self.wait(actor="migration", name="vm0", to="complete", after=asked)
+        self.assertEqual(self.states("vm0"), {"h2": "running"})
+        self.assertEqual(self.virsh("h2", "list", "--name", "--persistent").split(), ["vm0"])
+        self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
+
+
+class Broken(HalfWay):
     def stop_source(self):
         """As QEMU does it when it notices that the connection is gone."""
         self.on_source("domjobabort", "--postcopy")
