@@ -87,8 +87,8 @@ constexpr auto kRows = std::to_array<Row>({
     {drill_passed, {"drill_passed", "sleep test passed: awake after {0d}, woken by {detail}"}},
     {drill_failed,
      {"drill_failed",
-      "sleep test failed: the host did not sleep, or it booted instead of resuming; it stays "
-      "awake"}},
+      "sleep test failed: the host did not sleep, woke before nemuri woke it, or booted instead of "
+      "resuming; it stays awake"}},
     {drill_impossible, {"drill_impossible", "no sleep test possible now: {detail}"}},
     {may_be_on,
      {"may_be_on",

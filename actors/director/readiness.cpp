@@ -28,6 +28,11 @@ Duration longest_wake(const Pool& pool) {
   return longest > Duration{} ? longest : pool.settings.power.wake_each;
 }
 
+/// True if the host answers again after it went to sleep, whether or not nemuri woke it.
+bool is_back(const HostChanged& change) {
+  return change.reason.code == said_hello || change.reason.code == woke_unasked;
+}
+
 /// How many empty hosts `power.spare` needs.
 std::int64_t spare_hosts(const Pool& pool) {
   if (pool.settings.power.spare == 0) return 0;
@@ -228,7 +233,7 @@ void Readiness::changed(Host& host, const HostChanged& change, reactor::Instant 
   if (woke || failed || slept) sync_record(host);
   note_power(host, change);
   if (!drills_.moved(host.plan.name, change.to)) return;
-  if (woke) drill_ended(host, took, resumed);
+  if (is_back(change)) drill_ended(host, took, resumed);
   stage_.touch_all();  // the next host can be tested
 }
 
@@ -242,8 +247,8 @@ void Readiness::note_power(Host& host, const HostChanged& change) {
   stage_.keep_record(host.plan.name);
 }
 
-// Reports the result of a drill. If the host did not resume from sleep (it was off or was reset),
-// it is tested again after a long pause.
+// Reports the result of a drill. If the host woke too early or did not resume (it was off or was
+// reset), it is tested again after a long pause. Otherwise no other host would get its turn.
 void Readiness::drill_ended(Host& host, Duration took, bool resumed) {
   if (!resumed) {
     host.drill_not_before = stage_.now + pool_.settings.power.backoff_longest;

@@ -140,6 +140,22 @@ TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled a
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 60s));
 }
 
+TEST_CASE("drill: it wakes too early: no proof, it stays awake, and the next host is tested") {
+  World world = with_vm(proving(2));
+  const auto& s1 = world.sim().hosts()[world.host_at("s1")];
+  REQUIRE(world.run_until([&] { return s1.power == drivers::sim::HostPower::asleep; }, 60s));
+  SUBCASE("before nemuri knows that it sleeps") {}
+  SUBCASE("after nemuri knows it") {
+    REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
+  }
+  world.come_up("s1");
+  world.run(world.settings().power.backoff_longest - 1s);
+  CHECK(world.count("s1", ReasonCode::drill_failed) == 1);
+  CHECK(world.count("s1", ReasonCode::host_drilled) == 1);
+  CHECK(world.count("s2", ReasonCode::drill_passed) == 1);
+  CHECK(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 2min));
+}
+
 TEST_CASE("dead man: an order to sleep says when the host's own clock wakes it") {
   for (const Duration dead_man : {Duration{0}, Duration{12h}}) {
     Settings settings = pool_of(1, 1);
