@@ -257,18 +257,19 @@ Duration Controller::since_1970() const {
   return setup_.wall_clock() - loop_.now().time_since_epoch();
 }
 
+// A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
+// somebody may just have destroyed the domain. The next look at the host tells.
 void Controller::carry_out(const effect::KeepDefinition& effect) {
   const auto finish = [this, id = effect.migration](const Result<Unit>& result) {
     put(input::DefinitionDone{id, failure_of(result)});
   };
-  ports_.hypervisor.describe(effect.move.source, effect.move.vm,
-                             [this, effect, finish](const Result<std::string>& xml) {
-                               if (!xml.ok()) return finish(xml.error());
-                               // Save the definition only if the migration is not over. Otherwise
-                               // it would stay in Redis.
-                               if (director_.pool().migrations.contains(effect.migration))
-                                 ports_.stream.keep_definition(effect.move, xml.value(), finish);
-                             });
+  const auto keep = [this, effect, finish](const Result<std::string>& xml) {
+    if (!xml.ok()) return finish(reactor::Error{reactor::Errc::busy, xml.error().detail});
+    // Save the definition only if the migration is not over. Otherwise it would stay in Redis.
+    if (director_.pool().migrations.contains(effect.migration))
+      ports_.stream.keep_definition(effect.move, xml.value(), finish);
+  };
+  ports_.hypervisor.describe(effect.move.source, effect.move.vm, keep);
 }
 
 void Controller::carry_out(const effect::MarkDefinition& effect) {

@@ -93,6 +93,18 @@ TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not start
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
+TEST_CASE(
+    "breaks: its owner destroys the remains as their definition is read: that is the reason") {
+  // `clearing` begins at 20107 ms, and libvirt answers 5 ms later.
+  const std::string tail = tail_of("postcopy, on_lost: restart",
+                                   "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
+                                   "deeds: [{kind: destroy_remains, vm: it, at: 20109ms}]");
+  INFO(tail);
+  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("somebody may have ended") != std::string::npos);
+  CHECK(tail.find("BROKEN") == std::string::npos);
+}
+
 TEST_CASE("breaks: a host crashes after the VM has run on its target: started anew") {
   for (const char* fault : {"{kind: host_crash, host: srv, at: 15s, until: 25s}",
                             "{kind: host_crash, host: wh, at: 15s, until: 25s}"}) {
