@@ -82,10 +82,12 @@ std::optional<std::string> why_next_start_ties(std::string_view running, std::st
   if (const auto vm = read_inventory(next, is_shared); vm && vm->unmovable)
     return then + *vm->unmovable;
   const auto in_use = xml::files_to_start(running);
-  for (const std::string& file : xml::files_to_start(next))
-    if (std::ranges::count(in_use, file) == 0 && !is_shared(file))
-      return then + "needs " + file + " (not on shared storage)";
-  return std::nullopt;
+  const auto needed = xml::files_to_start(next);
+  const auto local = std::ranges::find_if(needed, [&](const std::string& file) {
+    return std::ranges::count(in_use, file) == 0 && !is_shared(file);
+  });
+  if (local == needed.end()) return std::nullopt;
+  return then + "needs " + *local + " (not on shared storage)";
 }
 
 reactor::Result<DomainList> read_counters(virConnectPtr connection) {
