@@ -112,7 +112,7 @@ class BadTarget(PoolTest):
         stayed = self.wait(actor="migration", to="stayed", after=stranded)
         self.controller.command("pause")
         self.lab("wake", "h2")
-        self.wait(actor="host", name="h2", to="awake", after=stayed)
+        self.wait(actor="host", name="h2", to="awake", after=stranded)  # nemuri may have woken it already
         self.controller.command("resume")
         self.wait(actor="vm", name="vm0", text="migrated to h3", after=stayed)
         self.assertEqual(len(self.tail.find(actor="migration", to="stayed")), 1)
