@@ -6,6 +6,8 @@
 // "explain" is what `nemuri explain VM` asks for. Goal: 10 ms, 200 ms and 50 ms (bench.md).
 #include <benchmark/benchmark.h>
 
+#include <nlohmann/json.hpp>
+
 #include "actors/policy/policy.h"
 #include "actors/ports/json.h"
 #include "actors/views/explanation.h"
