@@ -28,7 +28,7 @@ void Endings::heard(End end, Ending how, bool whole) {
   // Before the switch, the event may be about an earlier domain of this name.
   const bool after_switch = end == End::source ? !whole : ran_at_target_;
   if (after_switch && (is_by_people(how) || how == Ending::destroyed)) heard_person_ = true;
-  if (end == End::target && how == Ending::destroyed && !source_unheard_) heard_person_ = true;
+  if (end == End::target && how == Ending::destroyed) heard_person_ = true;
 }
 
 // libvirt never destroys the copy on the source. nemuri does so only if the target has no copy.
@@ -44,7 +44,8 @@ void Endings::only_target_is_left() {
 // failed start, which makes libvirt forget the end.
 // - A person destroyed the incomplete copy on the source. Or the VM was destroyed on the target
 // after it had run there, which libvirt never does.
-// - A person ended the VM on the target, where it may have run while nemuri was not connected.
+// - While nemuri was not connected to the target, a person ended the VM there, or its last remains
+// vanished there.
 // - A copy vanished, although its host did not reboot.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool undefined =
@@ -53,8 +54,9 @@ bool Endings::may_be_meant(DomainState source, DomainState target) const {
   const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);
-  return undefined || migrated || heard_person_ || destroyed || vanished(Rebooted::no) ||
-         (target_unheard_ && is_meant(target_) && target_ != Ending::crashed);
+  const bool unheard = target_unheard_ && ((is_meant(target_) && target_ != Ending::crashed) ||
+                                           (is_gone(source) && target_vanished_ == Rebooted::no));
+  return undefined || migrated || heard_person_ || destroyed || unheard || vanished(Rebooted::no);
 }
 
 // libvirt itself removes only a copy on the target that has not run yet (libvirt.md §2 C1).

@@ -3,7 +3,7 @@
 //
 // A guest shuts down only on purpose, and only people save a VM. But "destroyed" can also be the
 // work of libvirt: it destroys the incoming VM on the target when it loses the source's libvirt.
-// nemuri believes this only if it has lost the source, too.
+// nemuri cannot tell this from `virsh destroy`, so it does not start such a VM again either.
 #pragma once
 
 #include <optional>

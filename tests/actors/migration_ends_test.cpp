@@ -142,15 +142,24 @@ TEST_CASE("migration: destroyed on the target before it ran there, and the sourc
   }
 }
 
-// libvirt destroys the copy on the target, too, but only when it loses the source's libvirt.
+// libvirt destroys the copy on the target, too, when it loses the source's libvirt.
 TEST_CASE("migration: destroyed on the target before it ran there: by a person, or by libvirt") {
-  for (const bool connected : {true, false}) {
+  Life life = to_be_restarted(switched_one());
+  life.on(EndUnlinked{kSource});
+  life.on(Heard{kTarget, News::destroyed});
+  life.on(CallEnded{kBroken});
+  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  CHECK(life.phase() == lost);
+}
+
+TEST_CASE("migration: its source crashed, and its remains vanished from a target that did not") {
+  for (const Rebooted target : {Rebooted::no, Rebooted::yes}) {
     Life life = to_be_restarted(switched_one());
-    life.on(EndUnlinked{kSource});
-    life.on(Heard{kTarget, News::destroyed});
-    life.on(CallEnded{connected ? reactor::Error{reactor::Errc::vanished, "no domain"} : kBroken});
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-    CHECK(life.phase() == (connected ? lost : clearing));
+    life.on(EndUnlinked{kTarget});
+    life.on(CallEnded{kBroken});
+    life.target_rebooted = target;
+    look_twice(life, DomainState::shut_off, DomainState::absent);
+    CHECK(life.phase() == (target == Rebooted::no ? lost : clearing));
   }
 }
 
