@@ -28,10 +28,14 @@ HostId host_id(int host) {
   return {"host" + std::to_string(host)};
 }
 
+BootId boot_of(int host) {
+  return {"boot" + std::to_string(host)};
+}
+
 ports::HostSample sample_of(int host, std::int64_t seq) {
   ports::HostSample out;
   out.host = host_id(host);
-  out.boot = {"boot"};
+  out.boot = boot_of(host);
   out.seq = seq;
   out.revision = 1;
   out.t = reactor::Duration{1'000 * seq};
@@ -78,14 +82,17 @@ std::unique_ptr<redisReply, FreeReply> parse(const std::string& bytes) {
 
 std::unique_ptr<Director> director_of_all() {
   Settings settings;
-  for (int host = 0; host < kHosts; ++host)
-    settings.hosts.emplace_back().name = host_id(host);
+  for (int host = 0; host < kHosts; ++host) {
+    HostPlan& plan = settings.hosts.emplace_back();
+    plan.name = host_id(host);
+    plan.role = Role::warehouse;
+  }
   auto director = std::make_unique<Director>(settings);
   std::vector<Input> inputs{input::Leading{1}};
   for (int host = 0; host < kHosts; ++host) {
     ports::HostHello hello;
     hello.host = host_id(host);
-    hello.boot = {"boot"};
+    hello.boot = boot_of(host);
     hello.revision = 1;
     hello.capacity = {32'000};
     hello.cores = 32;
