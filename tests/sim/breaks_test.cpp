@@ -264,8 +264,8 @@ std::size_t count(const std::string& text, const std::string& what) {
   return out;
 }
 
-// Lost at 20.2 s, once wh is back; what is left at srv is destroyed at the next tick, and it would
-// be started at the one after that.
+// The VM is lost at 20.1 s, when wh is back. nemuri destroys its remains on srv at the next tick,
+// and would start it more than a second later.
 TEST_CASE("breaks: the controller is killed between destroy and start: the VM stays off") {
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
