@@ -114,10 +114,15 @@ void Migration::end(const HostId& host, Ending how, Turn& turn) {
     return move_to(ended, {.code = Code::ended_moving, .about = host.text, .detail = words}, turn);
   }
   if (!remains_since_) remains_since_ = turn.now;
-  if (turn.now - *remains_since_ < turn.settings.resume_limit) return destroy_remains(turn);
+  if (failed_part() && !destroying_) return destroy_remains(turn);
+  if (!remains_too_long(turn)) return;
   may_be_meant_ = true;
   ended_at_ = turn.now;
   move_to(lost, {.code = Code::lost, .detail = kMayBeMeant}, turn);
+}
+
+bool Migration::remains_too_long(const Turn& turn) const {
+  return remains_since_ && turn.now - *remains_since_ >= turn.settings.resume_limit;
 }
 
 std::optional<End> Migration::failed_part() const {
@@ -207,10 +212,13 @@ void Migration::take(const Destroyed&, Turn& turn) {
   if (phase_ == clearing) clearing_.destroyed(turn.now);
 }
 
-void Migration::take(const NotCleared& event, Turn&) {
+// A destroy that fails after the time limit is the last one. An earlier failure does not end the
+// tries, because its cause may be gone by the next look.
+void Migration::take(const NotCleared& event, Turn& turn) {
   const bool sent = event.code != reactor::Errc::busy;
-  if (event.act == ports::DomainAct::destroy) destroying_ = false;
   if (!sent) remains_since_.reset();  // the time limit applies to libvirt, not to Redis
+  if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(turn);
+  if (remains_too_long(turn)) doubt(turn.now);
   if (phase_ != clearing) return;
   if (sent) detail_ = event.why;
   clearing_.failed(event.act, event.code);

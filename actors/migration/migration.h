@@ -185,6 +185,7 @@ class Migration {
   void end(const HostId& host, ports::Ending how, Turn& turn);
   void end(const Endings::Meant& meant, Turn& turn);
   std::optional<End> failed_part() const;
+  bool remains_too_long(const Turn& turn) const;
   void destroy_remains(Turn& turn);
   ports::DomainState state_at_target() const;
   bool is_whole_at_source() const;
@@ -246,7 +247,7 @@ class Migration {
   bool may_be_meant_ = false;
   bool restarted_ = false;                         ///< the lost VM was started on its source
   std::optional<reactor::Instant> remains_since_;  ///< somebody ended the VM, but a part is left
-  bool destroying_ = false;  ///< we asked libvirt to destroy this part, and it has not refused
+  bool destroying_ = false;  ///< we asked to destroy this part, and will not ask again
   Clearing clearing_;
   std::string detail_;  ///< why the migration failed
 };

@@ -43,9 +43,25 @@ TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: t
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
   life.on(NotCleared{ports::DomainAct::destroy, "QEMU does not end", reactor::Errc::refused});
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
-  life.now += life.settings.resume_limit;
-  look(life);
+  const NotCleared refused{ports::DomainAct::destroy, "no", reactor::Errc::refused};
+  SUBCASE("libvirt never answers") {
+    life.now += life.settings.resume_limit;
+  }
+  SUBCASE("one more try at the time limit, as the cause may be gone") {
+    life.on(refused);
+    life.now += life.settings.resume_limit;
+    CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
+    life.on(refused);
+  }
+  CHECK(look(life).empty());
   CHECK(life.phase() == lost);
+}
+
+TEST_CASE("migration: it runs on its source again: a part that has not failed is not destroyed") {
+  Life life = resumed_one();
+  life.on(Heard{kSource, News::started});
+  CHECK(life.look(DomainState::running, DomainState::paused_migrating).effects.empty());
+  CHECK(life.migration.taken_to() == HostId{"wh1"});
 }
 
 TEST_CASE("migration: destroyed and started on its source: the part on its target is removed") {
