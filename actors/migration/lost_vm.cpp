@@ -85,8 +85,8 @@ bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
   const bool there =
       meant && meant->end == End::target && (plan_.ours || meant->how == Ending::saved);
-  const bool left = source_ == DomainState::absent && may_have_arrived();
-  return (left || there) && target_ == DomainState::shut_off &&
+  const bool left = source_ == DomainState::absent;
+  return (left || there) && may_have_arrived() && target_ == DomainState::shut_off &&
          (phase_ != ended || reason_.about == plan_.target.text);
 }
 

@@ -447,3 +447,16 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
     CHECK_FALSE(life.migration.ended_on_target());
   }
 }
+
+TEST_CASE("migration: only its source says that it arrived: an old definition does not count") {
+  Life life = switched_one();
+  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(CallEnded{});
+  for (int i = 0; i < 2; ++i) {
+    life.after(life.settings.look_again, Tick{});
+    life.on(Looked{kSource, DomainState::absent});
+    life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::destroyed});
+  }
+  REQUIRE(life.migration.over());
+  CHECK_FALSE(life.migration.ended_on_target());
+}
