@@ -215,6 +215,10 @@ Result<VmId> find_vm(const Pool& pool, const std::string& name) {
 
 Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
+  for (const auto& [id, vm] : pool.vms)
+    if (uuid && id != *uuid && vm.name == name)
+      return Error{Errc::refused, "this UUID is also the name of a VM on " + vm.actor.host().text +
+                                      "; to stop that VM, give its own UUID " + id.text()};
   std::map<VmId, StartStep> starts;
   for (const auto& [id, host] : pool.hosts)
     for (const auto& [vm, start] : host.to_start)

@@ -150,6 +150,17 @@ TEST_CASE("stop: another domain with the UUID of a VM does not take its place") 
   CHECK(vm_to_stop(world.pool(), "a").error().detail.starts_with("it runs on h1 and on h2"));
 }
 
+TEST_CASE("stop: a VM that is named like the UUID of another: neither is stopped by this word") {
+  World world = small_hosts(2);
+  const std::string word = vm_id("a").text();
+  REQUIRE(vm_to_stop(world.pool(), word).ok());
+  const ports::DomainLook junk{
+      .vm = vm_id("junk"), .state = ports::DomainState::running, .name = word};
+  world.give(input::LookDone{{"h2"}, junk.vm, junk});
+  REQUIRE_FALSE(vm_to_stop(world.pool(), word).ok());
+  CHECK(vm_to_stop(world.pool(), word).error().detail.ends_with(junk.vm.text()));
+}
+
 TEST_CASE("maintenance: VMs that belong together go to a host with room for all of them") {
   World world = small_hosts(3, {{.vms = {"a", "b"}, .together = true}});
   REQUIRE(create(world, "c") == "h2");
