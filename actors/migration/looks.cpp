@@ -99,8 +99,9 @@ void Migration::judge(Turn& turn) {
   const bool runs = !has_switched(source) || target != DomainState::paused_migrating;
   if (under_way && runs && on_its_way(source, target)) doubt_since_ = turn.now;
   if (call_ended_ && phase_ == copying && source_job_) switch_unwatched(turn);
-  if (is_apart(phase_))
-    take_step(recovery_.looked(turn.now, turn.settings, {source, target, source_job_}), turn);
+  // In an adopted migration, a working copy on the target may belong to another source.
+  const BothEnds ends{source, target, source_job_, endings_.target_unheard() && !adopted_};
+  if (is_apart(phase_)) take_step(recovery_.looked(turn.now, turn.settings, ends), turn);
 }
 
 // If a paused VM is saved and restored after it has arrived, libvirt reports it as migrating.

@@ -80,7 +80,9 @@ std::string resume(const Trouble& trouble) {
 
 std::string commands_for(ReasonCode code, const Trouble& trouble) {
   switch (code) {
-    case ReasonCode::half_open: return end_incoming(trouble) + give_up(trouble);
+    case ReasonCode::half_open:
+      return end_incoming(trouble) + "  # if the VM stays stranded: " + resume(trouble) +
+             give_up(trouble);
     case ReasonCode::needs_operator: return resume(trouble) + give_up(trouble);
     case ReasonCode::waits_for_nothing:
       return state_of(trouble.source_uri, trouble.vm) + "; " +

@@ -38,6 +38,7 @@ RecoveryStep Recovery::step(Instant now, const MigrationSettings& settings, cons
   if (broken && tries_ >= settings.resume_tries) return end(RecoveryStep::give_up);
   if (both_failed(ends.source, ends.target))
     return may_hold_on_ ? end_old(now, settings) : resume(now);
+  if (broken && may_hide_failure(now, settings, ends)) return resume(now);
   if (broken) return make_both_fail(now, settings);
   return end_half_open(now, settings, settings.resume_limit, RecoveryStep::end_incoming);
 }
@@ -79,6 +80,7 @@ RecoveryStep Recovery::resume(Instant now) {
   waits_since_.reset();
   waits_told_ = late_told_ = goes_on_ = false;
   resuming_since_ = now;
+  half_open_.resumed = true;
   return RecoveryStep::resume;
 }
 
@@ -87,6 +89,20 @@ RecoveryStep Recovery::resume(Instant now) {
 RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
   note_order(now, settings);
   return RecoveryStep::end_incoming;
+}
+
+// A libvirtd that has restarted never reports that its incoming postcopy broke (libvirt.md §2 C9).
+// So if the agent's order has changed nothing, resume once anyway. libvirt refuses if the target
+// still waits. Keep one attempt for the time after an operator has closed the connection.
+bool Recovery::may_hide_failure(Instant now, const MigrationSettings& settings,
+                                const BothEnds& ends) const {
+  return ends.target_unheard && order_failed(now, settings) && !half_open_.resumed &&
+         tries_ + 1 < settings.resume_tries;
+}
+
+bool Recovery::order_failed(Instant now, const MigrationSettings& settings) const {
+  return half_open_.ordered_at &&
+         (half_open_.refused || now >= *half_open_.ordered_at + settings.half_open_after);
 }
 
 RecoveryStep Recovery::make_both_fail(Instant now, const MigrationSettings& settings) {
@@ -108,7 +124,7 @@ RecoveryStep Recovery::end_half_open(Instant now, const MigrationSettings& setti
   const bool ordered = half_open_.ordered_at.has_value();
   const Instant due =
       ordered ? *half_open_.ordered_at + settings.half_open_after : *half_open_.since + waits;
-  const bool in_vain = ordered ? half_open_.refused || now >= due : !may_end && now >= due;
+  const bool in_vain = ordered ? order_failed(now, settings) : !may_end && now >= due;
   if (in_vain && !std::exchange(half_open_.told, true)) return RecoveryStep::tell_half_open;
   if (now < due || !may_end) return RecoveryStep::wait;
   half_open_.ordered_at = now;

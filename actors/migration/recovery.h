@@ -6,7 +6,7 @@
 // The agent also closes it after a refused resume, because QEMU may not have noticed the break.
 //
 // looked() takes the states of both hosts and returns the next step. Source: libvirt.md §2, C2 to
-// C6; design.md §7.
+// C6, C9; design.md §7.
 #pragma once
 
 #include "actors/ports/facts.h"
@@ -27,10 +27,11 @@ enum class RecoveryStep {
   tell_waits   ///< nothing could be tried for a long time; reported once
 };
 
-/// The VM's state on both hosts. `job`: libvirt on the source has an active migration job.
+/// The VM's state on both hosts.
 struct BothEnds {
   ports::DomainState source, target;
-  bool job = false;
+  bool job = false;             ///< libvirt on the source has an active migration job
+  bool target_unheard = false;  ///< the target's libvirtd may have restarted during the migration
 };
 
 class Recovery {
@@ -90,10 +91,11 @@ class Recovery {
     std::optional<reactor::Instant> ordered_at;  ///< when its agent was last told to disconnect
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
+    bool resumed = false;  ///< a resume was tried, although the target reports no failure
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
       archive("since", self.since)("ordered_at", self.ordered_at)("orders", self.orders);
-      archive("refused", self.refused)("told", self.told);
+      archive("refused", self.refused)("resumed", self.resumed)("told", self.told);
     }
   };
 
@@ -106,6 +108,9 @@ class Recovery {
   RecoveryStep resume(reactor::Instant now);
   RecoveryStep resuming(reactor::Instant now, const MigrationSettings& settings);
   RecoveryStep end_old(reactor::Instant now, const MigrationSettings& settings);
+  bool may_hide_failure(reactor::Instant now, const MigrationSettings& settings,
+                        const BothEnds& ends) const;
+  bool order_failed(reactor::Instant now, const MigrationSettings& settings) const;
   RecoveryStep make_both_fail(reactor::Instant now, const MigrationSettings& settings);
   RecoveryStep end_half_open(reactor::Instant now, const MigrationSettings& settings,
                              Duration waits, RecoveryStep how);

@@ -95,8 +95,8 @@ TEST_CASE("director: half open: refused or lost: why, and then the command with 
               .find("connection to the source is broken; NEEDS OPERATOR: on the target as root: ss "
                     "-K state "
                     "established dst "
-                    "IP_OF_THE_SOURCE sport ge :50000 sport le :50099  # if that") !=
-          std::string::npos);
+                    "IP_OF_THE_SOURCE sport ge :50000 sport le :50099  # if the VM stays stranded: "
+                    "virsh") != std::string::npos);
   }
 }
 

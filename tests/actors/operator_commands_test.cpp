@@ -72,7 +72,8 @@ TEST_CASE("commands: what can be tried says how it is given up, too") {
                         .target_run = 9};
   for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator})
     CHECK(commands_for(code, trouble)
-              .ends_with("  # if that does not help, it is lost: " +
+              .ends_with("--postcopy-resume " + trouble.vm.text() +
+                         " test:///t  # if that does not help, it is lost: " +
                          commands_for(ReasonCode::lost, trouble)));
 }
 

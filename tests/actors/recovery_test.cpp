@@ -23,10 +23,11 @@ struct Life {
   MigrationSettings settings{
       .resume_tries = 2, .resume_wait = 5s, .resume_limit = 100s, .half_open_after = 20s};
   Instant now{1h};
+  bool target_unheard = false;
 
   RecoveryStep after(Duration time, DomainState source, DomainState target, bool job = false) {
     now += time;
-    return recovery.looked(now, settings, {source, target, job});
+    return recovery.looked(now, settings, {source, target, job, target_unheard});
   }
   void fail() { recovery.failed(now, settings, true); }
 };
@@ -158,6 +159,24 @@ TEST_CASE("recovery: the agent refuses, or its order is lost: a person is told a
     CHECK(life.after(18s, kSourceFailed, kRuns) == wait);
     CHECK(life.after(1s, kSourceFailed, kRuns) == pause_and_end);
   }
+}
+
+TEST_CASE("recovery: the target's libvirtd has restarted, and shows no failure: resumed once") {
+  Life life{.target_unheard = true};
+  life.after(0s, kSourceFailed, kRuns);
+  CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
+  CHECK(life.after(1s, kSourceFailed, kRuns) == wait);
+  life.recovery.answered(false);
+  SUBCASE("but not with the last attempt") {
+    life.settings.resume_tries = 1;
+  }
+  SUBCASE("libvirt refuses, as the target still waits") {
+    life.settings.resume_tries = 5;
+    CHECK(life.after(1s, kSourceFailed, kRuns) == resume);
+    life.fail();
+    CHECK(life.after(10s, kSourceFailed, kRuns) == pause_source);
+  }
+  CHECK(life.after(1s, kSourceFailed, kRuns) == tell_half_open);
 }
 
 TEST_CASE("recovery: the agent refuses, as the target has noticed by itself: nobody is told") {

@@ -99,6 +99,13 @@ class Broken(HalfWay):
         self.lose_connection(0.5)
         self.is_resumed()
 
+    # nemuri stops the source, and the new libvirtd never reports that (libvirt.md C9).
+    def test_target_libvirtd_restarts_while_memory_comes_slowly(self):
+        self.slow_link("h1", SWITCH_MBIT)
+        with fault(self.lab, "libvirtd-killed", "h2"):
+            pass
+        self.is_resumed()
+
     # Last, as no guest is left: the tests run in the order of their names.
     def test_then_somebody_destroys_it_on_its_source(self):
         self.on_source("destroy")
