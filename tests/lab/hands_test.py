@@ -178,6 +178,20 @@ class Places(ByHand):
             file.write(definition)
         return path
 
+    def test_it_is_named_like_the_uuid_of_another(self):
+        self.run_pool({"power": {"never_sleep": self.lab.names}})
+        word, own = self.virsh("h1", "domuuid", "vm0"), "aaaaaaaa-0000-4000-8000-000000000002"
+        path = f"{self.lab.scratch}/namesake.xml"
+        with open(path, "w", encoding="utf-8") as out:
+            out.write(f"<domain type='qemu'><name>{word}</name><uuid>{own}</uuid><memory>65536</memory>"
+                      "<os><type>hvm</type></os></domain>")
+        self.virsh("h2", "define", path)
+        self.addCleanup(self.virsh, "h2", "undefine", own)
+        until(lambda: self.seen(word), 60, "nemuri knows it")
+        status = run(NEMURI, "status", "--socket", self.controller.socket).stdout
+        self.assertRegex(status, f"(?m)^{own} +h2")
+        self.assertNotIn(word, status)
+
     def vm1_is_busy(self):
         mark = self.tail.mark()
         self.lab.load("vm1", BUSY)

@@ -6,6 +6,7 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
+#include "actors/ports/ids.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
@@ -53,11 +54,19 @@ std::string to_line(const Json& json) {
   return json.dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
+std::string shown_name(const Json& entry) {
+  const std::string name = text(entry, "name");
+  if (actors::VmId::parse(name))
+    for (const char* key : {"vm", "id"})
+      if (const auto own = actors::VmId::parse(text(entry, key))) return own->text();
+  return actors::as_name(name);
+}
+
 std::string to_terminal(const Json& line, bool colour) {
   if (text(line, "type") != "change") return actors::clean(line.dump(), kLongest);
   const std::string from = text(line, "from"), to = text(line, "to");
   const std::string states = from == to ? from : from + " -> " + to;
-  const std::string who = text(line, "actor") + " " + actors::as_name(text(line, "name"));
+  const std::string who = text(line, "actor") + " " + shown_name(line);
   const char* paint = colour ? colour_of(line) : "";
   const char* plain = *paint ? "\x1b[0m" : "";
   return fmt::format("{}  {:<16} {}{:<24}{}  {}", clock_text(line), who, paint, states, plain,

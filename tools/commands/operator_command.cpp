@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "actors/ports/json.h"
-#include "actors/ports/text.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/line_text.h"
 #include "tools/commands/socket_client.h"
 
 namespace commands {
@@ -44,8 +44,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
     std::string why = vm.value("state", "");
     if (vm.contains("waits")) why += ": " + vm["waits"].value("why", "");
     if (why == "resting") why += "; if it stays, see nemuri explain " + vm.value("host", "");
-    out.push_back(fmt::format("{} on {} ({})", actors::as_name(vm.value("name", "")),
-                              vm.value("host", ""), why));
+    out.push_back(fmt::format("{} on {} ({})", shown_name(vm), vm.value("host", ""), why));
   }
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");

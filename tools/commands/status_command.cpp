@@ -23,10 +23,6 @@ std::string cores(const Json& in, const char* key) {
   return fmt::format("{:.2f}", in[key].get<double>() / 1000);
 }
 
-std::string shown_name(const Json& in) {
-  return actors::as_name(in.value("name", ""));
-}
-
 std::string reason_text(const Json& wait) {
   if (wait.is_string()) return wait.get<std::string>();
   std::string out = wait.value("why", "");
