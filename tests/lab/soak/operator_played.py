@@ -59,10 +59,20 @@ class Operator:
         if line["reason"]["code"] == "resume_stuck":  # its commands destroy the VM, so look first
             first, else_lost = "", first
         self.type_all(first, line)
+        if line["reason"]["code"] == "part_left_over":
+            self.remove_if_without_process(line["reason"]["about"], line["name"])
         hangs = else_lost and self.pool.hangs(line["name"])
         if hangs or not first:
             self.type_all(else_lost, line)
             self.lose(line, hangs)
+
+    def remove_if_without_process(self, host, vm):
+        """As docs/failures.md says in "A copy cannot be destroyed"."""
+        path = f"/run/libvirt/qemu/{vm}.xml"
+        if self.pool.lab_does("in", host, "grep", "pid='0'", path):
+            say(f"  {vm} on {host} has no process: removed while libvirtd is down")
+            for words in ("kill-libvirtd", host), ("in", host, "rm", path), ("start-libvirtd", host):
+                self.pool.lab_does(*words)
 
     def type_all(self, commands, line):
         for command in filter(None, commands.split("; ")):
