@@ -91,7 +91,7 @@ class Recovery {
     std::optional<reactor::Instant> ordered_at;  ///< when its agent was last told to disconnect
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
-    bool resumed = false;  ///< a resume was tried, although the target reports no failure
+    bool resumed = false;  ///< a resume has been tried during this wait
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
       archive("since", self.since)("ordered_at", self.ordered_at)("orders", self.orders);
