@@ -58,8 +58,8 @@ class Operator:
         first, _, else_lost = line["text"].split(NEEDS_OPERATOR)[1].partition(IF_IN_VAIN)
         if line["reason"]["code"] == "resume_stuck":  # its commands destroy the VM, so look first
             first, else_lost = "", first
-        self.type_all(first, line)
-        if line["reason"]["code"] == "part_left_over":
+        said = self.type_all(first, line)
+        if line["reason"]["code"] == "part_left_over" and "cannot acquire state change lock" in said:
             self.remove_if_without_process(line["reason"]["about"], line["name"])
         hangs = else_lost and self.pool.hangs(line["name"])
         if hangs or not first:
@@ -75,9 +75,12 @@ class Operator:
                 self.pool.lab_does(*words)
 
     def type_all(self, commands, line):
+        """Returns what they said."""
+        said = ""
         for command in filter(None, commands.split("; ")):
             as_root = command.partition("as root: ")[2]
-            self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
+            said += self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
+        return said
 
     def type_in(self, host, command):
         """In the shell of a host, or outside."""
@@ -87,8 +90,9 @@ class Operator:
                              stdin=subprocess.DEVNULL)
             said = f"exit {done.returncode} {done.stdout.strip()}"
         except fault.Broken as broken:
-            said = broken
+            said = str(broken)
         say(f"  {host or ''} $ {command}: {said}")
+        return said
 
     def read_consoles(self):
         """A guest's kernel that crashed, and did so on a host that it may have left since."""
