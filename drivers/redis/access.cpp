@@ -3,14 +3,12 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <sstream>
 #include <utility>
 
 #include "drivers/log.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/private_files.h"
-#include "drivers/redis/text.h"
 
 namespace drivers::redis {
 
@@ -147,21 +145,11 @@ void run_in_turn(Connection& connection, Commands commands, Done<Unit> done) {
   });
 }
 
-/// Finds "NAME:NUMBER" in an answer to INFO.
-std::int64_t number_of(const std::string& info, std::string_view name) {
-  const std::size_t at = info.find("\n" + std::string{name} + ":");
-  if (at == std::string::npos) return 0;
-  const std::size_t begin = at + name.size() + 2;
-  return parse_amount(std::string_view{info}.substr(begin, info.find('\r', begin) - begin))
-      .value_or(0);
-}
-
 /// Closes the connections of each user who has too many. `clients` is the answer to CLIENT LIST.
-void close_many(Connection& connection, const std::string& clients, const std::string& own) {
+void close_many(Connection& connection, const Value& clients, const std::string& own) {
   std::map<std::string, std::size_t> counts;
-  std::istringstream words{clients};
-  for (std::string word; words >> word;)
-    if (word.starts_with("user=")) ++counts[word.substr(5)];
+  for (const Client& client : clients_of(clients))
+    ++counts[client.user];
   for (const auto& [user, count] : counts) {
     if (count <= kClientsOfOne || user == own) continue;
     log::warn("own redis-server: closing all {} connections of user {}", count, user);
@@ -228,12 +216,12 @@ void keep_in_bounds(Connection& connection, const ServerSettings& settings) {
   connection.command({"INFO", "memory", "clients"}, [&connection, own = settings.user, most,
                                                      growth](const auto& reply) {
     if (!reply.ok()) return;
-    const std::string& info = reply.value().text;
+    const Value& info = reply.value();
     const std::int64_t used = number_of(info, "used_memory");
     if (used > 0) connection.command({"CONFIG", "SET", "maxmemory", std::to_string(used + growth)});
     if (number_of(info, "connected_clients") <= most) return;
     connection.command({"CLIENT", "LIST"}, [&connection, own](const auto& list) {
-      if (list.ok()) close_many(connection, list.value().text, own);
+      if (list.ok()) close_many(connection, list.value(), own);
     });
   });
 }

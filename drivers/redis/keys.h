@@ -13,6 +13,12 @@ inline std::string agent_user(const actors::HostId& host) {
   return "agent-" + host.text;
 }
 
+/// The host of such a user. Empty for all other users.
+inline actors::HostId host_of_user(const std::string& user) {
+  const std::string prefix = agent_user({});
+  return {user.starts_with(prefix) ? user.substr(prefix.size()) : ""};
+}
+
 /// The user of a host that joins the pool.
 inline constexpr const char* kNewcomer = "nemuri-newcomer";
 

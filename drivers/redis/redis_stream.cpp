@@ -25,7 +25,10 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr std::int64_t kOrdersKept = 10;
-constexpr Duration kLookEvery{1'000};
+constexpr Duration kBetweenLooks{1'000};  ///< at most
+/// Bytes that the connections of one user may hold. An unfinished command with very many arguments
+/// takes up to six times the memory that Redis counts for it.
+constexpr std::int64_t kMostHeld = 12 << 20;
 constexpr Duration kShutOut{60'000};
 
 /// An entry of the journal has about 1 KiB, but the full state of a large pool has many MiB.
@@ -109,13 +112,20 @@ RedisStream::RedisStream(Loop& loop, StreamSettings settings, StreamListener& li
                 journal_bytes(settings_.redis.journal_keep_entries)},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
       slow_hosts_(settings_.keys, std::time(nullptr)),
-      looks_(loop, [this] {
-        look_again();
-        look_for_slow_hosts();
-        keep_out();
-      }) {
+      pauses_(kBetweenLooks, kBetweenLooks, std::random_device{}()),
+      looks_(loop, [this] { look(); }) {
   set_hosts(settings_.hosts);
-  looks_.start(kLookEvery, kLookEvery);
+  looks_.start(kBetweenLooks);
+}
+
+// Runs at random times. Otherwise a host could fill Redis between two looks, and never be seen.
+void RedisStream::look() {
+  looks_.start(pauses_.pause());
+  look_again();
+  if (!settings_.redis.url.empty() || !commands_.up()) return;  // its operator watches that Redis
+  look_for_slow_hosts();
+  look_for_large_commands();
+  keep_out();
 }
 
 void RedisStream::set_hosts(const std::vector<HostId>& hosts) {
@@ -135,10 +145,8 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
   tell_deleted();
 }
 
-// Runs only with nemuri's own Redis. The slow log of any other Redis belongs to its operator.
-// Usually the newest entries are enough.
+// Usually the newest entries of the log are enough.
 void RedisStream::look_for_slow_hosts(bool whole_log) {
-  if (!settings_.redis.url.empty() || !commands_.up()) return;
   commands_.command({"SLOWLOG", "GET", whole_log ? "-1" : "128"},
                     [=, this](const Result<Value>& log) {
                       if (!log.ok()) return;
@@ -155,8 +163,33 @@ void RedisStream::banish_slow_hosts(const Value& slow_log) {
   if (unknown.empty()) return;
   log::warn("own redis-server: slow commands come from {}", *unknown.begin());
   commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
-    if (clients.ok()) slow_hosts_.locate(clients.value().text);
+    if (clients.ok()) slow_hosts_.locate(clients_of(clients.value()));
   });
+}
+
+void RedisStream::look_for_large_commands() {
+  commands_.command({"INFO", "memory"}, [this](const Result<Value>& info) {
+    if (!info.ok() || number_of(info.value(), "mem_clients_normal") <= kMostHeld) return;
+    commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
+      if (clients.ok()) banish_large_users(clients_of(clients.value()));
+    });
+  });
+}
+
+void RedisStream::banish_large_users(const std::vector<Client>& clients) {
+  std::map<std::string, std::int64_t> bytes;
+  for (const Client& client : clients)
+    bytes[client.user] += client.bytes;
+  for (const auto& [user, sum] : bytes) {
+    const HostId host = host_of_user(user);
+    if (sum > kMostHeld && !host.text.empty() && user != settings_.endpoint.user)
+      banish(host, "its connections filled Redis' memory");
+  }
+  if (bytes[kNewcomer] <= kMostHeld) return;
+  log::warn(
+      "somebody used a password of `nemuri join` to fill Redis; no earlier join command works now");
+  commands_.command({"ACL", "SETUSER", kNewcomer, "resetpass"});
+  commands_.command({"CLIENT", "KILL", "USER", kNewcomer});
 }
 
 void RedisStream::banish(const HostId& host, const std::string& why) {
@@ -180,7 +213,7 @@ void RedisStream::shut_out(const HostId& host) {
   keep_out();
 }
 
-// Disables the users of shut-out hosts again each second, because the server's users may have been
+// Disables the users of shut-out hosts again at each look, because the server's users may have been
 // set up again meanwhile. Enables a user when its minute is over.
 void RedisStream::keep_out() {
   if (!commands_.up()) return;

@@ -15,6 +15,7 @@
 
 #include "actors/ports/orders.h"
 #include "actors/ports/stream.h"
+#include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/lease.h"
@@ -67,6 +68,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
  private:
   void set(const Words& words, actors::ports::Done<reactor::Unit> done);
   void get(const std::string& key, actors::ports::Done<std::string> done);
+  void look();
   void look_again();
   std::string obstacle() const;
   template <class Id>
@@ -75,6 +77,8 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   void deleted(const actors::HostId& host, const std::string& why);
   void look_for_slow_hosts(bool whole_log = false);
   void banish_slow_hosts(const Value& slow_log);
+  void look_for_large_commands();
+  void banish_large_users(const std::vector<Client>& clients);
   void banish(const actors::HostId& host, const std::string& why);
   void tell_deleted();
   void shut_out(const actors::HostId& host);
@@ -88,6 +92,7 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   StreamReader reader_;
   Trimmer trimmer_;
   SlowHosts slow_hosts_;
+  Backoff pauses_;
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
   std::map<actors::HostId, reactor::Instant> shut_out_;  ///< disabled users, and until when

@@ -1,7 +1,6 @@
 #include "drivers/redis/slow_hosts.h"
 
 #include <algorithm>
-#include <sstream>
 #include <utility>
 
 namespace drivers::redis {
@@ -17,22 +16,6 @@ constexpr Duration kMostOfOne{2'000};  // the machine may have stopped during th
 constexpr Duration kLongPeriod{
     600'000};  // for such commands, because the next one can outlast kPeriod
 constexpr std::size_t kTime = 1, kWords = 3, kAddress = 4, kFields = 5;
-
-std::string without_port(const std::string& address) {
-  return address.substr(0, address.rfind(':'));
-}
-
-/// The hosts that are connected from each IP address.
-std::map<std::string, std::set<HostId>> hosts_by_ip(const std::string& clients) {
-  const std::string agent = "user=" + agent_user({});
-  std::map<std::string, std::set<HostId>> out;
-  std::istringstream words{clients};
-  for (std::string word, ip; words >> word;) {
-    if (word.starts_with("addr=")) ip = without_port(word.substr(word.find('=') + 1));
-    if (word.starts_with(agent)) out[ip].insert({word.substr(agent.size())});
-  }
-  return out;
-}
 
 }  // namespace
 
@@ -85,8 +68,11 @@ std::set<std::string> SlowHosts::unknown() const {
   return out;
 }
 
-void SlowHosts::locate(const std::string& clients) {
-  const auto hosts = hosts_by_ip(clients);
+void SlowHosts::locate(const std::vector<Client>& clients) {
+  std::map<std::string, std::set<HostId>> hosts;  // by IP address
+  for (const Client& client : clients)
+    if (HostId host = host_of_user(client.user); !host.text.empty())
+      hosts[client.ip].insert(std::move(host));
   for (Slow& slow : slow_) {
     const auto there = hosts.find(slow.ip);
     if (slow.host.text.empty() && there != hosts.end() && there->second.size() == 1)

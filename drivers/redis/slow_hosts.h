@@ -29,9 +29,9 @@ class SlowHosts {
   /// has only the first 32 words of a command, so the key may be missing.) If the result is not
   /// empty, call locate().
   std::set<std::string> unknown() const;
-  /// Uses the answer of CLIENT LIST to find the hosts of the addresses in unknown(). An address
-  /// that several hosts share stays unknown.
-  void locate(const std::string& clients);
+  /// Finds the hosts of the addresses in unknown(). An address that several hosts share stays
+  /// unknown.
+  void locate(const std::vector<Client>& clients);
 
  private:
   struct Slow {

@@ -14,7 +14,7 @@ using actors::HostId;
 using reactor::Duration;
 using reactor::Result;
 
-constexpr Duration kEach{500};
+constexpr Duration kBetweenSteps{660};      ///< at most; the average is 500 ms
 constexpr std::size_t kSteps = 10;          ///< steps to check all hosts of a small pool
 constexpr std::size_t kMostAtOnce = 25;     ///< hosts per step; they take Redis a few ms
 constexpr std::int64_t kMostNew = 8 << 20;  ///< bytes that a host may add between two checks
@@ -69,6 +69,7 @@ Trimmer::Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSet
       keys_(std::move(keys)),
       settings_(settings),
       deleted_(std::move(deleted)),
+      pauses_(kBetweenSteps, kBetweenSteps, std::random_device{}()),
       step_(loop, [this] { step(); }),
       journal_(loop, [this] { trim_journal(); }),
       stopped_(loop, [this] { sizes_.clear(); }) {}
@@ -76,7 +77,7 @@ Trimmer::Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSet
 void Trimmer::start() {
   if (std::exchange(runs_, true)) return;
   stopped_.stop();
-  step_.start(Duration::zero(), kEach);
+  step_.start(Duration::zero());
   journal_.start(Duration::zero(), kJournalEach);
 }
 
@@ -98,7 +99,9 @@ void Trimmer::trim_journal() {
       });
 }
 
+// Runs at random times. Otherwise a host could fill Redis, and delete all just before each check.
 void Trimmer::step() {
+  step_.start(pauses_.pause());
   if (next_ >= hosts_.size()) next_ = 0;
   const std::size_t count = std::min(hosts_.size() / kSteps + 1, kMostAtOnce);
   const auto first = hosts_.begin() + static_cast<std::ptrdiff_t>(next_);

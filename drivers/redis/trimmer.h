@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "reactor/timer.h"
@@ -52,6 +53,7 @@ class Trimmer {
   bool runs_ = false;
   std::size_t next_ = 0;                          ///< index in hosts_
   std::map<actors::HostId, std::int64_t> sizes_;  ///< bytes of each host at its last check
+  Backoff pauses_;
   reactor::Timer step_, journal_, stopped_;
 };
 

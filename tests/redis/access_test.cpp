@@ -2,6 +2,7 @@
 #include "drivers/redis/access.h"
 
 #include <array>
+#include <ranges>
 
 #include "drivers/process/child.h"
 #include "drivers/redis/certificate.h"
@@ -32,6 +33,11 @@ int raw_connection(const Endpoint& endpoint) {
       tcp ? reinterpret_cast<const sockaddr*>(&address) : reinterpret_cast<const sockaddr*>(&path);
   REQUIRE(connect(fd, to, tcp ? sizeof(address) : sizeof(path)) == 0);
   return fd;
+}
+
+bool is_closed(int fd) {
+  std::array<char, 64> bytes;
+  return recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT) == 0;
 }
 
 }  // namespace
@@ -248,15 +254,43 @@ TEST_CASE("own server: a user's very many connections are closed; other agents g
     fds.push_back(raw_connection(way));
     REQUIRE(send(fds.back(), login.data(), login.size(), 0) == static_cast<ssize_t>(login.size()));
   }
-  const auto closed = [&] {
-    std::array<char, 64> bytes;
-    return recv(fds.front(), bytes.data(), bytes.size(), MSG_DONTWAIT) == 0;
-  };
-  CHECK(run_until(loop, closed));
+  CHECK(run_until(loop, [&] { return is_closed(fds.front()); }));
   Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
   CHECK(ask(loop, h1, hset(Keys{"p"}, "h1")).ok());
   for (const int fd : fds)
     close(fd);
+  stopped(loop, server);
+}
+
+TEST_CASE("own server: an unfinished command with millions of arguments: its user is shut out") {
+  const State state;
+  Loop loop;
+  Server server{loop, state.settings()};
+  const Endpoint endpoint = started(loop, server).value();
+  Director director;
+  const RedisStream stream{loop, {endpoint, Keys{"p"}, "c 1", {}, {{"h1"}, {"h2"}}}, director};
+  REQUIRE(run_until(loop, [&] { return director.sees; }));
+  Connection controller{loop, endpoint, {}, 1};
+  Endpoint attacker = state.agent("h1");
+  attacker.password = text_of(std::exchange(attacker.password_file, ""));
+  std::vector<HostId> named{kHost};
+  SUBCASE("a host") {}
+  SUBCASE("with a password of `nemuri join`") {
+    attacker.user = kNewcomer;
+    named.clear();
+    REQUIRE(ask(loop, controller, {"ACL", "SETUSER", kNewcomer, ">" + attacker.password}).ok());
+  }
+  const int fd = raw_connection(attacker);
+  std::string bytes = "AUTH " + attacker.user + " " + attacker.password + "\r\n*100000000\r\n";
+  for (int i = 0; i < 2'000'000; ++i)
+    bytes += "$0\r\n\r\n";
+  CHECK(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) > 0);
+  CHECK(run_until(loop, [&] { return is_closed(fd); }));
+  close(fd);
+  Connection again{loop, attacker, {}, 1}, h2{loop, state.agent("h2"), {}, 1};
+  CHECK(run_until(loop, [&] { return again.why_down().find("WRONGPASS") != std::string::npos; }));
+  CHECK(run_until(loop, [&] { return h2.up() && director.sees; }));
+  CHECK(std::ranges::equal(std::views::keys(director.deletions), named));
   stopped(loop, server);
 }
 

@@ -104,9 +104,9 @@ TEST_CASE("slow hosts: commands without a key count for the only host at their a
   const std::string agents =
       "id=7 addr=10.0.0.2:4100 laddr=10.0.0.3:7379 user=agent-h2\n"
       "id=8 addr=10.0.0.3:4100 laddr=10.0.0.1:7379 user=agent-h3\n";
-  slow.locate(agents + "id=9 addr=10.0.0.3:4101 laddr=10.0.0.1:7379 user=agent-h4\n");
+  slow.locate(clients_of(text(agents + "id=9 addr=10.0.0.3:4101 user=agent-h4\n")));
   CHECK(slow.take(now, log).empty());
-  slow.locate(agents);
+  slow.locate(clients_of(text(agents)));
   CHECK(slow.take(now, log) == std::vector{HostId{"h3"}});
   CHECK(slow.unknown().empty());
 }
