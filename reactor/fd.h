@@ -1,9 +1,12 @@
-// A file descriptor that is closed with its owner.
+// A file descriptor that is closed with its owner, and a function that reads a whole file.
 #pragma once
 
 #include <unistd.h>
 
+#include <string>
 #include <utility>
+
+#include "reactor/result.h"
 
 namespace reactor {
 
@@ -24,5 +27,9 @@ class Fd {
  private:
   int fd_;
 };
+
+/// Errors: unreachable (there is no such file), refused (it cannot be read, or has more than
+/// `most_bytes`). Their text does not name the file.
+Result<std::string> read_file(const std::string& path, std::size_t most_bytes = 1 << 20);
 
 }  // namespace reactor

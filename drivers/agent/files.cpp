@@ -4,29 +4,18 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cstring>
 #include <ctime>
 
+#include "reactor/fd.h"
+
 namespace drivers::agent {
 
 namespace {
 
-constexpr std::size_t kMostBytes = 1024UL * 1024;
 constexpr std::string_view kBlank = " \t\n";
-
-bool read_all(int file, std::string& text) {
-  std::array<char, 4096> part;  // NOLINT(cppcoreguidelines-pro-type-member-init)
-  while (text.size() < kMostBytes) {
-    const ssize_t size = read(file, part.data(), part.size());
-    if (size < 0 && errno == EINTR) continue;
-    if (size <= 0) return size == 0;
-    text.append(part.data(), static_cast<std::size_t>(size));
-  }
-  return false;
-}
 
 reactor::Duration read_clock(clockid_t clock) {
   timespec now{};
@@ -36,16 +25,9 @@ reactor::Duration read_clock(clockid_t clock) {
 
 }  // namespace
 
-// Uses system calls, because a stream would allocate a buffer for each file, and the agent reads 50
-// files a second.
 std::optional<std::string> read_file(const std::string& path) {
-  const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
-  if (file < 0) return std::nullopt;
-  std::string text;
-  const bool good = read_all(file, text);
-  close(file);
-  if (!good) return std::nullopt;
-  return text;
+  auto text = reactor::read_file(path);
+  return text.ok() ? std::optional{std::move(text).value()} : std::nullopt;
 }
 
 std::string first_word(const std::string& path) {

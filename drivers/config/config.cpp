@@ -1,10 +1,7 @@
 #include "drivers/config/config.h"
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <sstream>
 #include <system_error>
@@ -14,6 +11,7 @@
 #include "drivers/config/hosts.h"
 #include "drivers/config/rules.h"
 #include "drivers/config/table.h"
+#include "reactor/fd.h"
 
 namespace drivers::config {
 
@@ -100,12 +98,9 @@ std::variant<Loaded, Faults> load(const std::string& path) {
   const auto status = std::filesystem::status(path, gone);
   if (gone) return whole_file("cannot be read: " + gone.message());
   if (!std::filesystem::is_regular_file(status)) return whole_file("is not a regular file");
-  std::ifstream file{path, std::ios::binary};
-  if (!file) return whole_file(std::string{"cannot be read: "} + std::strerror(errno));
-  std::string text(kMostBytes + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return read(text);
+  const auto text = reactor::read_file(path, kMostBytes);
+  if (!text.ok()) return whole_file(text.error().detail);
+  return read(text.value());
 }
 
 std::string to_text(const Fault& fault, std::string_view file) {

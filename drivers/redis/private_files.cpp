@@ -19,7 +19,6 @@ using reactor::Fd;
 using reactor::Result;
 using reactor::Unit;
 
-constexpr std::size_t kLongestFile = 1U << 16U;
 constexpr std::size_t kLongestPassword = 512;
 
 Error failed(const std::string& path, std::string_view tried) {
@@ -70,16 +69,10 @@ Result<Unit> write_private_file(const std::string& path, std::string_view text) 
 }
 
 Result<std::string> read_small_file(const std::string& path) {
-  const Fd file{open(path.c_str(), O_RDONLY | O_CLOEXEC)};
-  if (file.get() < 0 && errno == ENOENT) return std::string{};
-  if (file.get() < 0) return failed(path, "open");
-  std::string text(kLongestFile, '\0');
-  const ssize_t size = read(file.get(), text.data(), text.size());
-  if (size < 0) return failed(path, "read");
-  text.resize(static_cast<std::size_t>(size));
-  while (!text.empty() && text.back() == '\n')
-    text.pop_back();
-  return text;
+  const auto text = reactor::read_file(path);
+  if (text.ok()) return text.value().substr(0, text.value().find_last_not_of('\n') + 1);
+  if (text.error().code == Errc::unreachable) return std::string{};
+  return Error{Errc::refused, path + ": " + text.error().detail};
 }
 
 Result<std::string> read_password(const std::string& path) {

@@ -8,6 +8,7 @@
 #include "actors/ports/facts.h"
 #include "actors/ports/json.h"
 #include "drivers/xml/domain_xml.h"
+#include "reactor/fd.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/socket_client.h"
@@ -69,15 +70,12 @@ std::optional<int> has_stopped(const Json& line, const Json& answer) {
   return fail("stop", "a copy on another host has stopped, but the VM may still run on " + host);
 }
 
-std::string read_file(const std::string& path) {
-  std::ifstream file{path};
-  return {std::istreambuf_iterator<char>{file}, {}};
-}
-
 }  // namespace
 
 int create(const char* command, const VmOptions& options) {
-  const std::string xml = read_file(options.file);
+  const auto file = reactor::read_file(options.file);
+  if (!file.ok()) return fail(command, options.file + " " + file.error().detail, kBadUsage);
+  const std::string& xml = file.value();
   if (!drivers::xml::read_domain(xml))
     return fail(command, options.file + " is no definition of a VM in libvirt's XML", kBadUsage);
   std::string uuid;

@@ -1,10 +1,9 @@
-#include <fstream>
-#include <sstream>
 
 #include "drivers/config/table.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
+#include "reactor/fd.h"
 
 namespace drivers::sim {
 
@@ -105,11 +104,9 @@ std::variant<Scenario, config::Faults> read_scenario(std::string_view text,
 
 std::variant<Scenario, config::Faults> load_scenario(const std::string& path,
                                                      const std::vector<Override>& overrides) {
-  std::ifstream file{path};
-  if (!file) return whole_file("cannot be read");
-  std::stringstream text;
-  text << file.rdbuf();
-  return read_scenario(text.str(), overrides, std::filesystem::path{path}.parent_path());
+  const auto text = reactor::read_file(path, 1 << 30);
+  if (!text.ok()) return whole_file(text.error().detail);
+  return read_scenario(text.value(), overrides, std::filesystem::path{path}.parent_path());
 }
 
 namespace {
