@@ -4,15 +4,11 @@
 #include <utility>
 
 #include "reactor/invariant.h"
+#include "reactor/uv_handle.h"
 
 namespace reactor {
 
 namespace {
-
-template <class Handle>
-uv_handle_t* base(Handle* handle) {
-  return reinterpret_cast<uv_handle_t*>(handle);
-}
 
 template <class Handle>
 Loop* owner(Handle* handle) {

@@ -11,11 +11,15 @@
 namespace reactor {
 
 template <class Handle>
+uv_handle_t* base(Handle* handle) {
+  return reinterpret_cast<uv_handle_t*>(handle);
+}
+
+template <class Handle>
 struct CloseAndDelete {
   void operator()(Handle* handle) const {
     handle->data = nullptr;
-    uv_close(reinterpret_cast<uv_handle_t*>(handle),
-             [](uv_handle_t* closed) { delete reinterpret_cast<Handle*>(closed); });
+    uv_close(base(handle), [](uv_handle_t* closed) { delete reinterpret_cast<Handle*>(closed); });
   }
 };
 

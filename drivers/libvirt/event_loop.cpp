@@ -13,7 +13,6 @@
 #include <mutex>
 #include <utility>
 
-#include "drivers/libvirt/poll_events.h"
 #include "drivers/libvirt/reach.h"
 #include "drivers/log.h"
 #include "reactor/invariant.h"
@@ -28,6 +27,24 @@ std::mutex mutex;  // protects `current`, its members "Under the mutex", and `co
 std::map<Owner, std::vector<Address>> connecting;  // the addresses that each owner connects to
 EventLoop* current = nullptr;                      // see event_loop.h
 thread_local Owner owner_here;                     // see OwnSockets
+
+// Asks libuv for hang-ups only if libvirt wants them. Otherwise libvirt reads until end of file.
+int to_uv(int events) {
+  int out = 0;
+  if ((events & VIR_EVENT_HANDLE_READABLE) != 0) out |= UV_READABLE;
+  if ((events & VIR_EVENT_HANDLE_WRITABLE) != 0) out |= UV_WRITABLE;
+  if ((events & VIR_EVENT_HANDLE_HANGUP) != 0) out |= UV_DISCONNECT;
+  return out;
+}
+
+int to_libvirt(int status, int events) {
+  if (status < 0) return VIR_EVENT_HANDLE_ERROR;
+  int out = 0;
+  if ((events & UV_READABLE) != 0) out |= VIR_EVENT_HANDLE_READABLE;
+  if ((events & UV_WRITABLE) != 0) out |= VIR_EVENT_HANDLE_WRITABLE;
+  if ((events & UV_DISCONNECT) != 0) out |= VIR_EVENT_HANDLE_HANGUP;
+  return out;
+}
 
 template <class Handle>
 void close_and_delete(Handle* holder) {

@@ -13,15 +13,13 @@
 #include "drivers/process/words.h"
 #include "reactor/fd.h"
 #include "reactor/invariant.h"
+#include "reactor/uv_handle.h"
 
 namespace drivers::process {
 
 namespace {
 
-template <class Handle>
-uv_handle_t* base(Handle* handle) {
-  return reinterpret_cast<uv_handle_t*>(handle);
-}
+using reactor::base;
 
 template <class Handle>
 uv_stream_t* stream(Handle* handle) {
