@@ -32,9 +32,12 @@ class PoolGuard {
   /// Counts the silent hosts again if this host is known only from its hello in Redis.
   void said_hello(const HostId& host);
 
-  // Call these in each turn.
+  // Call the next three in each turn.
+  /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
   void wait_for_hosts();
+  /// Stops all moves while too many hosts are silent, and allows them again afterwards.
   void weigh_silence();
+  /// Ends an operator's pause when its time is over.
   void end_pause();
 
   static void fields(auto& archive, auto& self) {

@@ -48,7 +48,7 @@ void Clearing::failed(ports::DomainAct act, Errc why) {
   if (why == Errc::outcome_unknown) unheard(End::source);
 }
 
-// Remains are on one host only.
+// The answer does not name the host. That is safe, because only one host has remains of the VM.
 void Clearing::destroyed(reactor::Instant now) {
   wait_until_ = now + kForDelayedCommands;
   for (Side* side : {&source_, &target_})

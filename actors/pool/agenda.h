@@ -27,7 +27,8 @@ class Agenda {
   void begin_looks() { looking_ = true; }
   /// Adds the host to the first turn at or after `when`.
   void touch_at(reactor::Instant when, Host& host);
-  /// Like touch_at(), for a deadline that is computed again each time the host is touched.
+  /// The same, but it does nothing if an earlier call still waits for an earlier time. So repeat
+  /// the call in each turn that has the host on its agenda.
   void look_again(Host& host, reactor::Instant when);
   /// Records that some host may have more or less room for VMs than at the last plan.
   void room_changed() { room_changed_ = true; }

@@ -354,7 +354,7 @@ void EventLoop::cut_if_connecting(Owner owner) {
 }
 
 // libvirt waits for a TLS handshake without a time limit, and does not register the socket. So this
-// searches our open descriptors for connections to the owner's addresses.
+// searches our open descriptors for connections to the addresses of this host, and shuts them down.
 void EventLoop::cut_handshakes(Owner owner) {
   const auto found = connecting.find(owner);
   if (found == connecting.end() || found->second.empty()) return;

@@ -33,8 +33,8 @@ struct Command {
   reactor::Duration limit{};
   std::string input{};  ///< empty: /dev/null
   /// If set, this gets complete lines of the output as they arrive, and each call restarts `limit`.
-  /// ChildResult::out then holds only an unfinished last line. Such a command can print about 800
-  /// KiB a second.
+  /// ChildResult::out then holds only an unfinished last line. We read at most 800 KiB a second
+  /// from such a command, so that it cannot keep the loop busy.
   std::function<void(std::string_view)> on_lines{};
 };
 

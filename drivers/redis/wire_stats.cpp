@@ -42,7 +42,7 @@ struct ReplyFields {
   }
 };
 
-/// The upper limits of the numbers in a VM's field: "cpu_mcores vcpus mem_kib 0 0 0 0" (wire.h).
+/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, and four unused numbers.
 constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
     kMostMcores, kMostVcpus, kMostAmount, kMostAmount, kMostAmount, kMostAmount, kMostAmount};
 
