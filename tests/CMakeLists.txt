@@ -121,9 +121,10 @@ endforeach()
 
 # Random input for each parser, for a minute: one test for each folder of fuzz/corpus.
 if(SANITIZE STREQUAL "fuzzer")
-  add_executable(fuzz fuzz/fuzz.cpp ${CMAKE_SOURCE_DIR}/tools/commands/file_source.cpp
-                 ${CMAKE_SOURCE_DIR}/drivers/sim/faults.cpp)
-  target_link_libraries(fuzz PRIVATE drivers_scenario drivers_xml drivers_power drivers_energy
+  set(commands file_source.cpp line_text.cpp requests.cpp)
+  list(TRANSFORM commands PREPEND ${CMAKE_SOURCE_DIR}/tools/commands/)
+  add_executable(fuzz fuzz/fuzz.cpp ${commands})
+  target_link_libraries(fuzz PRIVATE experiments views drivers_xml drivers_power drivers_energy
                         drivers_local journal -fsanitize=fuzzer)
   target_compile_options(fuzz PRIVATE -Wno-unused-result)
   file(GLOB corpora CONFIGURE_DEPENDS fuzz/corpus/*)

@@ -8,6 +8,7 @@
 
 #include <cstdlib>
 #include <map>
+#include <sstream>
 
 #include "actors/controller/replay.h"
 #include "actors/host/host_record.h"
@@ -24,6 +25,8 @@
 #include "drivers/xml/domain_xml.h"
 #include "reactor/invariant.h"
 #include "tools/commands/journal_source.h"
+#include "tools/commands/requests.h"
+#include "tools/experiments/simulation.h"
 
 namespace {
 
@@ -118,7 +121,33 @@ void socket(Text text) {
   close(ends[0]);
 }
 
+// Each line is a command of an operator. The real controller carries it out on simulated hosts.
+void request(Text text) {
+  static const auto scenario = std::get<drivers::sim::Scenario>(drivers::sim::read_scenario(R"(
+length: 1h
+hosts:
+  - {name: h1, role: warehouse, cores: 2, memory: 8GiB}
+  - {name: h2, role: server, cores: 2, memory: 8GiB, asleep: true}
+vms:
+  - {name: a, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
+  - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
+  experiments::Simulation run{scenario, {.journal = false}};
+  const actors::EnergyBooks books{{}};
+  commands::Requests requests{run.loop(), run.controller(), books, "/proc/no-file-for-pauses"};
+  std::istringstream lines{std::string{text}};
+  std::string line;
+  for (int i = 0; i < 10 && std::getline(lines, line); ++i) {
+    run.run_until(run.loop().now() + reactor::Duration{11'000});
+    requests.answer(line, true);
+  }
+  run.run_until(run.loop().now() + reactor::Duration{1'000});
+}
+
+// Answers of BMCs and watt meters.
 void power(Text text) {
+  drivers::power::reading_in(text, {});
+  drivers::power::reading_in(text, {.metric = "srv1"});
+  drivers::power::reading_in(text, {.json = "/w/0"});
   const auto system = drivers::power::redfish::read_system(text);
   if (system.ok()) drivers::power::redfish::choose(system.value());
   drivers::power::redfish::read_action_info(text);
@@ -153,14 +182,9 @@ void xml(Text text) {
 const std::map<Text, void (*)(Text)> kTargets{
     {"config", [](Text text) { drivers::config::read(text); }},
     {"journal", journal},
-    {"meter",
-     [](Text text) {
-       drivers::power::reading_in(text, {});
-       drivers::power::reading_in(text, {.metric = "srv1"});
-       drivers::power::reading_in(text, {.json = "/w/0"});
-     }},
     {"power", power},
     {"redis", redis},
+    {"request", request},
     {"scenario", [](Text text) { drivers::sim::read_scenario(text); }},
     {"socket", socket},
     {"trace", trace},

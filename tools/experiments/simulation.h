@@ -33,6 +33,8 @@ class Simulation {
 
   /// The controller's director. After the controller was killed: its last state.
   const actors::Director& director() const { return controller_->director(); }
+  actors::Controller& controller() { return *controller_; }
+  const reactor::Scheduler& loop() const { return loop_; }
   sim::Models& models() { return models_; }
   const Referee& referee() const { return referee_; }
 
