@@ -10,7 +10,8 @@ set(SANITIZE "" CACHE STRING "empty, address (with undefined behaviour), thread,
 find_program(CCACHE ccache)
 if(CCACHE)
   # DEPEND saves a run of the preprocessor. Without SLOPPINESS, ccache refuses precompiled headers.
-  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1
+  # INODECACHE saves reading them again for each file.
+  set(CMAKE_CXX_COMPILER_LAUNCHER env CCACHE_DEPEND=1 CCACHE_INODECACHE=1
       CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
 
@@ -79,7 +80,7 @@ foreach(level Og O2)
   target_compile_options(headers_${level} PRIVATE -${level})
   target_precompile_headers(headers_${level} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
     <functional> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>
-    <fmt/format.h> <nlohmann/json_fwd.hpp>)
+    <fmt/format.h> <nlohmann/json.hpp> <random>)
 endforeach()
 function(compile_quickly target)
   if(CMAKE_BUILD_TYPE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
