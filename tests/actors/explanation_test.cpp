@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -66,4 +67,14 @@ TEST_CASE("explanation: the name of a VM cannot put a command into the advice") 
   const auto refused = destination_of(world.now(), world.director(), "x$(id)", {});
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().detail.ends_with("nemuri explain " + vm_id("x$(id)").text()));
+}
+
+TEST_CASE("explanation and status: a host's text is not UTF-8: both can be written as JSON") {
+  World world = quiet_world();
+  world.vm("c").unmovable = "disk \xff";
+  world.add("c", "wh1");
+  world.run(20s);
+  const auto explanation = explanation_of(world.now(), world.director(), "c");
+  for (const Json& answer : {explanation.value(), status_of(world.now(), world.director())})
+    CHECK(answer.dump().find(R"(disk \\xff)") != std::string::npos);
 }
