@@ -125,6 +125,7 @@ void socket(Text text) {
 void request(Text text) {
   static const auto scenario = std::get<drivers::sim::Scenario>(drivers::sim::read_scenario(R"(
 length: 1h
+link: {bandwidth_mb_s: 120}
 hosts:
   - {name: h1, role: warehouse, cores: 2, memory: 8GiB}
   - {name: h2, role: server, cores: 2, memory: 8GiB, asleep: true}
