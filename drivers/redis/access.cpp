@@ -23,7 +23,10 @@ using reactor::Unit;
 
 constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kLongestName = 200;
-constexpr std::int64_t kMostGrowth = 96 << 20, kGrowthOfAHost = 4'096;  ///< bytes per second
+/// Bytes per second. This must be more than one host can hold without being found: 14 MiB of
+/// unfinished commands, which take up to six times what Redis counts (redis_stream.cpp), 50 MiB in
+/// connections without a password (`maxmemory-clients`), and 8 MiB of data (trimmer.cpp).
+constexpr std::int64_t kMostGrowth = 160 << 20, kGrowthOfAHost = 4'096;
 constexpr std::int64_t kManyClients = 32;  ///< in addition to four for each host
 constexpr std::size_t kClientsOfOne = 16;  ///< limit per user, if Redis has too many clients
 

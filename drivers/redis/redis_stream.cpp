@@ -26,9 +26,9 @@ using reactor::Unit;
 
 constexpr std::int64_t kOrdersKept = 10;
 constexpr Duration kBetweenLooks{1'000};  ///< at most
-/// Bytes that the connections of one user may hold. An unfinished command with very many arguments
-/// takes up to six times the memory that Redis counts for it.
-constexpr std::int64_t kMostHeld = 12 << 20;
+/// Bytes that the connections of one host, and those of all joining hosts, may hold in Redis.
+/// kMostGrowth in access.cpp depends on both.
+constexpr std::int64_t kMostHeld = 12 << 20, kMostHeldToJoin = 2 << 20;
 constexpr Duration kShutOut{60'000};
 
 /// An entry of the journal has about 1 KiB, but the full state of a large pool has many MiB.
@@ -185,7 +185,7 @@ void RedisStream::banish_large_users(const std::vector<Client>& clients) {
     if (sum > kMostHeld && !host.text.empty() && user != settings_.endpoint.user)
       banish(host, "its connections filled Redis' memory");
   }
-  if (bytes[kNewcomer] <= kMostHeld) return;
+  if (bytes[kNewcomer] <= kMostHeldToJoin) return;
   log::warn(
       "somebody used a password of `nemuri join` to fill Redis; no earlier join command works now");
   commands_.command({"ACL", "SETUSER", kNewcomer, "resetpass"});

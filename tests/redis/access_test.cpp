@@ -35,9 +35,20 @@ int raw_connection(const Endpoint& endpoint) {
   return fd;
 }
 
+/// Logs in, and sends a command that never ends.
+int begin_command(const Endpoint& as, int arguments) {
+  const int fd = raw_connection(as);
+  std::string bytes = "AUTH " + as.user + " " + as.password + "\r\n*100000000\r\n";
+  for (int i = 0; i < arguments; ++i)
+    bytes += "$0\r\n\r\n";
+  CHECK(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) > 0);
+  return fd;
+}
+
 bool is_closed(int fd) {
   std::array<char, 64> bytes;
-  return recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT) == 0;
+  const ssize_t size = recv(fd, bytes.data(), bytes.size(), MSG_DONTWAIT);
+  return size == 0 || (size < 0 && errno == ECONNRESET);
 }
 
 }  // namespace
@@ -274,19 +285,17 @@ TEST_CASE("own server: an unfinished command with millions of arguments: its use
   Endpoint attacker = state.agent("h1");
   attacker.password = text_of(std::exchange(attacker.password_file, ""));
   std::vector<HostId> named{kHost};
+  const int beside = begin_command(attacker, 1'000'000);  // below the limit of a host
   SUBCASE("a host") {}
   SUBCASE("with a password of `nemuri join`") {
     attacker.user = kNewcomer;
     named.clear();
     REQUIRE(ask(loop, controller, {"ACL", "SETUSER", kNewcomer, ">" + attacker.password}).ok());
   }
-  const int fd = raw_connection(attacker);
-  std::string bytes = "AUTH " + attacker.user + " " + attacker.password + "\r\n*100000000\r\n";
-  for (int i = 0; i < 2'000'000; ++i)
-    bytes += "$0\r\n\r\n";
-  CHECK(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) > 0);
+  const int fd = begin_command(attacker, 1'000'000);
   CHECK(run_until(loop, [&] { return is_closed(fd); }));
   close(fd);
+  close(beside);
   Connection again{loop, attacker, {}, 1}, h2{loop, state.agent("h2"), {}, 1};
   CHECK(run_until(loop, [&] { return again.why_down().find("WRONGPASS") != std::string::npos; }));
   CHECK(run_until(loop, [&] { return h2.up() && director.sees; }));
