@@ -159,12 +159,9 @@ void RedisStream::look_for_slow_hosts(bool whole_log) {
 void RedisStream::banish_slow_hosts(const Value& slow_log) {
   for (const HostId& host : slow_hosts_.take(loop_.now(), slow_log))
     if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
-  const auto unknown = slow_hosts_.unknown();
-  if (unknown.empty()) return;
-  log::warn("own redis-server: slow commands come from {}", *unknown.begin());
-  commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
-    if (clients.ok()) slow_hosts_.locate(clients_of(clients.value()));
-  });
+  if (const auto unknown = slow_hosts_.unknown(); !unknown.empty())
+    log::warn("slow commands keep Redis busy; they come from {}, but this address may be forged",
+              *unknown.begin());
 }
 
 void RedisStream::look_for_large_commands() {

@@ -17,6 +17,10 @@ constexpr Duration kLongPeriod{
     600'000};  // for such commands, because the next one can outlast kPeriod
 constexpr std::size_t kTime = 1, kWords = 3, kAddress = 4, kFields = 5;
 
+std::string without_port(const std::string& address) {
+  return address.substr(0, address.rfind(':'));
+}
+
 }  // namespace
 
 HostId SlowHosts::host_of(const Value& entry) const {
@@ -66,18 +70,6 @@ std::set<std::string> SlowHosts::unknown() const {
   for (const Slow& slow : slow_)
     if (slow.host.text.empty() && (sums[slow.ip] += slow.took) > kMost) out.insert(slow.ip);
   return out;
-}
-
-void SlowHosts::locate(const std::vector<Client>& clients) {
-  std::map<std::string, std::set<HostId>> hosts;  // by IP address
-  for (const Client& client : clients)
-    if (HostId host = host_of_user(client.user); !host.text.empty())
-      hosts[client.ip].insert(std::move(host));
-  for (Slow& slow : slow_) {
-    const auto there = hosts.find(slow.ip);
-    if (slow.host.text.empty() && there != hosts.end() && there->second.size() == 1)
-      slow.host = *there->second.begin();
-  }
 }
 
 }  // namespace drivers::redis

@@ -26,12 +26,9 @@ class SlowHosts {
   /// True if entries are missing between the last log that was taken and this one.
   bool has_gap(const Value& log) const;
   /// Returns the IP addresses that exceed the same limit with commands of an unknown host. (The log
-  /// has only the first 32 words of a command, so the key may be missing.) If the result is not
-  /// empty, call locate().
+  /// has only the first 32 words of a command, so the key may be missing.) This is only a hint for
+  /// people: a host can forge the address of another one.
   std::set<std::string> unknown() const;
-  /// Finds the hosts of the addresses in unknown(). An address that several hosts share stays
-  /// unknown.
-  void locate(const std::vector<Client>& clients);
 
  private:
   struct Slow {

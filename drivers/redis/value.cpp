@@ -73,16 +73,12 @@ std::vector<Client> clients_of(const Value& list) {
   std::istringstream words{list.text};
   for (std::string word; words >> word;) {
     const std::string_view text = std::string_view{word}.substr(word.find('=') + 1);
-    if (word.starts_with("addr=")) clients.emplace_back().ip = without_port(text);
+    if (word.starts_with("id=")) clients.emplace_back();
     if (clients.empty()) continue;
     if (word.starts_with("tot-mem=")) clients.back().bytes = parse_amount(text).value_or(0);
     if (word.starts_with("user=")) clients.back().user = text;
   }
   return clients;
-}
-
-std::string without_port(std::string_view address) {
-  return std::string{address.substr(0, address.rfind(':'))};
 }
 
 reactor::Result<std::vector<Entry>> parse_entries(const Value& list) {

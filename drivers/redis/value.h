@@ -43,16 +43,12 @@ Words with_fields(Words command, const Fields& fields);
 std::int64_t number_of(const Value& info, std::string_view name);
 
 struct Client {
-  std::string ip;
   std::string user;        ///< "default" if it has not logged in
   std::int64_t bytes = 0;  ///< memory of its buffers and of its unfinished command
 };
 
 /// Parses the answer to CLIENT LIST.
 std::vector<Client> clients_of(const Value& list);
-
-/// "10.0.0.3:50412" becomes "10.0.0.3".
-std::string without_port(std::string_view address);
 
 // ---- streams
 

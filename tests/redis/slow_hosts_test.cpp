@@ -94,19 +94,11 @@ TEST_CASE("slow hosts: not for commands of the controller, nor for a single one"
   CHECK(slow.take(reactor::Instant{1h}, list({entry(2, 60'000, kAgent)})).empty());
 }
 
-TEST_CASE("slow hosts: commands without a key count for the only host at their address") {
+TEST_CASE("slow hosts: commands without a key count for no host; their address is a hint") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
   const char* cut = "... (9 more bytes)";
   const Value log = list({entry(1, 2'000, kAgent, cut), entry(0, 2'000, kAgent, cut)});
   CHECK(slow.take(now, log).empty());
   CHECK(slow.unknown() == std::set<std::string>{"10.0.0.3"});
-  const std::string agents =
-      "id=7 addr=10.0.0.2:4100 laddr=10.0.0.3:7379 user=agent-h2\n"
-      "id=8 addr=10.0.0.3:4100 laddr=10.0.0.1:7379 user=agent-h3\n";
-  slow.locate(clients_of(text(agents + "id=9 addr=10.0.0.3:4101 user=agent-h4\n")));
-  CHECK(slow.take(now, log).empty());
-  slow.locate(clients_of(text(agents)));
-  CHECK(slow.take(now, log) == std::vector{HostId{"h3"}});
-  CHECK(slow.unknown().empty());
 }
