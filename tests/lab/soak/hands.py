@@ -77,8 +77,21 @@ class Hands:
             self.wake(self.random.choice(self.pool.lab.names))
         host = self.typed_on.get(vm) if state == OFF else next(
             (host for host, seen in self.pool.states()[vm].items() if seen == state), None)
-        if host:
+        if host and state == PAUSED and self.has_only_remains(vm, host):
+            self.type(vm, host, "destroy", OFF)  # as docs/failures.md says in "A VM is lost"
+        elif host:
             self.type(vm, host, *self.random.choice([(what, to) for what, of, to in ACTS if of == state]))
+
+    def has_only_remains(self, vm, host):
+        """Whether half of a broken postcopy is all that is left. If so, counts it, and shows what led to it."""
+        if "post-copy" not in self.virsh(host, "domstate", "--reason", vm):
+            return False
+        if [on for on, state in self.pool.states()[vm].items() if state != OFF] != [host]:
+            return False
+        self.typed["destroy remains"] += 1
+        told = [line for line in self.pool.lines if line.get("name") == vm]
+        say("\n    ".join([f"  REMAINS of {vm} on {host}; before it:", *map(str, told[-12:])]))
+        return True
 
     def type(self, vm, host, what, to):
         self.typed[what] += 1
@@ -211,8 +224,8 @@ class Hands:
         if not where or (RUNS in where.values() and self.wanted[vm] in (RUNS, None)):
             return  # the operator starts a lost VM anew
         paused = next((host for host, state in where.items() if state == PAUSED), None)
-        if paused and "post-copy" in self.virsh(paused, "domstate", "--reason", vm):
-            self.virsh(paused, "destroy", vm)  # his own migration broke, and this is all that is left
+        if paused and self.has_only_remains(vm, paused):
+            self.virsh(paused, "destroy", vm)
             self.virsh(paused, "start", vm)
         elif paused:
             self.virsh(paused, "resume", vm)
