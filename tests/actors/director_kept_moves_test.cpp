@@ -222,6 +222,26 @@ TEST_CASE("director: killed, then the VM runs on both ends: only our target's co
     }
 }
 
+TEST_CASE(
+    "director: killed, its target has nothing, then the owner moves the VM there: not paused") {
+  Life life;
+  life.there = {{kSource, running}, {kOther, running}};
+  life.busy = kSource;  // it lies
+  life.busy_with = ports::Job::migration;
+  life.read(KeptStage::moving);
+  life.meet_all({kOther, kTarget, kSource});
+  life.run(10s);
+  life.there = {{kSource, running}, {kTarget, running_migrated}};
+  life.turn({input::News{{kOther, kVm, ports::News::stopped_migrated}},
+             input::News{{kTarget, kVm, ports::News::resumed_migrated}}});
+  life.run(1s);
+  life.busy = {};
+  life.run(1min);
+  CHECK(life.suspended_on.empty());
+  CHECK(life.tail().find("NEEDS OPERATOR") == std::string::npos);
+  CHECK(life.said(ReasonCode::runs_on_both) > 0);
+}
+
 TEST_CASE("director: started on its source before the target's events arrive: it is found there") {
   using ports::News;
   Life life;

@@ -110,8 +110,9 @@ class Life {
 
   std::map<HostId, DomainState> there;  ///< the VM, as looks find it
   std::map<HostId, ports::Ending> endings;
-  HostId slow;       ///< answers searches, but no other looks
-  HostId busy;       ///< its complete copy has a job
+  HostId slow;  ///< answers searches, but no other looks
+  HostId busy;  ///< its complete copy has a job
+  ports::Job busy_with = ports::Job::other;
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
   std::set<HostId> suspended_on;
@@ -170,7 +171,7 @@ class Life {
             .state = state,
             .ending = endings.contains(host) ? endings.at(host) : ports::Ending::unknown,
             .job = jobs && ports::is_part(state)      ? ports::Job::migration
-                   : host == busy && runs_here(state) ? ports::Job::other
+                   : host == busy && runs_here(state) ? busy_with
                                                       : ports::Job::none,
             .name = "a",
             .vcpus = 2,
