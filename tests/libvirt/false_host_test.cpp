@@ -220,12 +220,13 @@ TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below
          {FalseDaemon::kStopHearingClose, {}}}};
     tests::World world;
     tests::Heard heard;
-    drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+    // With sanitizers on a busy machine, these 800 calls can take longer than the usual limit.
+    drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_limit = 4min}, heard};
     hypervisor.open({"false"}, daemon.uri());
     REQUIRE(world.until([&] { return heard.links == 1; }));
     const std::vector vms(400, actors::VmId{1, 2});
     const auto ask = [&](auto done) { hypervisor.survey({{"false"}, vms, {}}, done); };
-    return world.answer<actors::ports::Survey>(ask).value().value().vms.size();
+    return world.answer<actors::ports::Survey>(ask, 4min).value().value().vms.size();
   };
   const std::size_t count = vms_in_survey('a');  // 13 KB each
   CHECK((300 < count && count < 330));
