@@ -149,6 +149,20 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
   return out;
 }
 
+// nemuri may still take over this migration. So people must see it before they move its VM by hand.
+Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
+  return {{"id", "saved"},
+          {"vm", pool.vms.contains(move.vm) ? pool.name_of_vm(move.vm) : move.name},
+          {"source", move.source.text},
+          {"target", move.target.text},
+          {"mode", "unknown"},
+          {"phase", "unknown"},
+          {"last",
+           "an earlier controller began it, and nemuri does not know yet how it ended; do "
+           "not migrate VM " +
+               move.vm.text() + " by hand now"}};
+}
+
 Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   const Host& host = *defined.last;
   const std::string name = host.record.shut_off().at(vm);
@@ -234,6 +248,9 @@ Json status_of(Instant now, const Director& director) {
     out["vms"].push_back(vm_status(now, pool, id, vm));
   for (const auto& [id, migration] : pool.migrations)
     out["migrations"].push_back(migration_status(now, pool, migration));
+  for (const auto& [vm, kept] : pool.kept)
+    if (!is_over(kept.move.stage))
+      out["migrations"].push_back(saved_migration_status(pool, kept.move));
   for (const Alert& alert : director.alerts().open())
     out["alerts"].push_back(alert_status(now, alert));
   return out;

@@ -168,6 +168,18 @@ TEST_CASE("director: the VM of a kept move is whole: its definition is dropped")
     }
 }
 
+TEST_CASE("director: a kept move waits for one of its hosts: the status shows it meanwhile") {
+  Life life;
+  life.there[kSource] = running;
+  life.read(KeptStage::moving);
+  life.meet(kSource);
+  life.run(5s);
+  REQUIRE(life.status()["migrations"].size() == 1);
+  CHECK(life.status()["migrations"][0]["target"] == kTarget.text);
+  life.meet(kTarget);
+  CHECK(life.status()["migrations"].empty());
+}
+
 TEST_CASE("director: a kept move that both ends show: as any that is found under way") {
   Life life;
   life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};

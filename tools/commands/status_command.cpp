@@ -129,10 +129,11 @@ void print_shut_off(const Json& status) {
 
 void print_migrations(const Json& status) {
   for (const Json& m : status["migrations"])
-    fmt::print("\nmigration {} of {}: {} -> {} (mode {}), {}, began {} ago: {}\n",
-               m.value("id", ""), actors::as_name(m.value("vm", "")), m.value("source", ""),
-               m.value("target", ""), m.value("mode", ""), m.value("phase", ""),
-               age_text(m.value("for_ms", std::int64_t{0})), m.value("last", ""));
+    fmt::print("\nmigration {} of {}: {} -> {} (mode {}), {}{}: {}\n", m.value("id", ""),
+               actors::as_name(m.value("vm", "")), m.value("source", ""), m.value("target", ""),
+               m.value("mode", ""), m.value("phase", ""),
+               m.contains("for_ms") ? ", began " + age_text(m["for_ms"]) + " ago" : "",
+               m.value("last", ""));
 }
 
 void print_alerts(const Json& status) {
