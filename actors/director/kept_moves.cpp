@@ -9,23 +9,6 @@ namespace actors {
 using ports::KeptMove;
 using ports::KeptStage;
 
-namespace {
-
-// True if the complete VM rests on another host, and the target has nothing of it. If the VM comes
-// to the target later, this migration has not brought it there, so nemuri must not suspend it.
-bool has_failed(const Pool& pool, const KeptMove& move) {
-  const auto vm = pool.vms.find(move.vm);
-  const auto target = pool.hosts.find(move.target);
-  if (vm == pool.vms.end() || target == pool.hosts.end()) return false;
-  if (!target->second.known || target->second.passing.contains(move.vm)) return false;
-  const auto home = pool.hosts.find(vm->second.actor.host());
-  if (home == target || home == pool.hosts.end() || !home->second.known) return false;
-  const auto part = home->second.passing.find(move.vm);
-  return part == home->second.passing.end() || part->second.rests();
-}
-
-}  // namespace
-
 // Replaces our list of open migrations, because another controller may have handled them. Entries
 // that are over stay, so that a lost VM is reported only once.
 void KeptMoves::take(const input::MovesRead& event) {

@@ -122,6 +122,17 @@ bool is_overtaken(const Pool& pool, const ports::KeptMove& move) {
   return move.is_later(source.run) || (left && has_switched(part_on(move.target).state));
 }
 
+bool has_failed(const Pool& pool, const ports::KeptMove& move) {
+  const auto vm = pool.vms.find(move.vm);
+  const auto target = pool.hosts.find(move.target);
+  if (vm == pool.vms.end() || target == pool.hosts.end()) return false;
+  if (!target->second.known || target->second.passing.contains(move.vm)) return false;
+  const auto home = pool.hosts.find(vm->second.actor.host());
+  if (home == target || home == pool.hosts.end() || !home->second.known) return false;
+  const auto part = home->second.passing.find(move.vm);
+  return part == home->second.passing.end() || part->second.rests();
+}
+
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends) {
   const auto kept = pool.kept.find(vm);
   if (kept == pool.kept.end() || is_over(kept->second.move.stage)) return false;

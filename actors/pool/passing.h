@@ -16,6 +16,9 @@ std::optional<Ends> ends_of(const Pool& pool, const VmId& vm);
 /// True if the hosts show that this migration is over, and that somebody has started or migrated
 /// the VM since.
 bool is_overtaken(const Pool& pool, const ports::KeptMove& move);
+/// True if the complete VM rests on another host, and the target has nothing of it. If the VM comes
+/// to the target later, this migration has not brought it there, so nemuri must not suspend it.
+bool has_failed(const Pool& pool, const ports::KeptMove& move);
 /// True if nemuri started a migration of the VM from `source` to `target`, and has not seen it end.
 bool moved_by_us(const Pool& pool, const VmId& vm, const Ends& ends);
 /// True if this domain was left on the host by an earlier migration.
