@@ -218,8 +218,8 @@ constexpr auto kRows = std::to_array<Row>({
         "both hosts report that the migration failed; nemuri resumes it, attempt {0n} of {1n}"),
     ROW(resume_failed, "attempt {0n} of {1n} to resume the migration failed: {detail}"),
     ROW(resume_stuck,
-        "the migration could not be resumed within {0d}, so the VM is lost; these commands destroy "
-        "what is left of it; NEEDS OPERATOR: {detail}"),
+        "the migration could not be resumed within {0d}: QEMU hangs, or a host does not answer; "
+        "see docs/failures.md; NEEDS OPERATOR: {detail}"),
     ROW(resume_slow,
         "resuming the migration takes longer than {0d}, but it continues; consider a higher "
         "migration.resume_limit"),

@@ -57,6 +57,7 @@ std::string checked_uri(const Pool& pool, const Host& host) {
 Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   const Migration& migration = pool.migrations.at(plan.id);
   Trouble out{.vm = plan.vm,
+              .ours = plan.ours,
               .source_run = migration.run_at(End::source),
               .target_run = migration.run_at(End::target)};
   if (const Host* source = pool.find(plan.source)) {

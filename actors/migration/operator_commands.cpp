@@ -6,7 +6,7 @@ namespace actors {
 
 namespace {
 
-constexpr auto kFailed = "post-copy failed", kFailedOrNot = "post-copy";  // in `virsh domstate`
+constexpr auto kFailed = "post-copy failed";  // in `virsh domstate`
 
 std::string virsh(const std::string& uri, const std::string& command) {
   return "virsh -c " + shell_word(uri) + " " + command;
@@ -16,11 +16,15 @@ std::string state_of(const std::string& uri, const VmId& vm) {
   return virsh(uri, "domstate --reason " + vm.text());
 }
 
+std::string has_state(const std::string& state, const std::string& uri, const VmId& vm) {
+  return state_of(uri, vm) + " | grep -q " + shell_word(state);
+}
+
 // Returns a shell condition that is true if the domain's state matches `state`, or if it is the
 // target of a migration. `paused (migrating)` is no proof: a complete VM can have this state, too.
 std::string is_part(const std::string& state, const std::string& uri, const VmId& vm) {
-  return "(" + state_of(uri, vm) + " | grep -q " + shell_word(state) + " || " +
-         virsh(uri, "domjobinfo " + vm.text()) + " 2>&1 | grep -q 'on the source')";
+  return "(" + has_state(state, uri, vm) + " || " + virsh(uri, "domjobinfo " + vm.text()) +
+         " 2>&1 | grep -q 'on the source')";
 }
 
 // Returns a command that destroys the domain only if `test` still holds: the VM may run or migrate
@@ -31,11 +35,6 @@ std::string destroy_if(const std::string& test, const std::string& uri, const Vm
   if (run == 0) return {};
   return virsh(uri, "domid " + vm.text()) + " | grep -qx " + std::to_string(run) + " && " + test +
          " && " + virsh(uri, "destroy " + std::to_string(run));
-}
-
-std::string destroy_at_source(const Trouble& trouble, const std::string& state) {
-  const std::string test = is_part(state, trouble.source_uri, trouble.vm);
-  return destroy_if(test, trouble.source_uri, trouble.vm, trouble.source_run);
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
@@ -51,21 +50,29 @@ std::string end_incoming(const Trouble& trouble) {
          " sport le :" + std::to_string(trouble.last_port);
 }
 
-// For a lost VM: removes the remains on both hosts, so that it can be started again. A repaired VM
-// keeps its id on the target, and is `paused (post-copy)` there in its next migration. So on the
-// target, only a running domain counts.
-std::string destroy_both(const Trouble& trouble, const std::string& on_source = kFailed) {
-  const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
-  const std::string target =
-      destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_run);
-  const std::string source = destroy_at_source(trouble, on_source);
+std::string destroy_both(const Trouble& trouble, const std::string& source_test,
+                         const std::string& target_test) {
+  const auto target = destroy_if(target_test, trouble.target_uri, trouble.vm, trouble.target_run);
+  const auto source = destroy_if(source_test, trouble.source_uri, trouble.vm, trouble.source_run);
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
-// The commands follow a `#`, so that pasting the whole line does not destroy a VM that was just
-// repaired.
-std::string give_up(const Trouble& trouble) {
-  return std::string{kGiveUp} + destroy_both(trouble);
+// Destroys only copies that their own host reports as failed. A copy that still works may migrate
+// from or to a machine that nemuri does not see, while another host lies about it.
+std::string destroy_failed(const Trouble& trouble) {
+  const std::string commands =
+      destroy_both(trouble, has_state(kFailed, trouble.source_uri, trouble.vm),
+                   has_state("running (post-copy failed", trouble.target_uri, trouble.vm));
+  return commands.empty() ? commands : commands + "  # if a copy stays, see docs/failures.md";
+}
+
+// For a lost VM: removes the remains on both hosts, so that it can be started again. A repaired VM
+// keeps its id on the target, and is `paused (post-copy)` there in its next migration. So on the
+// target, only a running domain counts.
+std::string destroy_remains(const Trouble& trouble) {
+  if (!trouble.ours) return destroy_failed(trouble);
+  return destroy_both(trouble, is_part(kFailed, trouble.source_uri, trouble.vm),
+                      is_part("running (post-copy", trouble.target_uri, trouble.vm));
 }
 
 // Moves the definition, too, as nemuri's own resume does. Otherwise the source could start the VM a
@@ -81,20 +88,19 @@ std::string resume(const Trouble& trouble) {
 std::string commands_for(ReasonCode code, const Trouble& trouble) {
   switch (code) {
     case ReasonCode::half_open:
-      return end_incoming(trouble) + "  # if the VM stays stranded: " + resume(trouble) +
-             give_up(trouble);
-    case ReasonCode::needs_operator: return resume(trouble) + give_up(trouble);
+      return end_incoming(trouble) + "  # if the VM stays stranded: " + resume(trouble);
+    case ReasonCode::needs_operator: return resume(trouble);
+    case ReasonCode::resume_stuck:
     case ReasonCode::waits_for_nothing:
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);
-    case ReasonCode::part_left_over: return destroy_at_source(trouble, kFailedOrNot);
+    case ReasonCode::part_left_over: return destroy_failed(trouble);
     case ReasonCode::runs_twice:
       // -w, because a resumed VM is `running (unpaused)`.
       return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -qw running && " +
                             state_of(trouble.target_uri, trouble.vm) + " | grep -qw paused",
                         trouble.target_uri, trouble.vm, trouble.target_run);
-    case ReasonCode::resume_stuck: return destroy_both(trouble, kFailedOrNot);
-    case ReasonCode::lost: return destroy_both(trouble);
+    case ReasonCode::lost: return destroy_remains(trouble);
     default: return {};
   }
 }

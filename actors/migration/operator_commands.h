@@ -2,7 +2,6 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "actors/ports/preflight.h"
 #include "actors/reason.h"
@@ -12,6 +11,7 @@ namespace actors {
 /// A migration in trouble, with the names that virsh needs.
 struct Trouble {
   VmId vm;
+  bool ours = false;  ///< nemuri started this migration
   std::string source_uri{}, target_uri{};
   /// libvirt's id of the VM's domain on each host (ports::DomainLook::run). 0: no domain.
   std::int64_t source_run = 0, target_run = 0;
@@ -20,10 +20,8 @@ struct Trouble {
   std::int64_t first_port = ports::kFirstPort, last_port = ports::kLastPort;  ///< on the target
 };
 
-/// Introduces the commands that give up the VM, in case the earlier commands did not help.
-inline constexpr std::string_view kGiveUp = "  # if that does not help, it is lost: ";
-
 /// Returns shell commands for an operator, separated by "; ". Empty: this reason has none.
+/// No command destroys a copy while the migration could still be repaired.
 std::string commands_for(ReasonCode code, const Trouble& trouble);
 
 }  // namespace actors

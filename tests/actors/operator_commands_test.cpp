@@ -25,6 +25,16 @@ std::string said_by(const std::string& command) {
   return out;
 }
 
+/// Runs the commands with a virsh that gives these answers on each host. Returns what they destroy.
+std::string destroyed_by(const std::string& commands, const std::string& state, int run = 7,
+                         const std::string& job = "Job type: None") {
+  return said_by("virsh() { case $3 in domstate) echo '" + state + "';; domjobinfo) echo '" + job +
+                 "' >&2;; domid) echo " + std::to_string(run) + ";; *) echo $3 $2;; esac; }; " +
+                 commands + "\ntrue");
+}
+
+constexpr auto kReceives = "error: migration statistics are available only on the source host";
+
 }  // namespace
 
 TEST_CASE("commands: whatever a word has in it, a shell takes it as that one word") {
@@ -64,37 +74,28 @@ TEST_CASE("commands: half open: closes only the connections from one IP address"
   }
 }
 
-TEST_CASE("commands: what can be tried says how it is given up, too") {
-  const Trouble trouble{.vm = vm_id("a"),
-                        .source_uri = "test:///s",
-                        .target_uri = "test:///t",
-                        .source_run = 7,
-                        .target_run = 9};
-  for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator})
-    CHECK(commands_for(code, trouble)
-              .ends_with("--postcopy-resume " + trouble.vm.text() +
-                         " test:///t  # if that does not help, it is lost: " +
-                         commands_for(ReasonCode::lost, trouble)));
+// Not even after a `#`: zsh runs comments that are pasted into a terminal.
+TEST_CASE("commands: while a migration may still be repaired, no command destroys anything") {
+  const Trouble trouble{.vm = vm_id("a"), .ours = true, .source_run = 7, .target_run = 9};
+  for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator,
+                          ReasonCode::resume_stuck, ReasonCode::waits_for_nothing})
+    CHECK(commands_for(code, trouble).find("destroy") == std::string::npos);
 }
 
 // Whoever pastes it may do so an hour later, when the VM runs there again.
 TEST_CASE("commands: what is destroyed is only ever a part that a migration left") {
-  const Trouble trouble{
-      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
-  std::string commands = commands_for(ReasonCode::lost, trouble);
-  const auto destroys = [&](const std::string& state, int run = 7,
-                            const std::string& job = "Job type: None") {
-    const std::string virsh = "virsh() { case $3 in domstate) echo '" + state +
-                              "';; domjobinfo) echo '" + job + "' >&2;; domid) echo " +
-                              std::to_string(run) + ";; *) echo $3 $2;; esac; }; ";
-    return said_by(virsh + commands + "; true");
-  };
+  const Trouble trouble{.vm = vm_id("a"),
+                        .ours = true,
+                        .source_uri = "s",
+                        .target_uri = "t",
+                        .source_run = 7,
+                        .target_run = 7};
+  const std::string commands = commands_for(ReasonCode::lost, trouble);
+  const auto destroys = [&](auto... answers) { return destroyed_by(commands, answers...); };
   CHECK(destroys("running (post-copy failed)").starts_with("destroy t\n"));
   // On the target, this state means a later migration.
   CHECK(destroys("paused (post-copy failed)") == "destroy s\n");
-  CHECK(destroys("paused (migrating)", 7,
-                 "error: migration statistics are available only on the source host") ==
-        "destroy t\ndestroy s\n");
+  CHECK(destroys("paused (migrating)", 7, kReceives) == "destroy t\ndestroy s\n");
   CHECK(destroys("paused (migrating)") == "");  // it was saved while paused, and restored
   CHECK(destroys("paused (starting up)") == "");
   CHECK(std::ranges::count(commands, ';') == 1);  // so each of the two can be pasted alone
@@ -103,8 +104,20 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
   CHECK(destroys("shut off (saved)") == "");
   CHECK(destroys("paused (post-copy failed)", 8) == "");  // a later migration broke
   CHECK(destroys("paused (post-copy)") == "");            // it migrates again, and has the same id
-  commands = commands_for(ReasonCode::resume_stuck, trouble);
-  CHECK(destroys("paused (post-copy)") == "destroy s\n");  // the resume hangs
+}
+
+// Its other end may be a machine outside of the pool, while a host of the pool lies.
+TEST_CASE("commands: of somebody else's migration, a copy that still works is never destroyed") {
+  const Trouble trouble{
+      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
+  for (const auto code : {ReasonCode::lost, ReasonCode::part_left_over}) {
+    const std::string commands = commands_for(code, trouble);
+    CHECK(destroyed_by(commands, "running (post-copy)", 7, kReceives) == "");
+    CHECK(destroyed_by(commands, "paused (migrating)", 7, kReceives) == "");
+    CHECK(destroyed_by(commands, "paused (post-copy)") == "");
+    CHECK(destroyed_by(commands, "paused (post-copy failed)") == "destroy s\n");
+    CHECK(destroyed_by(commands, "running (post-copy failed)").starts_with("destroy t\n"));
+  }
 }
 
 TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {

@@ -9,7 +9,7 @@ from losses import explanation, seconds
 from soaked_pool import fault, say
 
 NEEDS_OPERATOR = "NEEDS OPERATOR: "
-IF_IN_VAIN = "  # if that does not help, it is lost: "
+MAY_HANG = ("half_open", "needs_operator", "resume_stuck")  # reasons
 # A guest that stands still for its pages calls that a lockup; that is none.
 KERNEL_CRASH = re.compile(r"BUG: (?!soft lockup)|Oops|Kernel panic|general protection|Bad page state")
 
@@ -44,6 +44,9 @@ class Operator:
         by_hand = self.hands.ended(vm, self.ran_at.get(vm, 0), surely=line["reason"]["code"] == "lost")
         if line["to"] == "gone" and not moved and not by_hand and vm not in self.to_start:
             self.lose(line)
+        elif line["to"] == "gone" and line["reason"]["code"] == "lost":
+            say(f"  NOT COUNTED, as somebody ended it, or it is counted already: {line}")
+            self.show_what_led_to(line)
         if line["to"] == "resting":  # "moving" may only mean that a new controller found its remains
             self.ran_at[vm] = seconds(line)
 
@@ -55,16 +58,18 @@ class Operator:
         """Types what the line says."""
         self.asked_for[line["reason"]["code"]] += 1
         say(f"  {line['name']}: {line['text']}")
-        first, _, else_lost = line["text"].split(NEEDS_OPERATOR)[1].partition(IF_IN_VAIN)
-        if line["reason"]["code"] == "resume_stuck":  # its commands destroy the VM, so look first
-            first, else_lost = "", first
-        said = self.type_all(first, line)
-        if line["reason"]["code"] == "part_left_over" and "cannot acquire state change lock" in said:
-            self.remove_if_without_process(line["reason"]["about"], line["name"])
-        hangs = else_lost and self.pool.hangs(line["name"])
-        if hangs or not first:
-            self.type_all(else_lost, line)
+        commands = line["text"].split(NEEDS_OPERATOR)[1]
+        self.type_all(commands, line)
+        if line["reason"]["code"] == "part_left_over":
+            self.destroy_if_it_stays(line["reason"]["about"], line["name"], re.search(r" destroy (\d+)", commands)[1])
+        if line["reason"]["code"] in MAY_HANG and (hangs := self.pool.hangs(line["name"])):
             self.lose(line, hangs)
+
+    def destroy_if_it_stays(self, host, vm, domain):
+        """As docs/failures.md says in "A copy stays". Nobody migrates a VM from outside of the lab."""
+        command = f"virsh domstate --reason {domain} | grep -E 'post-copy|migrating|starting up' && virsh destroy {domain}"
+        if "cannot acquire state change lock" in self.type_in(host, command):
+            self.remove_if_without_process(host, vm)
 
     def remove_if_without_process(self, host, vm):
         """As docs/failures.md says in "A copy cannot be destroyed"."""
@@ -75,12 +80,9 @@ class Operator:
                 self.pool.lab_does(*words)
 
     def type_all(self, commands, line):
-        """Returns what they said."""
-        said = ""
         for command in filter(None, commands.split("; ")):
             as_root = command.partition("as root: ")[2]
-            said += self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
-        return said
+            self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
 
     def type_in(self, host, command):
         """In the shell of a host, or outside."""
