@@ -64,6 +64,7 @@ bool Controller::end_turn() {
   for (const Change& change : entry->changes) {
     if (change.kind == ActorKind::migration && change.from != change.to) ++reached_[change.to];
     if (setup_.tail) setup_.tail(tail_line(*entry, change));
+    if (setup_.changed) setup_.changed(change);
   }
   keep(*entry);
   keep_state_when_due(now);

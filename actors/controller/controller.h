@@ -30,6 +30,7 @@ struct ControllerSetup {
   /// false: writes no journal, but keeps the same timing. For simulations whose journal nobody
   /// reads.
   bool journaled = true;
+  std::function<void(const Change&)> changed{};  ///< like `tail`, but without making a text
 };
 
 class Controller final : public ports::HypervisorListener, public ports::StreamListener {

@@ -103,6 +103,10 @@ TEST_CASE("chaos: it ran on its target, and its restart fails: no start from the
   CHECK(joined(run_chaos({351'020'712, 25}).unsettled) == "");
 }
 
+TEST_CASE("chaos: a resume succeeds, but its target does not answer: no command destroys the VM") {
+  CHECK(joined(run_chaos({700'504'914, kRate}).broken) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {

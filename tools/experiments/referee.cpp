@@ -20,6 +20,14 @@ namespace {
 
 constexpr Duration kNewsTakes{20};
 
+/// True if the other hosts have a complete copy of the VM, or both parts of a migration.
+bool lives_without(const World& world, std::size_t vm, std::size_t host) {
+  int parts = 0;
+  for (const std::size_t other : world.vms()[vm].on)
+    if (other != host) parts += runs_here(world.domain(other, vm)->state) ? 2 : 1;
+  return parts >= 2;
+}
+
 }  // namespace
 
 Referee::Referee(const reactor::Scheduler& loop, Models& models, const actors::Settings& settings)
@@ -131,6 +139,23 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
   if (act == DomainAct::destroy && !refused && !owned.runs_nowhere())
     broke("destroyed", vm.text());  // rule 4
   if (act == DomainAct::abort) check_abort(host, vm);
+}
+
+// Rule 9 of design.md §8. It ignores the tests that a command makes before it destroys a domain.
+void Referee::check_advice(const actors::Change& line) {
+  if (line.reason.detail.find(" destroy ") == std::string::npos) return;
+  const std::string commands = line.reason.detail + ";";
+  const World& world = models_.world();
+  for (std::size_t host = 0; host < world.hosts().size(); ++host)
+    for (const Domain& domain : world.hosts()[host].domains) {
+      const Vm& vm = world.vms()[domain.vm];
+      const auto named = [&](char end) {
+        return commands.find(fmt::format(" destroy {}{}", domain.run, end)) != commands.npos;
+      };
+      if ((named(';') || named(' ')) && !vm.runs_nowhere() &&
+          !lives_without(world, domain.vm, host))
+        broke("a printed command destroys its last copy", vm.model.name);
+    }
 }
 
 // Reports an abort after the switch to postcopy. The abort is no error if nemuri cannot know of the

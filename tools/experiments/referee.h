@@ -26,6 +26,9 @@ class Referee final : private sim::WorldListener {
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
   void check_order(const actors::HostId& host, const actors::ports::Order& order);
 
+  /// Call this with each line of the tail.
+  void check_advice(const actors::Change& line);
+
   /// Call this when a controller starts. It does not know of earlier migrations, so it may move
   /// their VMs without waiting for the hold time.
   void controller_starts();

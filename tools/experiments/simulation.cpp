@@ -46,11 +46,13 @@ void Simulation::start_controller() {
   ports_.emplace(
       actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.stream()},
       referee_);
-  actors::ControllerSetup setup{.settings = settings_,
-                                .version = "sim",
-                                .wall_clock = [this] { return models_.stream().wall_clock(); },
-                                .tail = options_.tail,
-                                .journaled = options_.journal};
+  actors::ControllerSetup setup{
+      .settings = settings_,
+      .version = "sim",
+      .wall_clock = [this] { return models_.stream().wall_clock(); },
+      .tail = options_.tail,
+      .journaled = options_.journal,
+      .changed = [this](const auto& line) { referee_.check_advice(line); }};
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;
