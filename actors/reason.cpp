@@ -161,7 +161,8 @@ constexpr auto kRows = std::to_array<Row>({
         "a migration that nemuri did not start broke, so the VM does not run; repeat the `virsh "
         "migrate` command with --postcopy --postcopy-resume; if libvirt still monitors the "
         "migration, first type `virsh domjobabort --postcopy` on the source; if the target has not "
-        "noticed the break, also close the migration's connection there with `ss -K`"),
+        "noticed the break, also close the migration's connection there with `ss -K`; if the "
+        "target has lost its copy, the VM is lost (docs/failures.md)"),
     ROW(not_started, "was not started on {about}: {detail}"),
     ROW(start_asked, "will be started on {about}, as you asked"),
     ROW(start_needs_room,
@@ -212,8 +213,7 @@ constexpr auto kRows = std::to_array<Row>({
         "{about}, so do not touch it there; {detail}"),
     ROW(adopted, "found a running migration from {about} to {detail}"),
     ROW(adopted_kept, "an earlier controller was migrating it from {about} to {detail}"),
-    ROW(adopted_arrived,
-        "arrived on {about}; you, another program or an earlier controller moved it"),
+    ROW(adopted_arrived, "arrived on {about}; an earlier controller began its migration"),
     ROW(resuming,
         "both hosts report that the migration failed; nemuri resumes it, attempt {0n} of {1n}"),
     ROW(resume_failed, "attempt {0n} of {1n} to resume the migration failed: {detail}"),

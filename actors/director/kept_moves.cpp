@@ -21,13 +21,7 @@ void KeptMoves::take(const input::MovesRead& event) {
 // Adds a migration that was read from Redis. If we know that it is over and Redis does not, saves
 // its stage again: the VM was lost while Redis was away.
 void KeptMoves::keep(const KeptMove& move) {
-  if (const Migration* migration = pool_.migration_of(move.vm)) {
-    const MigrationPlan& plan = migration->plan();
-    if (!is_over(move.stage) && plan.source == move.source && plan.target == move.target &&
-        !move.is_later(pool_.vms.at(move.vm).run))
-      pool_.migrations.at(plan.id).claim();
-    return;
-  }
+  if (pool_.migration_of(move.vm)) return;
   const auto [entry, fresh] = pool_.kept.try_emplace(move.vm, Kept{move});
   if (fresh || is_over(move.stage) || pool_.settings.dry_run) return;
   stage_.ask(effect::MarkDefinition{{{}, entry->second.move}});

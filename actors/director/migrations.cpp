@@ -34,13 +34,6 @@ bool destroys(MigrationEffect effect) {
          effect == MigrationEffect::destroy_at_target;
 }
 
-/// True for effects that are also allowed on somebody else's migration. They repair the migration,
-/// and never destroy or start a VM.
-bool heals(MigrationEffect effect) {
-  return only_looks(effect) || effect == MigrationEffect::pause_source ||
-         effect == MigrationEffect::end_incoming || effect == MigrationEffect::resume;
-}
-
 /// The source address of the host's migrations. Empty: not known.
 std::string address_of(const Host& host) {
   if (!host.hello) return {};
@@ -57,7 +50,6 @@ std::string checked_uri(const Pool& pool, const Host& host) {
 Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   const Migration& migration = pool.migrations.at(plan.id);
   Trouble out{.vm = plan.vm,
-              .ours = plan.ours,
               .source_run = migration.run_at(End::source),
               .target_run = migration.run_at(End::target)};
   if (const Host* source = pool.find(plan.source)) {
@@ -94,12 +86,11 @@ Rebooted rebooted_since(const BootId& old, const Host& host, reactor::Instant no
   return silent && now < host.linked_at + kAgentFollows ? Rebooted::unknown : Rebooted::no;
 }
 
-/// A dry run repairs nothing: it reports the problem and the commands to fix it. A VM that was lost
-/// in somebody else's migration is not restarted.
-MigrationSettings settings_for(const MigrationPlan& plan, const Settings& settings) {
+/// A dry run repairs nothing: it reports the problem and the commands to fix it.
+MigrationSettings settings_for(const Settings& settings) {
   MigrationSettings out = settings.migration;
   if (settings.dry_run) out.resume_tries = 0;
-  if (settings.dry_run || !plan.ours) out.on_lost = OnLost::leave;
+  if (settings.dry_run) out.on_lost = OnLost::leave;
   return out;
 }
 
@@ -131,8 +122,7 @@ bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool)
   if (pool.settings.dry_run) return only_looks(effect);
   if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
   if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
-  if (effect == pause_source && goes_elsewhere(pool, plan)) return false;
-  return plan.ours || heals(effect);
+  return effect != pause_source || !goes_elsewhere(pool, plan);
 }
 
 /// Returns the saved definition that must go to make room for that of `next`. A host can end any
@@ -168,14 +158,13 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
   tell(migration, Begin{});
 }
 
-void Migrations::adopt(const VmId& vm, const Ends& ends, Found found, bool ours) {
+void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
   const auto& [source, target] = ends;
   const MigrationPlan plan{.id = next_id(),
                            .vm = vm,
                            .source = source,
                            .target = target,
                            .memory = pool_.vms.at(vm).max_memory,
-                           .ours = ours,
                            .source_boot = pool_.hosts.at(source).boot(),
                            .target_boot = pool_.hosts.at(target).boot()};
   const bool ended = pool_.hosts.at(target).record.last_end(vm) >= 0;
@@ -218,7 +207,7 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   if (found == pool_.migrations.end()) return;
   Migration& migration = found->second;
   const MigrationPlan plan = migration.plan();
-  MigrationOutcome outcome = migration.on(stage_.now, settings_for(plan, pool_.settings), event);
+  MigrationOutcome outcome = migration.on(stage_.now, settings_for(pool_.settings), event);
   for (PhaseChanged& change : outcome.changes)
     put_on_record(plan, std::move(change));
   for (const MigrationEffect effect : outcome.effects) {

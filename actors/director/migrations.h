@@ -24,8 +24,8 @@ class Migrations {
   void looked(const Side& side, const ports::DomainLook& look);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);
-  /// Follows a migration that this controller did not start, and tells its VM.
-  void adopt(const VmId& vm, const Ends& ends, Found found, bool ours);
+  /// Follows a migration that an earlier controller started, and tells its VM.
+  void adopt(const VmId& vm, const Ends& ends, Found found);
   /// None: no followed migration moves the VM from or to this host.
   std::optional<Side> side(const HostId& host, const VmId& vm) const;
 

@@ -110,19 +110,6 @@ void Sightings::place(Host& host, ports::DomainLook look) {
   if (look.state == DomainState::paused_postcopy_failed) note_broken(host, look.vm);
   if (is_gone(look.state) && host.use.residents.contains(look.vm)) return vanished(here, look);
   if (rests(look)) place_whole(host, look);
-  let_go(look.vm);
-  adopt(look);
-}
-
-// Tells somebody else's migration that a third host has a copy of the VM. Our idea of source and
-// target may then be wrong, and our repairs or advice could destroy the real migration.
-void Sightings::let_go(const VmId& vm) {
-  const Migration* migration = pool_.migration_of(vm);
-  if (!migration || migration->plan().ours) return;
-  const MigrationPlan plan = migration->plan();
-  Searched found;
-  found.found_on = third_copy_on(pool_, vm, {plan.source, plan.target});
-  if (found.found_on) migrations_.tell(plan.id, found);
 }
 
 // Marks the VM as being in somebody else's broken migration. If the complete VM is on another host,
@@ -240,6 +227,7 @@ void Sightings::look_again(Host& host) {
       part.left_over = false;
     look_if_whole(host, vm, part);
     tell_if_alone(host, vm, part);
+    tell_if_broken(host, vm, part);
   }
 }
 
@@ -264,6 +252,21 @@ void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
   if (stage_.now - *part.alone_since < limit) return;
   Reason why = why_alone(host, vm, part);
   why.values = {limit.count()};
+  tell_once(host, vm, part, why);
+}
+
+// Reports somebody else's broken migration of a VM that nemuri has not seen at rest on these hosts.
+// note_broken() handles all other VMs.
+void Sightings::tell_if_broken(const Host& host, const VmId& vm, Part& part) {
+  if (part.said || !has_switched(part.state)) return;
+  const auto ends = ends_of(pool_, vm);
+  if (!ends || ends->source != host.plan.name) return;
+  if (hosts_where(pool_, vm, ports::is_failed).empty() || third_copy_on(pool_, vm, *ends)) return;
+  if (may_adopt(vm, *ends) && !pool_.migration_of(vm) && !moved_by_us(pool_, vm, *ends))
+    tell_once(host, vm, part, {.code = ReasonCode::broken_by_owner});
+}
+
+void Sightings::tell_once(const Host& host, const VmId& vm, Part& part, const Reason& why) {
   if (std::exchange(part.said, why.code) == why.code) return;
   const std::string state{name_of(VmState::unknown)};
   const std::string name = part.name.empty() ? vm.text() : part.name;
@@ -298,18 +301,6 @@ bool Sightings::is_alone(const VmId& vm, const Part& part) const {
   return is_part(part.state) && !explained && !pool_.migration_of(vm) && !watched;
 }
 
-// Takes over a running migration. No ticket is needed: an earlier controller gave one. The source
-// must report the migration too, because any host could pretend to be a target. If a third host has
-// a copy, we know source and target only for our own migrations. If someone else migrates the VM
-// later, we update its place when that migration ends.
-void Sightings::adopt(const ports::DomainLook& look) {
-  if (is_gone(look.state)) return;  // such a look may not describe the VM
-  const auto ends = ends_of(pool_, look.vm);
-  if (!ends || !pool_.hosts.at(ends->source).passing.contains(look.vm)) return;
-  if (!moved_by_us(pool_, look.vm, *ends) && third_copy_on(pool_, look.vm, *ends)) return;
-  if (may_adopt(look.vm, *ends)) adopt(look, *ends, Found::under_way);
-}
-
 // False if the complete VM is on another host, or may be on a host that has not answered yet. The
 // parts on `ends` may then be from an older migration.
 bool Sightings::may_adopt(const VmId& vm, const Ends& ends) const {
@@ -321,6 +312,7 @@ bool Sightings::may_adopt(const VmId& vm, const Ends& ends) const {
          (actor.host() == ends.source || actor.host() == ends.target);
 }
 
+// The migration needs no ticket, because an earlier controller gave one.
 void Sightings::adopt(const ports::KeptMove& move, Found found) {
   const Ends ends{move.source, move.target};
   if (!may_adopt(move.vm, ends)) return;
@@ -332,12 +324,11 @@ void Sightings::adopt(const ports::KeptMove& move, Found found) {
 }
 
 void Sightings::adopt(const ports::DomainLook& look, const Ends& ends, Found found) {
-  const bool ours = moved_by_us(pool_, look.vm, ends);
   describe(look);
   pool_.vms.at(look.vm).run = pool_.hosts.at(ends.source).passing[look.vm].run;
   for (const HostId& end : {ends.source, ends.target})
     pool_.hosts.at(end).passing.erase(look.vm);
-  migrations_.adopt(look.vm, ends, found, ours);
+  migrations_.adopt(look.vm, ends, found);
   for (const HostId& end : {ends.source, ends.target})
     if (pool_.hosts.at(end).linked) surveys_.ask(end, look.vm);
   surveys_.judge(look.vm);

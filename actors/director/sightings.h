@@ -1,9 +1,9 @@
 // Tracks where VMs are, from libvirt's domain lists, events and answers about single VMs. During a
 // migration that nemuri follows, the migration's record handles these reports.
 //
-// Operators and earlier controllers migrate VMs, too. nemuri follows a migration that was running
-// when this controller started. It only watches one that somebody starts later, and keeps both
-// hosts awake until it ends.
+// Operators migrate VMs, too. nemuri only watches such a migration, and keeps both hosts awake
+// until it ends. It never repairs one: it would know source and target only from what hosts report,
+// and a host may lie.
 //
 // People and tools also pause, save, copy, stop and start VMs. nemuri leaves such a VM alone until
 // it runs normally again, and never undoes what they did. If a VM runs on two hosts, nemuri acts
@@ -49,14 +49,14 @@ class Sightings {
   void unlisted(Host& host, const std::vector<ports::DomainLook>& domains);
   void note_passing(Host& host, const ports::DomainLook& look);
   bool may_adopt(const VmId& vm, const Ends& ends) const;
-  void adopt(const ports::DomainLook& look);
   void adopt(const ports::DomainLook& look, const Ends& ends, Found found);
   void note_broken(const Host& host, const VmId& vm);
-  void let_go(const VmId& vm);
   void note_second_copies(const Host& whole, const VmId& vm);
   void note_left_over(const Host& whole, const VmId& vm);
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
   void tell_if_alone(Host& host, const VmId& vm, Part& part);
+  void tell_if_broken(const Host& host, const VmId& vm, Part& part);
+  void tell_once(const Host& host, const VmId& vm, Part& part, const Reason& why);
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
   bool record_stays(Host& host, Host& known, const ports::DomainLook& look);

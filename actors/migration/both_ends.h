@@ -56,9 +56,7 @@ constexpr bool are_halves(ports::DomainState source, ports::DomainState target) 
 
 /// Each host has a part of the VM, and at least one reports a failure.
 constexpr bool is_broken(ports::DomainState source, ports::DomainState target) {
-  using enum ports::DomainState;
-  return are_halves(source, target) &&
-         (source == paused_postcopy_failed || target == running_postcopy_failed);
+  return are_halves(source, target) && (is_failed(source) || is_failed(target));
 }
 
 /// The source has failed, but the target still waits. The target only receives data, so it may

@@ -189,8 +189,7 @@ void Migration::resume(Turn& turn) {
 // suspend the one on the target. If somebody resumes that copy later, leave it alone. If the VM
 // has switched to postcopy, or was started again, our migration did not cause the second copy.
 void Migration::part(DomainState target, Turn& turn) {
-  if (!twice_ && (left_ || anew_ || !plan_.ours || !target_may_have_copy()))
-    return taken(plan_.target, turn);
+  if (!twice_ && (left_ || anew_ || !target_may_have_copy())) return taken(plan_.target, turn);
   if (!std::exchange(twice_, true))
     move_to(stranded, {.code = Code::runs_twice, .about = plan_.source.text}, turn);
   parted_ = parted_ || target == DomainState::paused;

@@ -50,7 +50,7 @@ void Migration::taken(const HostId& host, Turn& turn) {
 
 void Migration::lose(Turn& turn) {
   if (has_switched(*source_) && is_gone(*target_)) endings_.target_was_the_vm();
-  if (plan_.ours && runs_in_part(*target_)) endings_.only_target_is_left();
+  if (runs_in_part(*target_)) endings_.only_target_is_left();
   if (endings_.meant() && phase_ != clearing) return end(*endings_.meant(), turn);
   if (phase_ != clearing && !searched(turn)) return;
   if (ended_on_target()) endings_.target_was_the_vm();
@@ -79,12 +79,11 @@ bool Migration::may_have_arrived() const {
   return resumed_at_ || endings_.target_unheard();
 }
 
-// libvirt removes the source's definition only when the target has the complete VM. It also saves
-// only a complete VM. Our own migration defines the VM on the target before the VM runs there.
+// libvirt removes the source's definition only when the target has the complete VM. Our migration
+// defines the VM on the target before the VM runs there.
 bool Migration::ended_on_target() const {
   const auto& meant = endings_.meant();
-  const bool there =
-      meant && meant->end == End::target && (plan_.ours || meant->how == Ending::saved);
+  const bool there = meant && meant->end == End::target;
   const bool left = source_ == DomainState::absent;
   return (left || there) && may_have_arrived() && target_ == DomainState::shut_off &&
          (phase_ != ended || reason_.about == plan_.target.text);
@@ -103,12 +102,11 @@ std::optional<std::string> Migration::why_not_again() const {
 }
 
 // Somebody ended the VM, so it must not be started again. The migration is over when its remains
-// are gone. If they do not go in time, the operator decides. nemuri never destroys the remains of
-// somebody else's migration, so that ends as soon as libvirt reports them as failed.
+// are gone. If they do not go in time, the operator decides.
 void Migration::end(const HostId& host, Ending how, Turn& turn) {
   const bool remains = source_ && target_ && nothing_left(*source_, *target_) &&
                        (has_switched(*source_) || runs_in_part(*target_));
-  if (!remains || (!plan_.ours && failed_part())) {
+  if (!remains) {
     ended_at_ = turn.now;
     const std::string words{words_of(how)};
     return move_to(ended, {.code = Code::ended_moving, .about = host.text, .detail = words}, turn);

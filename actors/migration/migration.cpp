@@ -225,7 +225,7 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
 // we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
 // to start.
 void Migration::keep_to_limit(Turn& turn) {
-  if (phase_ != copying || left_ || !plan_.ours) return;
+  if (phase_ != copying || left_) return;
   const Duration limit =
       plan_.mode == ports::MigrationMode::postcopy
           ? turn.settings.doubt_limit

@@ -23,13 +23,11 @@ struct MigrationPlan {
   HostId source, target;
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
   Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
-  /// False: somebody else began the migration. nemuri repairs it if it breaks, but never stops it.
-  bool ours = true;
   BootId source_boot{},
       target_boot{};  ///< when nemuri began or found the migration; empty: unknown
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
-    archive("mode", self.mode)("memory_kib", self.memory)("ours", self.ours);
+    archive("mode", self.mode)("memory_kib", self.memory);
     archive("source_boot", self.source_boot)("target_boot", self.target_boot);
   }
 };
@@ -86,8 +84,6 @@ class Migration {
                       const MigrationEvent& event);
 
   const MigrationPlan& plan() const { return plan_; }
-  /// Call this when a saved record shows that an earlier controller began the migration.
-  void claim() { plan_.ours = true; }
   Phase phase() const { return phase_; }
   bool over() const {
     return phase_ == Phase::complete || phase_ == Phase::stayed || phase_ == Phase::lost ||

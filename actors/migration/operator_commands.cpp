@@ -50,29 +50,23 @@ std::string end_incoming(const Trouble& trouble) {
          " sport le :" + std::to_string(trouble.last_port);
 }
 
-std::string destroy_both(const Trouble& trouble, const std::string& source_test,
-                         const std::string& target_test) {
-  const auto target = destroy_if(target_test, trouble.target_uri, trouble.vm, trouble.target_run);
-  const auto source = destroy_if(source_test, trouble.source_uri, trouble.vm, trouble.source_run);
-  return target + (target.empty() || source.empty() ? "" : "; ") + source;
-}
-
-// Destroys only copies that their own host reports as failed. A copy that still works may migrate
-// from or to a machine that nemuri does not see, while another host lies about it.
-std::string destroy_failed(const Trouble& trouble) {
-  const std::string commands =
-      destroy_both(trouble, has_state(kFailed, trouble.source_uri, trouble.vm),
-                   has_state("running (post-copy failed", trouble.target_uri, trouble.vm));
-  return commands.empty() ? commands : commands + "  # if a copy stays, see docs/failures.md";
+// Destroys a copy only if its own host reports it as failed. A copy that still works may migrate
+// from or to a machine that nemuri does not see, while another host pretends to run the VM.
+std::string destroy_left_over(const Trouble& trouble) {
+  const std::string failed = has_state(kFailed, trouble.source_uri, trouble.vm);
+  return destroy_if(failed, trouble.source_uri, trouble.vm, trouble.source_run) +
+         "  # if the copy stays, see docs/failures.md";
 }
 
 // For a lost VM: removes the remains on both hosts, so that it can be started again. A repaired VM
 // keeps its id on the target, and is `paused (post-copy)` there in its next migration. So on the
 // target, only a running domain counts.
 std::string destroy_remains(const Trouble& trouble) {
-  if (!trouble.ours) return destroy_failed(trouble);
-  return destroy_both(trouble, is_part(kFailed, trouble.source_uri, trouble.vm),
-                      is_part("running (post-copy", trouble.target_uri, trouble.vm));
+  const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
+  const std::string sends = is_part(kFailed, trouble.source_uri, trouble.vm);
+  const auto target = destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_run);
+  const auto source = destroy_if(sends, trouble.source_uri, trouble.vm, trouble.source_run);
+  return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
 // Moves the definition, too, as nemuri's own resume does. Otherwise the source could start the VM a
@@ -94,7 +88,7 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
     case ReasonCode::waits_for_nothing:
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);
-    case ReasonCode::part_left_over: return destroy_failed(trouble);
+    case ReasonCode::part_left_over: return destroy_left_over(trouble);
     case ReasonCode::runs_twice:
       // -w, because a resumed VM is `running (unpaused)`.
       return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -qw running && " +

@@ -8,10 +8,9 @@
 
 namespace actors {
 
-/// A migration in trouble, with the names that virsh needs.
+/// A migration of ours in trouble, or a copy that is left over, with the names that virsh needs.
 struct Trouble {
   VmId vm;
-  bool ours = false;  ///< nemuri started this migration
   std::string source_uri{}, target_uri{};
   /// libvirt's id of the VM's domain on each host (ports::DomainLook::run). 0: no domain.
   std::int64_t source_run = 0, target_run = 0;

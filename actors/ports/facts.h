@@ -224,6 +224,11 @@ constexpr bool executes(DomainState state) {
   return state == DomainState::running_postcopy ||
          (runs_here(state) && state != DomainState::paused);
 }
+/// True if libvirt has noticed that the postcopy of this domain broke.
+constexpr bool is_failed(DomainState state) {
+  return state == DomainState::paused_postcopy_failed ||
+         state == DomainState::running_postcopy_failed;
+}
 /// True if the domain is one end of an unfinished migration. For an exception, see is_restored().
 constexpr bool is_part(DomainState state) {
   using enum DomainState;

@@ -96,7 +96,21 @@ bool Hands::act_back(const Deed& deed) {
   return true;
 }
 
-// Uses precopy, because nobody would repair a broken postcopy of another user.
+// Types the commands of docs/by-hand.md. libvirt refuses those that are not needed.
+void Hands::repair(std::size_t vm) {
+  if (!migrator_.migrating(vm)) return;
+  loop_.after(kAgain, [this, vm] { repair(vm); });
+  const std::vector<std::size_t> on = world_.vms()[vm].on;
+  const auto failed = [&](std::size_t host) { return is_failed(world_.domain(host, vm)->state); };
+  const auto answers = [this](std::size_t host) { return reaches(host); };
+  if (std::ranges::none_of(on, failed) || !std::ranges::all_of(on, answers)) return;
+  (void)migrator_.pause(vm);
+  for (const std::size_t host : on)
+    (void)migrator_.end_incoming(vm, host);
+  migrator_.resume(vm, [](const auto&) {});
+}
+
+// Uses precopy, as `virsh migrate` does by default.
 bool Hands::migrate(const Deed& deed, Spot at) {
   const std::size_t to = deed.to;
   if (to == at.host) return true;

@@ -23,6 +23,8 @@ class Hands {
   void start();
   /// Stops the VM on this host: its guest shuts down, or somebody destroys or saves it.
   void end(std::size_t vm, std::size_t host, actors::ports::Ending how);
+  /// Resumes a broken postcopy by hand, again and again, until the migration is over.
+  void repair(std::size_t vm);
   /// True if somebody other than the controller migrates the VM.
   bool moves(std::size_t vm) const { return moving_.contains(vm); }
   /// True if somebody other than the controller migrates a VM to the host.

@@ -45,7 +45,7 @@ class Models {
   World& world() { return world_; }
   const Migrator& migrator() const { return migrator_; }
   Migrator& migrator() { return migrator_; }
-  const Hands& hands() const { return hands_; }
+  Hands& hands() { return hands_; }
   const Faults& faults() const { return faults_; }
 
  private:

@@ -10,10 +10,21 @@ using namespace actors;
 
 namespace {
 
-/// No controller runs yet, and `a` is on its way from `from` to `to`.
+void save_migration(World& world, const std::string& from, const std::string& to) {
+  world.models().stream().keep_definition({.vm = vm_id("a"),
+                                           .name = "a",
+                                           .vcpus = 1,
+                                           .max_memory = {1 << 20},
+                                           .source = {from},
+                                           .target = {to}},
+                                          "", [](const auto&) {});
+}
+
+/// No controller runs yet. An earlier one began to migrate `a` from `from` to `to`.
 World met_under_way(const std::string& from, const std::string& to, Phase phase,
                     Duration copy_takes = 20s) {
   World world{pool_of(1, 2), copy_takes};
+  save_migration(world, from, to);
   world.add("a", from, 300);
   world.add("b", "wh1", 80);
   using enum ports::MigrationMode;
@@ -25,8 +36,7 @@ World met_under_way(const std::string& from, const std::string& to, Phase phase,
 /// An earlier controller began a precopy of `a`, which takes an hour.
 World met_copying(const Settings& settings) {
   World world{settings, 1h};
-  world.models().stream().keep_definition(
-      {.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}, "", [](const auto&) {});
+  save_migration(world, "wh1", "s1");
   world.add("a", "wh1", 300);
   world.move("a", "s1");
   world.run_without_controller(1s);
@@ -133,8 +143,10 @@ TEST_CASE("director: somebody else's migration, found under way, is never given 
   World world = met_copying(settings);
   world.models().stream().drop_definition(vm_id("a"));
   world.run(1min);
-  REQUIRE(record(world) != nullptr);
   CHECK(world.acts(ports::DomainAct::abort) == 0);
+  CHECK(world.state("s1") == HostState::awake);
+  CHECK(status_of(world.now(), world.director()).dump().find("migrates it from wh1 to s1") !=
+        std::string::npos);
 }
 
 namespace {

@@ -189,32 +189,36 @@ TEST_CASE(
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
 }
 
-TEST_CASE("director: the real source answers after a false one: the migration is left alone") {
-  for (const DomainState real : {paused_postcopy_failed, running}) {
+// One of the two hosts may lie, while the VM migrates from or to a machine outside of the pool.
+TEST_CASE("director: somebody else's migration seems broken at a start: reported, not touched") {
+  for (const auto& [source, target] : {std::pair{paused_postcopy, running_postcopy_failed},
+                                       {paused_postcopy_failed, running_postcopy},
+                                       {paused_postcopy_failed, running_postcopy_failed}}) {
     Life life;
-    life.there = {{kOther, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+    life.there = {{kSource, source}, {kTarget, target}};
     life.read(std::vector<ports::KeptMove>{});
     life.meet_all();
-    life.run(1s);
-    REQUIRE(life.record() != nullptr);
-    life.there[kSource] = real;
-    life.turn({input::News{{kSource, kVm, ports::News::changed}}});
-    life.run(1s);
-    CHECK(life.record() == nullptr);
     life.run(10min);
-    CHECK(life.record() == nullptr);
-    CHECK(life.said(ReasonCode::part_left_over) == 0);
+    CHECK(life.said(ReasonCode::broken_by_owner) == 1);
+    CHECK(life.status().dump().find("nemuri did not start broke") != std::string::npos);
+    CHECK(life.paused == 0);
+    life.there.erase(source == paused_postcopy ? kTarget : kSource);
+    life.run(10min);
+    CHECK(life.said(ReasonCode::other_end_missing) == 1);
+    CHECK(life.tail().find("virsh -c") == std::string::npos);
+    CHECK(life.destroyed + life.starts == 0);
+    life.check_replays();
   }
 }
 
 TEST_CASE("director: a saved migration between other hosts does not make this one ours") {
   Life life;
-  life.there = {{kOther, paused_postcopy}, {kTarget, running_postcopy}};
-  life.meet_all();
-  life.run(1s);
-  REQUIRE(life.record() != nullptr);
+  life.there = {{kOther, paused_postcopy_failed}, {kTarget, running_postcopy}};
   life.read(KeptStage::moving);
-  CHECK_FALSE(life.record()->plan().ours);
+  life.meet_all();
+  life.run(10min);
+  CHECK(life.paused + life.destroyed + life.starts == 0);
+  CHECK(life.tail().find("virsh -c") == std::string::npos);
 }
 
 TEST_CASE(
@@ -281,9 +285,7 @@ TEST_CASE("director: a VM is shut down in somebody's migration: the rest is repo
   life.there[kTarget] = shut_off;
   life.turn({});
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
-  life.run(10s);
-  CHECK(life.said(ReasonCode::ended_moving) == 1);
-  life.run(pool().migration.resume_limit);
+  life.run(pool().migration.resume_limit + 10s);
   CHECK(life.said(ReasonCode::other_end_missing) == 1);
   CHECK(life.destroyed == 0);
 }

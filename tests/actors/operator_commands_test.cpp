@@ -76,7 +76,7 @@ TEST_CASE("commands: half open: closes only the connections from one IP address"
 
 // Not even after a `#`: zsh runs comments that are pasted into a terminal.
 TEST_CASE("commands: while a migration may still be repaired, no command destroys anything") {
-  const Trouble trouble{.vm = vm_id("a"), .ours = true, .source_run = 7, .target_run = 9};
+  const Trouble trouble{.vm = vm_id("a"), .source_run = 7, .target_run = 9};
   for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator,
                           ReasonCode::resume_stuck, ReasonCode::waits_for_nothing})
     CHECK(commands_for(code, trouble).find("destroy") == std::string::npos);
@@ -84,12 +84,8 @@ TEST_CASE("commands: while a migration may still be repaired, no command destroy
 
 // Whoever pastes it may do so an hour later, when the VM runs there again.
 TEST_CASE("commands: what is destroyed is only ever a part that a migration left") {
-  const Trouble trouble{.vm = vm_id("a"),
-                        .ours = true,
-                        .source_uri = "s",
-                        .target_uri = "t",
-                        .source_run = 7,
-                        .target_run = 7};
+  const Trouble trouble{
+      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
   const std::string commands = commands_for(ReasonCode::lost, trouble);
   const auto destroys = [&](auto... answers) { return destroyed_by(commands, answers...); };
   CHECK(destroys("running (post-copy failed)").starts_with("destroy t\n"));
@@ -107,17 +103,14 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
 }
 
 // Its other end may be a machine outside of the pool, while a host of the pool lies.
-TEST_CASE("commands: of somebody else's migration, a copy that still works is never destroyed") {
-  const Trouble trouble{
-      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
-  for (const auto code : {ReasonCode::lost, ReasonCode::part_left_over}) {
-    const std::string commands = commands_for(code, trouble);
-    CHECK(destroyed_by(commands, "running (post-copy)", 7, kReceives) == "");
-    CHECK(destroyed_by(commands, "paused (migrating)", 7, kReceives) == "");
-    CHECK(destroyed_by(commands, "paused (post-copy)") == "");
-    CHECK(destroyed_by(commands, "paused (post-copy failed)") == "destroy s\n");
-    CHECK(destroyed_by(commands, "running (post-copy failed)").starts_with("destroy t\n"));
-  }
+TEST_CASE("commands: a copy that seems left over is not destroyed while it still works") {
+  const std::string commands = commands_for(ReasonCode::part_left_over,
+                                            {.vm = vm_id("a"), .source_uri = "s", .source_run = 7});
+  CHECK(destroyed_by(commands, "running (post-copy)", 7, kReceives) == "");
+  CHECK(destroyed_by(commands, "paused (migrating)", 7, kReceives) == "");
+  CHECK(destroyed_by(commands, "paused (post-copy)") == "");
+  CHECK(destroyed_by(commands, "paused (post-copy failed)") == "destroy s\n");
+  CHECK(destroyed_by(commands, "running (post-copy failed)") == "destroy s\n");
 }
 
 TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {

@@ -107,6 +107,11 @@ TEST_CASE("chaos: a resume succeeds, but its target does not answer: no command 
   CHECK(joined(run_chaos({700'504'914, kRate}).broken) == "");
 }
 
+TEST_CASE("chaos: Redis forgets a broken migration: the next controller asks the operator") {
+  for (const std::int64_t number : {432, 775, 1'273})
+    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {

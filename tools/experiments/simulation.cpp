@@ -46,17 +46,24 @@ void Simulation::start_controller() {
   ports_.emplace(
       actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.stream()},
       referee_);
-  actors::ControllerSetup setup{
-      .settings = settings_,
-      .version = "sim",
-      .wall_clock = [this] { return models_.stream().wall_clock(); },
-      .tail = options_.tail,
-      .journaled = options_.journal,
-      .changed = [this](const auto& line) { referee_.check_advice(line); }};
+  actors::ControllerSetup setup{.settings = settings_,
+                                .version = "sim",
+                                .wall_clock = [this] { return models_.stream().wall_clock(); },
+                                .tail = options_.tail,
+                                .journaled = options_.journal,
+                                .changed = [this](const auto& line) { read(line); }};
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;
   models_.stream().tell(relay_);
+}
+
+// If Redis has lost the record of a migration, a new controller asks the operator to repair it.
+void Simulation::read(const actors::Change& line) {
+  referee_.check_advice(line);
+  if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
+  const VmId vm = VmId::parse(line.id).value();
+  if (!models_.stream().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));
 }
 
 void Simulation::kill_controller() {

@@ -40,6 +40,7 @@ class Simulation {
 
  private:
   void start_controller();
+  void read(const actors::Change& line);
   void kill_controller();
   void tick();
   void record();
