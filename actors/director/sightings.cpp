@@ -258,10 +258,13 @@ void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
 // Reports somebody else's broken migration of a VM that nemuri has not seen at rest on these hosts.
 // note_broken() handles all other VMs.
 void Sightings::tell_if_broken(const Host& host, const VmId& vm, Part& part) {
-  if (part.said || !has_switched(part.state)) return;
+  if (!has_switched(part.state)) return;
+  if (hosts_where(pool_, vm, ports::is_failed).empty()) {
+    if (part.said == ReasonCode::broken_by_owner) part.said.reset();  // somebody has resumed it
+    return;
+  }
   const auto ends = ends_of(pool_, vm);
-  if (!ends || ends->source != host.plan.name) return;
-  if (hosts_where(pool_, vm, ports::is_failed).empty() || third_copy_on(pool_, vm, *ends)) return;
+  if (!ends || ends->source != host.plan.name || third_copy_on(pool_, vm, *ends)) return;
   if (may_adopt(vm, *ends) && !pool_.migration_of(vm) && !moved_by_us(pool_, vm, *ends))
     tell_once(host, vm, part, {.code = ReasonCode::broken_by_owner});
 }

@@ -98,9 +98,9 @@ bool Hands::act_back(const Deed& deed) {
 
 // Types the commands of docs/by-hand.md. libvirt refuses those that are not needed.
 void Hands::repair(std::size_t vm) {
-  if (!migrator_.migrating(vm)) return;
-  loop_.after(kAgain, [this, vm] { repair(vm); });
   const std::vector<std::size_t> on = world_.vms()[vm].on;
+  if (!migrator_.migrating(vm) || on.size() < 2) return;
+  loop_.after(kAgain, [this, vm] { repair(vm); });
   const auto failed = [&](std::size_t host) { return is_failed(world_.domain(host, vm)->state); };
   const auto answers = [this](std::size_t host) { return reaches(host); };
   if (std::ranges::none_of(on, failed) || !std::ranges::all_of(on, answers)) return;

@@ -202,6 +202,13 @@ TEST_CASE("director: somebody else's migration seems broken at a start: reported
     CHECK(life.said(ReasonCode::broken_by_owner) == 1);
     CHECK(life.status().dump().find("nemuri did not start broke") != std::string::npos);
     CHECK(life.paused == 0);
+    const auto broken =
+        std::exchange(life.there, {{kSource, paused_postcopy}, {kTarget, running_postcopy}});
+    life.run(10s);
+    CHECK(life.status().dump().find("nemuri did not start broke") == std::string::npos);
+    life.there = broken;
+    life.run(10s);
+    CHECK(life.said(ReasonCode::broken_by_owner) == 2);
     life.there.erase(source == paused_postcopy ? kTarget : kSource);
     life.run(10min);
     CHECK(life.said(ReasonCode::other_end_missing) == 1);

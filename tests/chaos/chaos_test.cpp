@@ -108,7 +108,7 @@ TEST_CASE("chaos: a resume succeeds, but its target does not answer: no command 
 }
 
 TEST_CASE("chaos: Redis forgets a broken migration: the next controller asks the operator") {
-  for (const std::int64_t number : {432, 775, 1'273})
+  for (const std::int64_t number : {432, 775, 1'273, 730'018'682, 730'036'883})
     CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
 }
 
