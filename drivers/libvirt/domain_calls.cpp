@@ -163,7 +163,12 @@ Result<DomainLook> look_up(const Conn& conn, const VmId& vm) {
   return none;
 }
 
+// The controller saves this definition together with the record of its own migration. If somebody
+// else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
 Result<std::string> describe(const Conn& conn, const VmId& vm) {
+  const auto look = look_up(conn, vm);
+  if (look.ok() && runs_here(look.value().state) && look.value().job == Job::migration)
+    return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
   const std::string tried = on("reading the definition of", vm);
   const Domain domain{conn, vm};
   constexpr unsigned kFlags = VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE;

@@ -32,7 +32,9 @@ reactor::Result<actors::ports::HostLook> list(const Conn& conn);
 /// See ports::Hypervisor. Errors: unreachable.
 reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actors::VmId& vm);
 
-/// See ports::Hypervisor. Errors: refused, unreachable.
+inline constexpr std::string_view kMigrates = "you or another program migrates it";
+
+/// See ports::Hypervisor. Errors: busy, refused, unreachable.
 reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 
 /// libvirt's jobs have no owner, so an abort or a switch would also hit somebody else's migration.

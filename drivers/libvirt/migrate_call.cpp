@@ -18,7 +18,6 @@ using reactor::Unit;
 namespace {
 
 constexpr std::string_view kNotBegun = "the VM was not moved: fix that, then try again";
-constexpr std::string_view kMigrates = "you or another program migrates it";
 constexpr std::int64_t kBeforeSwitchMibS = 1;
 
 /// Owns a list of named parameters for libvirt.

@@ -205,8 +205,9 @@ class Places(ByHand):
                            "--bandwidth", "4", "vm0", self.lab("uri", "h3"))
         until(lambda: "Unbounded" in self.virsh("h1", "domjobinfo", "vm0"), 20, "vm0 is copied")
         self.lab.load("vm0", BUSY)
-        time.sleep(WINDOW_S + 3)  # meanwhile nemuri wants to move it
-        self.virsh("h1", "migrate-postcopy", "vm0", check=False)  # unless nemuri did so
+        refused = self.wait(actor="migration", name="vm0", to="stayed", text="another program migrates it")
+        self.assertEqual(refused["from"], "preparing")  # so Redis never listed it as nemuri's migration
+        self.virsh("h1", "migrate-postcopy", "vm0")
         self.assertEqual(typed.wait(60), 0)
         self.stays("vm0", {"h3": "running"})
         self.no_harm_is_said()
