@@ -158,11 +158,8 @@ constexpr auto kRows = std::to_array<Row>({
     ROW(paused_by_owner, "left alone while it is paused"),
     ROW(owner_at_work, "left alone while you or another program saves, copies or backs it up"),
     ROW(broken_by_owner,
-        "a migration that nemuri did not start broke, so the VM does not run; repeat the `virsh "
-        "migrate` command with --postcopy --postcopy-resume; if libvirt still monitors the "
-        "migration, first type `virsh domjobabort --postcopy` on the source; if the target has not "
-        "noticed the break, also close the migration's connection there with `ss -K`; if the "
-        "target has lost its copy, the VM is lost (docs/failures.md)"),
+        "a migration that nemuri did not start broke, so the VM does not run; nemuri does not "
+        "repair it; see \"My postcopy migration breaks\" in docs/by-hand.md"),
     ROW(not_started, "was not started on {about}: {detail}"),
     ROW(start_asked, "will be started on {about}, as you asked"),
     ROW(start_needs_room,

@@ -178,20 +178,26 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   return out;
 }
 
-// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
-// gives no command to destroy the part, because a host that does not answer may have the rest.
-Json part_status(const Pool& pool, const Host& host, const VmId& vm, const Part& part) {
-  const auto ends = part.alone_since ? std::nullopt : ends_of(pool, vm);
-  const std::string why = ends ? "you or another program migrates it from " + ends->source.text +
-                                     " to " + ends->target.text
-                               : host.plan.name.text +
-                                     " has a copy of it that is starting or incomplete, and no "
-                                     "other host shows the rest; see docs/failures.md";
+// Gives no command to destroy the part, because a host that does not answer may have the rest.
+std::string why_incomplete(const Pool& pool, const Host& host, const VmId& vm,
+                           const std::optional<Ends>& ends) {
+  if (!ends)
+    return host.plan.name.text +
+           " has a copy of it that is starting or incomplete, and no other host shows the rest; "
+           "see docs/failures.md";
+  if (!hosts_where(pool, vm, ports::is_failed).empty())
+    return to_text({.code = ReasonCode::broken_by_owner});
+  return "you or another program migrates it from " + ends->source.text + " to " +
+         ends->target.text;
+}
+
+// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off.
+Json part_status(const Host& host, const VmId& vm, const Part& part, const std::string& why) {
   return {{"id", vm.text()},
           {"name", part.name.empty() ? vm.text() : part.name},
           {"host", host.plan.name.text},
           {"state", "incomplete"},
-          {"why_not", ends && part.said ? to_text({.code = *part.said}) : why}};
+          {"why_not", why}};
 }
 
 Json not_running(const Pool& pool) {
@@ -202,7 +208,9 @@ Json not_running(const Pool& pool) {
   for (const auto& [id, host] : pool.hosts)
     for (const auto& [vm, part] : host.passing) {
       if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      out.push_back(part_status(pool, host, vm, part));
+      const auto ends = part.alone_since ? std::nullopt : ends_of(pool, vm);
+      if (!ends || ends->target == id)
+        out.push_back(part_status(host, vm, part, why_incomplete(pool, host, vm, ends)));
     }
   return out;
 }
