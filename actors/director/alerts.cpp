@@ -80,9 +80,9 @@ void Alerts::take_vm(Instant now, const Change& change) {
   const auto stranded = name_of(VmState::stranded);
   const bool is_gone = change.to == name_of(VmState::gone);
   const ReasonCode code = change.reason.code;
-  if (change.to == stranded) {
+  if (change.to == stranded || code == broken_by_owner) {
     raise(AlertKind::stranded, change, now, now);
-  } else if (change.from == stranded) {
+  } else if (change.from != change.to) {
     clear(AlertKind::stranded, change.id, change.reason);
   }
   if (is_gone && code == lost) raise(AlertKind::lost, change, now, now);

@@ -20,6 +20,8 @@ class KeptMoves {
 
   void ask() { stage_.ask(effect::ReadMoves{}); }
   void take(const input::MovesRead& event);
+  /// Asks again if reading has failed.
+  void tick();
   /// Called each turn: handles the saved migrations that are due.
   void settle();
 

@@ -205,8 +205,8 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   stage_.touch_use(host);
   const bool taken = rests(look) && pool_.migration_of(look.vm) != nullptr;
   if ((rests(look) && look.job == ports::Job::none && !taken) || is_gone(look.state)) {
-    const bool was_there = host.passing.erase(look.vm) > 0;
-    if (was_there && is_gone(look.state) && pool_.vms.contains(look.vm)) surveys_.judge(look.vm);
+    const auto was_there = host.passing.extract(look.vm);
+    if (was_there && is_gone(look.state)) part_gone(host, look, was_there.mapped());
     return;
   }
   Part& part = host.passing[look.vm];
@@ -215,6 +215,17 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   part.maybe_twice = false;
   part.migrates = look.job == ports::Job::migration;
   part.name = look.name;
+  part.max_memory = look.max_memory;
+}
+
+// If the tail has reported this part of an unknown VM, it also reports the end of the part.
+void Sightings::part_gone(const Host& host, const ports::DomainLook& look, const Part& part) {
+  if (pool_.vms.contains(look.vm)) return surveys_.judge(look.vm);
+  if (!part.said || pool_.kept.contains(look.vm)) return;
+  say(host, look.vm, part, VmState::gone,
+      {.code = ReasonCode::stopped,
+       .about = host.plan.name.text,
+       .detail = std::string{words_of(look.ending)}});
 }
 
 void Sightings::look_again(Host& host) {
@@ -252,11 +263,11 @@ void Sightings::tell_if_alone(Host& host, const VmId& vm, Part& part) {
   if (stage_.now - *part.alone_since < limit) return;
   Reason why = why_alone(host, vm, part);
   why.values = {limit.count()};
-  tell_once(host, vm, part, why);
+  if (std::exchange(part.said, why.code) != why.code) say(host, vm, part, VmState::unknown, why);
 }
 
 // Reports somebody else's broken migration of a VM that nemuri has not seen at rest on these hosts.
-// note_broken() handles all other VMs.
+// For other VMs, note_broken() does this when the source has noticed the break.
 void Sightings::tell_if_broken(const Host& host, const VmId& vm, Part& part) {
   if (!has_switched(part.state)) return;
   if (hosts_where(pool_, vm, ports::is_failed).empty()) {
@@ -265,15 +276,21 @@ void Sightings::tell_if_broken(const Host& host, const VmId& vm, Part& part) {
   }
   const auto ends = ends_of(pool_, vm);
   if (!ends || ends->source != host.plan.name || third_copy_on(pool_, vm, *ends)) return;
-  if (may_adopt(vm, *ends) && !pool_.migration_of(vm) && !moved_by_us(pool_, vm, *ends))
-    tell_once(host, vm, part, {.code = ReasonCode::broken_by_owner});
+  if (!may_adopt(vm, *ends) || pool_.migration_of(vm) || moved_by_us(pool_, vm, *ends)) return;
+  const Reason why{.code = ReasonCode::broken_by_owner};
+  if (std::exchange(part.said, why.code) != why.code) say(host, vm, part, VmState::unknown, why);
 }
 
-void Sightings::tell_once(const Host& host, const VmId& vm, Part& part, const Reason& why) {
-  if (std::exchange(part.said, why.code) == why.code) return;
-  const std::string state{name_of(VmState::unknown)};
-  const std::string name = part.name.empty() ? vm.text() : part.name;
-  stage_.say({ActorKind::vm, vm.text(), name, state, state, why, {}, host.plan.name.text});
+void Sightings::say(const Host& host, const VmId& vm, const Part& part, VmState to,
+                    const Reason& why) {
+  stage_.say({ActorKind::vm,
+              vm.text(),
+              part.name.empty() ? vm.text() : part.name,
+              std::string{name_of(VmState::unknown)},
+              std::string{name_of(to)},
+              why,
+              {},
+              host.plan.name.text});
 }
 
 // Any host can falsely claim to run the VM. So the reason never gives a command that destroys a

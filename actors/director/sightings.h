@@ -56,7 +56,8 @@ class Sightings {
   void look_if_whole(const Host& host, const VmId& vm, const Part& part);
   void tell_if_alone(Host& host, const VmId& vm, Part& part);
   void tell_if_broken(const Host& host, const VmId& vm, Part& part);
-  void tell_once(const Host& host, const VmId& vm, Part& part, const Reason& why);
+  void part_gone(const Host& host, const ports::DomainLook& look, const Part& part);
+  void say(const Host& host, const VmId& vm, const Part& part, VmState to, const Reason& why);
   Reason why_alone(const Host& host, const VmId& vm, const Part& part) const;
   bool is_alone(const VmId& vm, const Part& part) const;
   bool record_stays(Host& host, Host& known, const ports::DomainLook& look);

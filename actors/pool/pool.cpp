@@ -153,14 +153,18 @@ Kib Pool::least_memory(Kib maximum) const {
   return {std::min(maximum.count, kMostAmount) * 100 / settings.memory_overcommit_pct};
 }
 
+// VMs that start there, or that somebody else migrates, need their memory, too.
 Kib Pool::memory_of(const Host& host) const {
-  Kib starting, running;
+  Kib others, running;
   for (const auto& [vm, start] : host.to_start)
-    if (!host.use.residents.contains(vm)) starting = starting + least_memory(start.memory);
-  if (settings.memory_overcommit_pct == 100) return starting + host.use.memory;
+    if (!host.use.residents.contains(vm)) others = others + least_memory(start.memory);
+  for (const auto& [vm, part] : host.passing)
+    if (!host.use.residents.contains(vm) && !host.to_start.contains(vm) && !migration_of(vm))
+      others = others + least_memory(part.max_memory);
+  if (settings.memory_overcommit_pct == 100) return others + host.use.memory;
   for (const VmId& vm : host.use.residents)
     running = running + memory_of(vm);
-  return starting + std::max(running, host.load.memory());
+  return others + std::max(running, host.load.memory());
 }
 
 bool Pool::short_of_memory(const Host& host) const {

@@ -75,6 +75,7 @@ struct Part {
   /// This part is from an old migration: the complete VM has since run on another host.
   bool left_over = false;
   std::string name{};  ///< name of the VM; may be empty
+  Kib max_memory{};    ///< 0: not known
   /// When this part was first seen without a migration that explains it. None: it is explained.
   std::optional<reactor::Instant> alone_since{};
   std::optional<ReasonCode> said{};  ///< the last reason that the tail showed
@@ -83,7 +84,7 @@ struct Part {
   bool rests() const { return ports::runs_here(state) && !migrates; }
   static void fields(auto& archive, auto& self) {
     archive("state", self.state)("run", self.run)("migrates", self.migrates);
-    archive("left_over", self.left_over)("name", self.name);
+    archive("left_over", self.left_over)("name", self.name)("max_memory_kib", self.max_memory);
     archive("alone_since", self.alone_since)("said", self.said);
     archive("maybe_twice", self.maybe_twice)("told", self.told);
   }
@@ -241,11 +242,13 @@ struct Pool {
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
-  RuleGroups rules;  ///< see use() and regroup()
+  bool kept_unread = false;  ///< reading them from Redis has failed
+  RuleGroups rules;          ///< see use() and regroup()
 
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
+    archive("kept_unread", self.kept_unread);
     archive("rules", self.rules);
   }
 

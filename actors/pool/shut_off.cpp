@@ -42,7 +42,8 @@ bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
   const auto may_have_rest = [&](const auto& entry) {
     return may_run_unseen(entry.second, vm) && !is_skipped(entry.second, vm);
   };
-  const bool alone = part.said && std::ranges::none_of(pool.hosts, may_have_rest);
+  const bool alone =
+      part.said && !ends_of(pool, vm) && std::ranges::none_of(pool.hosts, may_have_rest);
   return (part.left_over || alone) && !has_both_parts(pool, vm);
 }
 

@@ -93,7 +93,8 @@ class Hypervisor {
   /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) = 0;
 
-  /// Reads the domain's migratable XML, including secrets. Errors: refused, unreachable.
+  /// Reads the domain's migratable XML, including secrets. Errors: busy (the VM runs there, and
+  /// somebody migrates it), refused, unreachable.
   virtual void describe(const HostId& host, const VmId& vm, Done<std::string> done) = 0;
 
   /// Asks what the host offers, what its VMs need, and which CPU models it can run. Changes

@@ -215,8 +215,11 @@ void SimHypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook>
 void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<std::string> done) {
   ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<std::string> {
     const auto known = world_.find(vm);
-    if (known && world_.domain(place, *known)) return definition_of(vm);
-    return not_found(vm);
+    const Domain* here = known ? world_.domain(place, *known) : nullptr;
+    if (!here) return not_found(vm);
+    if (runs_here(here->state) && here->job)
+      return Error{Errc::busy, "you or another program migrates it: it is left alone"};
+    return definition_of(vm);
   });
 }
 

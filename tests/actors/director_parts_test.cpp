@@ -127,19 +127,32 @@ TEST_CASE("director: two hosts claim to be the target of somebody's migration: i
   life.read(std::vector<ports::KeptMove>{});
   life.meet_all();
   life.run(10min);
-  CHECK(life.record() == nullptr);
+  CHECK(life.paused == 0);
   CHECK(life.said(ReasonCode::parts_and_copy) > 0);
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
 }
 
-TEST_CASE("director: a host waits for a VM that does not migrate: no migration is followed") {
+TEST_CASE("director: a VM that somebody migrates at a start needs memory on both hosts") {
   Life life;
-  life.there = {{kSource, running}, {kTarget, paused_migrating}};
-  life.read(std::vector<ports::KeptMove>{});
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.meet_all();
-  life.run(5s);
-  CHECK(life.record() == nullptr);
-  CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
+  for (const HostId& host : {kSource, kTarget})
+    CHECK(life.seen().memory_of(life.seen().hosts.at(host)) == Kib{1 << 20});
+}
+
+TEST_CASE(
+    "director: somebody's migration broke in the switch: an alert until it ends, no command") {
+  Life life;
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, paused_migrating}};
+  life.recall_old_definition();
+  life.meet_all();
+  life.run(1min);
+  CHECK(life.alerts[AlertKind::stranded] == 1);
+  CHECK(why_it_may_run(life.seen(), kVm, kSource).find(" destroy ") == std::string::npos);
+  life.there = {};
+  life.run(1min);
+  CHECK(life.status()["alerts"].dump().find("stranded") == std::string::npos);
+  life.check_replays();
 }
 
 TEST_CASE("director: somebody's migration broke, and he started the VM elsewhere: all is said") {
@@ -205,7 +218,7 @@ TEST_CASE("director: somebody else's migration seems broken at a start: reported
     const auto broken =
         std::exchange(life.there, {{kSource, paused_postcopy}, {kTarget, running_postcopy}});
     life.run(10s);
-    CHECK(life.status().dump().find("nemuri did not start broke") == std::string::npos);
+    CHECK(life.status()["shut_off"].dump().find("nemuri did not start broke") == std::string::npos);
     life.there = broken;
     life.run(10s);
     CHECK(life.said(ReasonCode::broken_by_owner) == 2);
