@@ -106,14 +106,16 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
-/// True if a third host receives the VM by a working postcopy. The source may be sending to that
-/// host, and the reports of our target may be false.
+/// True if a third host receives the VM. The source's job may then be somebody else's migration to
+/// that host, and the reports of our target may be false.
 bool goes_elsewhere(const Pool& pool, const MigrationPlan& plan) {
-  const auto works = [](ports::DomainState state) {
-    return state == ports::DomainState::running_postcopy;
-  };
-  return std::ranges::any_of(hosts_where(pool, plan.vm, +works), [&](const HostId& host) {
-    return host != plan.source && host != plan.target;
+  return std::ranges::any_of(pool.hosts, [&](const auto& entry) {
+    const auto& [id, host] = entry;
+    const auto part = host.passing.find(plan.vm);
+    if (id == plan.source || id == plan.target || part == host.passing.end()) return false;
+    const ports::DomainState state = part->second.state;
+    return state == ports::DomainState::running_postcopy ||
+           (state == ports::DomainState::paused_migrating && !part->second.left_over);
   });
 }
 
@@ -122,7 +124,7 @@ bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool)
   if (pool.settings.dry_run) return only_looks(effect);
   if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
   if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
-  return effect != pause_source || !goes_elsewhere(pool, plan);
+  return (effect != pause_source && effect != switch_over) || !goes_elsewhere(pool, plan);
 }
 
 /// Returns the saved definition that must go to make room for that of `next`. A host can end any

@@ -310,6 +310,20 @@ TEST_CASE("director: a VM is shut down in somebody's migration: the rest is repo
   CHECK(life.destroyed == 0);
 }
 
+// Our migration failed while no controller ran. Then the owner began one to a third host.
+TEST_CASE("director: a saved migration, but a third host receives the VM: it is not switched") {
+  for (const DomainState third : {absent, paused_migrating}) {
+    Life life;
+    life.there = {{kSource, running}, {kTarget, paused_migrating}, {kOther, third}};
+    life.busy = kSource;
+    life.busy_with = ports::Job::migration;
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(20s);
+    CHECK((life.switched > 0) == (third == absent));
+  }
+}
+
 TEST_CASE("director: our target reports a break, but a third host receives the VM: not stopped") {
   for (const DomainState third : {absent, running_postcopy}) {
     Life life;

@@ -117,7 +117,7 @@ class Life {
   std::vector<KeptStage> marks;
   std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
-  int reads = 0, drops = 0, destroyed = 0, paused = 0, starts = 0, records = 0;
+  int reads = 0, drops = 0, destroyed = 0, paused = 0, switched = 0, starts = 0, records = 0;
 
  private:
   template <class T>
@@ -134,6 +134,7 @@ class Life {
   }
   void carry(const effect::Act& effect) {
     if (effect.act == ports::DomainAct::pause_postcopy) ++paused;
+    if (effect.act == ports::DomainAct::switch_over) ++switched;
     if (effect.act == ports::DomainAct::suspend) suspended_on.insert(effect.host);
     if (effect.act != ports::DomainAct::destroy) return;
     ++destroyed;
