@@ -149,18 +149,38 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
   return out;
 }
 
-// nemuri may still take over this migration. So people must see it before they move its VM by hand.
-Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
-  return {{"id", "saved"},
-          {"vm", pool.vms.contains(move.vm) ? pool.name_of_vm(move.vm) : move.name},
-          {"source", move.source.text},
-          {"target", move.target.text},
+// A migration that nemuri does not follow.
+Json other_migration(const char* id, const std::string& name, const Ends& ends,
+                     const std::string& text) {
+  return {{"id", id},
+          {"vm", name},
+          {"source", ends.source.text},
+          {"target", ends.target.text},
           {"mode", "unknown"},
           {"phase", "unknown"},
-          {"last",
-           "an earlier controller began it, and nemuri does not know yet how it ended; do "
-           "not migrate VM " +
-               move.vm.text() + " by hand now"}};
+          {"last", text}};
+}
+
+// nemuri may still take over this migration. So people must see it before they move its VM by hand.
+Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
+  const std::string name = pool.vms.contains(move.vm) ? pool.name_of_vm(move.vm) : move.name;
+  return other_migration("saved", name, {move.source, move.target},
+                         "an earlier controller began it, and nemuri does not know yet how it "
+                         "ended; do not migrate VM " +
+                             move.vm.text() + " by hand now");
+}
+
+// The list of VMs lacks a VM that has been migrating since nemuri first saw it.
+void add_migrations_by_hand(const Pool& pool, Json& out) {
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, part] : host.passing) {
+      const auto ends = pool.vms.contains(vm) ? std::nullopt : ends_of(pool, vm);
+      if (!ends || ends->target != id || moved_by_us(pool, vm, *ends)) continue;
+      const bool works = hosts_where(pool, vm, ports::is_failed).empty();
+      out.push_back(other_migration("by-hand", part.name, *ends,
+                                    works ? "you or another program began it"
+                                          : to_text({.code = ReasonCode::broken_by_owner})));
+    }
 }
 
 Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
@@ -178,26 +198,15 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
   return out;
 }
 
-// Gives no command to destroy the part, because a host that does not answer may have the rest.
-std::string why_incomplete(const Pool& pool, const Host& host, const VmId& vm,
-                           const std::optional<Ends>& ends) {
-  if (!ends)
-    return host.plan.name.text +
-           " has a copy of it that is starting or incomplete, and no other host shows the rest; "
-           "see docs/failures.md";
-  if (!hosts_where(pool, vm, ports::is_failed).empty())
-    return to_text({.code = ReasonCode::broken_by_owner});
-  return "you or another program migrates it from " + ends->source.text + " to " +
-         ends->target.text;
-}
-
-// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off.
-Json part_status(const Host& host, const VmId& vm, const Part& part, const std::string& why) {
+// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
+// gives no command to destroy the part, because a host that does not answer may have the rest.
+Json part_status(const Host& host, const VmId& vm, const Part& part) {
   return {{"id", vm.text()},
           {"name", part.name.empty() ? vm.text() : part.name},
           {"host", host.plan.name.text},
           {"state", "incomplete"},
-          {"why_not", why}};
+          {"why_not", host.plan.name.text + " has a copy of it that is starting or incomplete, and "
+                                            "no other host shows the rest; see docs/failures.md"}};
 }
 
 Json not_running(const Pool& pool) {
@@ -208,9 +217,7 @@ Json not_running(const Pool& pool) {
   for (const auto& [id, host] : pool.hosts)
     for (const auto& [vm, part] : host.passing) {
       if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      const auto ends = part.alone_since ? std::nullopt : ends_of(pool, vm);
-      if (!ends || ends->target == id)
-        out.push_back(part_status(host, vm, part, why_incomplete(pool, host, vm, ends)));
+      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(host, vm, part));
     }
   return out;
 }
@@ -264,6 +271,7 @@ Json status_of(Instant now, const Director& director) {
   for (const auto& [vm, kept] : pool.kept)
     if (!is_over(kept.move.stage))
       out["migrations"].push_back(saved_migration_status(pool, kept.move));
+  add_migrations_by_hand(pool, out["migrations"]);
   for (const Alert& alert : director.alerts().open())
     out["alerts"].push_back(alert_status(now, alert));
   return out;

@@ -145,8 +145,9 @@ TEST_CASE("director: somebody else's migration, found under way, is never given 
   world.run(1min);
   CHECK(world.acts(ports::DomainAct::abort) == 0);
   CHECK(world.state("s1") == HostState::awake);
-  CHECK(status_of(world.now(), world.director()).dump().find("migrates it from wh1 to s1") !=
-        std::string::npos);
+  const Json status = status_of(world.now(), world.director());
+  CHECK(status["migrations"].at(0)["id"] == "by-hand");
+  CHECK(status["shut_off"].empty());
 }
 
 namespace {

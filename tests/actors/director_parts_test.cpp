@@ -213,12 +213,14 @@ TEST_CASE("director: somebody else's migration seems broken at a start: reported
     life.meet_all();
     life.run(10min);
     CHECK(life.said(ReasonCode::broken_by_owner) == 1);
-    CHECK(life.status().dump().find("nemuri did not start broke") != std::string::npos);
+    CHECK(life.status()["migrations"].dump().find("nemuri did not start broke") !=
+          std::string::npos);
     CHECK(life.paused == 0);
     const auto broken =
         std::exchange(life.there, {{kSource, paused_postcopy}, {kTarget, running_postcopy}});
     life.run(10s);
-    CHECK(life.status()["shut_off"].dump().find("nemuri did not start broke") == std::string::npos);
+    CHECK(life.status()["migrations"].dump().find("nemuri did not start broke") ==
+          std::string::npos);
     life.there = broken;
     life.run(10s);
     CHECK(life.said(ReasonCode::broken_by_owner) == 2);
