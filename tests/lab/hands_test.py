@@ -288,19 +288,23 @@ class Ends(ByHand):
         self.settled()
         return self.busy_until(0, actor="migration", to="resumed")
 
+    def loses_its_source(self):
+        """Also stops the target's QEMU, so that libvirt needs 10 s to destroy it."""
+        resumed = self.slow_postcopy()
+        target = next(host for host in self.states("vm0") if host != "h1")
+        with fault(self.lab, "host-crashed", "h1"):
+            self.lab("in", target, "sh", "-c", "kill -STOP $(cat /run/libvirt/qemu/vm0.pid)")
+            self.wait(actor="host", name="h1", to="silent", after=resumed)
+        return resumed, target
+
     # libvirt needs more than `libvirt.call_limit` to destroy the remains on the target.
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
-        resumed = self.slow_postcopy()
-        with fault(self.lab, "host-crashed", "h1"):
-            self.wait(actor="host", name="h1", to="silent", after=resumed)
+        resumed, _ = self.loses_its_source()
         self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
 
     # libvirt delays the command until nemuri's destroy is over.
     def test_undefined_while_nemuri_destroys_its_remains(self):
-        resumed = self.slow_postcopy()
-        target = next(host for host in self.states("vm0") if host != "h1")
-        with fault(self.lab, "host-crashed", "h1"):
-            self.wait(actor="host", name="h1", to="silent", after=resumed)
+        resumed, target = self.loses_its_source()
         self.wait(actor="migration", to="clearing", after=resumed)
         time.sleep(3)  # the destroy takes 10 s
         self.virsh(target, "undefine", "vm0")
