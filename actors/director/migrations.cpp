@@ -89,8 +89,9 @@ Rebooted rebooted_since(const BootId& old, const Host& host, reactor::Instant no
 /// A dry run repairs nothing: it reports the problem and the commands to fix it.
 MigrationSettings settings_for(const Settings& settings) {
   MigrationSettings out = settings.migration;
-  if (settings.dry_run) out.resume_tries = 0;
-  if (settings.dry_run) out.on_lost = OnLost::leave;
+  if (!settings.dry_run) return out;
+  out.resume_tries = 0;
+  out.on_lost = OnLost::leave;
   return out;
 }
 

@@ -218,7 +218,8 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   part.max_memory = look.max_memory;
 }
 
-// If the tail has reported this part of an unknown VM, it also reports the end of the part.
+// If the tail has reported this part of an unknown VM, it also reports that the part is gone. This
+// line ends the alert about a broken migration.
 void Sightings::part_gone(const Host& host, const ports::DomainLook& look, const Part& part) {
   if (pool_.vms.contains(look.vm)) return surveys_.judge(look.vm);
   if (!part.said || pool_.kept.contains(look.vm)) return;

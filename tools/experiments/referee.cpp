@@ -23,8 +23,11 @@ constexpr Duration kNewsTakes{20};
 /// True if the other hosts have a complete copy of the VM, or both parts of a migration.
 bool lives_without(const World& world, std::size_t vm, std::size_t host) {
   int parts = 0;
-  for (const std::size_t other : world.vms()[vm].on)
-    if (other != host) parts += runs_here(world.domain(other, vm)->state) ? 2 : 1;
+  for (const std::size_t other : world.vms()[vm].on) {
+    if (other == host) continue;
+    if (runs_here(world.domain(other, vm)->state)) return true;
+    ++parts;
+  }
   return parts >= 2;
 }
 
