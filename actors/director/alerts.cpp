@@ -15,9 +15,9 @@ using reactor::Instant;
 
 namespace {
 
-// True if the change shows that the VM no longer runs on two hosts. A VM on two hosts is
-// `unmanaged`. So the VM must leave this state, or stay in it for one of the other reasons below.
-bool runs_once(const Change& change) {
+// A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
+// true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
+bool old_cause_is_gone(const Change& change) {
   constexpr std::array kOthers{excluded,        owner_at_work, paused_by_owner,
                                broken_by_owner, unmovable,     no_host_can_take};
   const auto unmanaged = name_of(VmState::unmanaged);
@@ -82,13 +82,13 @@ void Alerts::take_vm(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
   if (change.to == stranded || code == broken_by_owner) {
     raise(AlertKind::stranded, change, now, now);
-  } else if (change.from != change.to) {
+  } else if (change.from != change.to || old_cause_is_gone(change)) {
     clear(AlertKind::stranded, change.id, change.reason);
   }
   if (is_gone && code == lost) raise(AlertKind::lost, change, now, now);
   if (!is_gone) clear(AlertKind::lost, change.id, change.reason);
   if (code == runs_on_both) raise(AlertKind::twice, change, now, now);
-  if (runs_once(change)) clear(AlertKind::twice, change.id, change.reason);
+  if (old_cause_is_gone(change)) clear(AlertKind::twice, change.id, change.reason);
   if (code == ping_pong) raise(AlertKind::ping_pong, change, now, now);
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }

@@ -38,6 +38,7 @@ void look_up(const Host* host, const VmId& id, Vm& vm) {
 std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& vm) {
   if (const auto other = also_runs_on(pool, id))
     return Reason{.code = runs_on_both, .about = vm.actor.host().text, .detail = other->text};
+  if (vm.in_hands == broken_by_owner) return Reason{.code = broken_by_owner};
   if (is_excluded(pool.settings, id, vm)) return Reason{.code = excluded};
   if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
   if (vm.in_hands) return Reason{.code = *vm.in_hands};
@@ -184,8 +185,8 @@ void Surveys::judge(const VmId& id) {
   Vm& vm = pool_.vms.at(id);
   look_up(pool_.find(vm.actor.host()), id, vm);
   const bool was_judged = vm.actor.state() == VmState::unmanaged;
-  if (!vm.listed && !was_judged && !is_excluded(pool_.settings, id, vm) && !also_runs_on(pool_, id))
-    return;
+  const bool urgent = vm.in_hands == broken_by_owner || also_runs_on(pool_, id);
+  if (!vm.listed && !was_judged && !is_excluded(pool_.settings, id, vm) && !urgent) return;
   vms_.tell(id, Movable{why_unmovable(pool_, id, vm)});
 }
 

@@ -23,8 +23,10 @@ bool has_target(VmState state) {
   return state == asking || state == waiting || state == moving || state == stranded;
 }
 
-bool says_twice(const std::optional<Reason>& why) {
-  return why && why->code == runs_on_both;
+/// Returns the reason's code if it raises an alert.
+std::optional<ReasonCode> alarm_in(const std::optional<Reason>& why) {
+  const bool alarms = why && (why->code == runs_on_both || why->code == broken_by_owner);
+  return alarms ? std::optional{why->code} : std::nullopt;
 }
 
 }  // namespace
@@ -43,10 +45,10 @@ struct VmActor::Turn {
 std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, const VmEvent& event) {
   Turn turn{now, settings, event};
   if (state_ == gone) return std::nullopt;
-  const bool ran_twice = says_twice(unmovable_);
+  const auto alarm = alarm_in(unmovable_);
   note(turn);
   Next next = step(turn);
-  if (!next && state_ == unmanaged && unmovable_ && ran_twice != says_twice(unmovable_))
+  if (!next && state_ == unmanaged && unmovable_ && alarm != alarm_in(unmovable_))
     next = Step{unmanaged, *unmovable_};  // the state stays, but people must hear of this
   if (!next) return std::nullopt;
   INVARIANT(next->to != unmanaged || at_rest());

@@ -337,6 +337,26 @@ TEST_CASE("director: our target reports a break, but a third host receives the V
   }
 }
 
+TEST_CASE("director: somebody's migration of an excluded VM breaks: an alert is raised") {
+  Settings settings = pool();
+  settings.excluded = {"a"};
+  Life life{settings};
+  life.there = {{kSource, running}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.said(ReasonCode::excluded) == 1);
+  life.there[kSource] = paused_postcopy_failed;
+  life.turn({input::News{{kSource, kVm, ports::News::postcopy_failed_source}}});
+  life.run(1s);
+  CHECK(life.alerts[AlertKind::stranded] == 1);
+  life.there = {{kTarget, running_migrated}};
+  life.turn({});
+  life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}}});
+  life.run(5s);
+  CHECK(life.status()["alerts"].dump().find("stranded") == std::string::npos);
+}
+
 TEST_CASE("director: our source lies that it has all of the VM, and ends: nothing is destroyed") {
   Life life;
   life.there = {
