@@ -107,25 +107,11 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
-/// True if a third host receives the VM. The source's job may then be somebody else's migration to
-/// that host, and the reports of our target may be false.
-bool goes_elsewhere(const Pool& pool, const MigrationPlan& plan) {
-  return std::ranges::any_of(pool.hosts, [&](const auto& entry) {
-    const auto& [id, host] = entry;
-    const auto part = host.passing.find(plan.vm);
-    if (id == plan.source || id == plan.target || part == host.passing.end()) return false;
-    const ports::DomainState state = part->second.state;
-    return state == ports::DomainState::running_postcopy ||
-           (state == ports::DomainState::paused_migrating && !part->second.left_over);
-  });
-}
-
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
   using enum MigrationEffect;
   if (pool.settings.dry_run) return only_looks(effect);
   if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
-  if (effect == destroy_at_target && completed_by(pool, plan, End::target)) return false;
-  return (effect != pause_source && effect != switch_over) || !goes_elsewhere(pool, plan);
+  return effect != destroy_at_target || !completed_by(pool, plan, End::target);
 }
 
 /// Returns the saved definition that must go to make room for that of `next`. A host can end any
@@ -202,7 +188,8 @@ void Migrations::looked(const Side& side, const ports::DomainLook& look) {
       rebooted_since(at_source ? plan.source_boot : plan.target_boot,
                      pool_.hosts.at(at_source ? plan.source : plan.target), stage_.now);
   const bool job = look.job == ports::Job::migration;
-  tell(side.id, Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted});
+  tell(side.id, Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted,
+                       completed_by(pool_, plan, side.end)});
 }
 
 void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {

@@ -41,7 +41,16 @@ void Migration::take(const Looked& event, Turn& turn) {
   if (rests && owner_paused_ && event.state == DomainState::running_canceled)
     turn.out.effects.push_back(MigrationEffect::suspend_source);
   if (event.end == End::source && leaves_anew(event)) return taken(plan_.source, turn);
+  if (event.end == End::source && may_go_elsewhere(event)) return taken(*event.rest_on, turn);
   if (source_ && target_) judge(turn);
+}
+
+// True if the source's job may be somebody else's migration to a third host. Ours has then failed
+// unnoticed, and our target may lie. libvirt does not tell where a job sends the VM. But the job is
+// ours while our call runs. After the switch, a new job needs a new start of the VM.
+bool Migration::may_go_elsewhere(const Looked& source) const {
+  const bool ours = !call_ended_ || (switched_in_call_ && !anew_);
+  return source.job && source.rest_on && !ours;
 }
 
 // True if somebody else began a new postcopy from the source. Our own migration is over once the

@@ -82,6 +82,7 @@ void Migration::take(const DefinitionKept& event, Turn& turn) {
 // we stopped it ourselves, detail_ already has the reason.
 void Migration::take(const CallEnded& event, Turn& turn) {
   call_ended_ = true;
+  switched_in_call_ = source_switched_;
   if (event.error && !aborted_) detail_ = event.error->detail;
   if (event.error && event.error->code == reactor::Errc::vanished) endings_.ended_connected();
   const bool not_begun = event.error && event.error->code == reactor::Errc::busy;

@@ -128,7 +128,7 @@ class Migration {
         "parted", self.parted_)("anew", self.anew_);
     archive("seen", self.seen_)("may_be_meant", self.may_be_meant_);
     archive("paused_there", self.paused_there_)("remains_since", self.remains_since_);
-    archive("destroying", self.destroying_);
+    archive("destroying", self.destroying_)("switched_in_call", self.switched_in_call_);
   }
 
  private:
@@ -166,6 +166,7 @@ class Migration {
   void look_anew(reactor::Instant now);
   void note_start(End end);
   bool leaves_anew(const Looked& source);
+  bool may_go_elsewhere(const Looked& source) const;
   void note_run(const Looked& event);
   void taken(const HostId& host, Turn& turn);
   void part(ports::DomainState target, Turn& turn);
@@ -227,6 +228,7 @@ class Migration {
   bool left_ = false;                         ///< source or target says that the VM has switched
   bool source_switched_ = false;              ///< the source says so; a target may lie
   bool call_ended_ = false;                   ///< the migration call returned, or we made none
+  bool switched_in_call_ = false;             ///< the source had switched when the call returned
   bool aborted_ = false;                      ///< we aborted the migration
   std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again
   std::int64_t rests_ = 0;  ///< looks in a row with the VM on its source and no job; at most 2

@@ -249,16 +249,17 @@ TEST_CASE(
                                          {kSource, ports::News::saved, paused_migrating},
                                          {kTarget, ports::News::destroyed, running_postcopy}}) {
     Life life;
-    life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, third}};
+    life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
     life.read(KeptStage::moving);
     life.meet_all();
     life.run(1s);
     REQUIRE(life.record() != nullptr);
-    life.there[kSource] = paused_postcopy_failed;
-    life.there[kTarget] = running_postcopy_failed;
+    life.there = {
+        {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, third}};
     life.there[end] = shut_off;
-    life.turn({});  // the answers that still show this end's part
-    life.turn({input::News{{end, kVm, news}}});
+    life.jobs = end == kSource;  // else nemuri would stop following this migration
+    life.turn({});               // the answers that still show this end's part
+    life.turn({input::News{{kOther, kVm, ports::News::arriving}}, input::News{{end, kVm, news}}});
     life.run(pool().migration.resume_limit + 10s);
     CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
     CHECK(life.destroyed + life.starts == 0);
@@ -337,6 +338,21 @@ TEST_CASE("director: our target reports a break, but a third host receives the V
   }
 }
 
+TEST_CASE("director: a postcopy broke, and a third host has a part, too: it is not resumed") {
+  for (const DomainState third : {absent, running_postcopy_failed}) {
+    Life life;
+    life.there = {
+        {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, third}};
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(pool().migration.resume_limit + 30s);
+    CHECK((life.resumes > 0) == (third == absent));
+    CHECK(life.alerts[AlertKind::stranded] == 1);
+    CHECK(life.destroyed == 0);
+    life.check_replays();
+  }
+}
+
 TEST_CASE("director: somebody's migration of an excluded VM breaks: an alert is raised") {
   Settings settings = pool();
   settings.excluded = {"a"};
@@ -355,6 +371,21 @@ TEST_CASE("director: somebody's migration of an excluded VM breaks: an alert is 
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}}});
   life.run(5s);
   CHECK(life.status()["alerts"].dump().find("stranded") == std::string::npos);
+}
+
+// The owner destroys the VM on the third host, which keeps no trace of it.
+TEST_CASE("director: a third host received the VM, and then all parts fail: it is not restarted") {
+  for (const DomainState third : {absent, running_postcopy}) {
+    Life life;
+    life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, third}};
+    life.read(KeptStage::moving);
+    life.meet_all();
+    life.run(2s);
+    life.there = {{kSource, paused_postcopy_failed}, {kTarget, shut_off}};
+    life.endings[kTarget] = ports::Ending::crashed;
+    life.run(60s);
+    CHECK((life.starts > 0) == (third == absent));
+  }
 }
 
 TEST_CASE("director: our source lies that it has all of the VM, and ends: nothing is destroyed") {

@@ -57,3 +57,19 @@ TEST_CASE("migration: lost, started and destroyed by its owner: the target canno
     CHECK(life.look(DomainState::shut_off, DomainState::absent).effects.empty());
   CHECK(life.phase() == lost);
 }
+
+TEST_CASE("migration: a third host receives the VM: it ends only if the job may be another one") {
+  const Looked leaves{
+      .end = kSource, .state = DomainState::paused_postcopy, .job = true, .rest_on = HostId{"s2"}};
+  const auto ends = [](Life life, const std::vector<MigrationEvent>& events) {
+    for (const MigrationEvent& event : events)
+      life.on(event);
+    return life.migration.taken_to() == HostId{"s2"};
+  };
+  CHECK(ends(copying_one(), {CallEnded{kBroken}, leaves}));
+  CHECK(ends(resumed_one(), {CallEnded{kBroken}, Heard{kSource, News::started}, leaves}));
+  CHECK_FALSE(ends(copying_one(), {leaves}));
+  CHECK_FALSE(ends(resumed_one(), {CallEnded{kBroken}, leaves}));
+  const Looked rests{.end = kSource, .state = DomainState::running, .rest_on = HostId{"s2"}};
+  CHECK_FALSE(ends(copying_one(), {CallEnded{kBroken}, rests}));
+}

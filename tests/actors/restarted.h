@@ -117,12 +117,14 @@ class Life {
   std::vector<KeptStage> marks;
   std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
+  int resumes = 0;
   int reads = 0, drops = 0, destroyed = 0, paused = 0, switched = 0, starts = 0, records = 0;
 
  private:
   template <class T>
   void carry(const T&) {}
   void carry(const effect::ReadMoves&) { ++reads; }
+  void carry(const effect::ResumePostcopy&) { ++resumes; }
   void carry(const effect::KeepRecord&) { ++records; }
   void carry(const effect::DropDefinition&) { ++drops; }
   void carry(const effect::MarkDefinition& effect) {
