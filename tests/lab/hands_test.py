@@ -216,6 +216,28 @@ class Places(ByHand):
         self.lab.load("vm0", IDLE)
         self.wait(actor="vm", name="vm0", to="resting", after=mark)
 
+    # Redis still lists nemuri's migration to h2 when the next controller finds the owner's migration to h3.
+    def test_somebody_migrates_it_after_ours_failed_unnoticed(self):
+        awake = {"power": {"never_sleep": self.lab.names}}
+        self.run_pool({**awake, "migration": {"mode": "precopy", "bandwidth": "1MiB/s"}})
+        self.wait(actor="vm", name="vm0", to="resting")
+        run(NEMURI, "migrate", "--socket", self.controller.socket, "--no-wait", "vm0", "h2")
+        until(self.is_copied, 60, "nemuri's migration copies")
+        self.controller.end(signal.SIGKILL)
+        self.virsh("h1", "domjobabort", "vm0", check=False)  # libvirt may have aborted it already
+        until(lambda: self.states("vm0") == {"h1": "running"} and not self.is_copied(), 30, "it has failed")
+        typed = self.types("h1", "migrate", "--live", "--p2p", "--persistent", "--undefinesource", "--postcopy",
+                           "--bandwidth", "1", "vm0", self.lab("uri", "h3"))
+        until(self.is_copied, 30, "the owner's migration copies")
+        self.controller = self.start({**OWN, **awake})
+        self.tail = self.controller.follow()
+        self.report(self.wait(30, actor="migration", name="vm0", to="ended")["text"])
+        self.stays("vm0", {"h1": "running", "h3": "paused"}, 5)  # nemuri does not switch it
+        self.virsh("h1", "migrate-postcopy", "vm0")
+        self.assertEqual(typed.wait(60), 0)
+        until(lambda: (self.seen() or {}).get("host") == "h3", 30, "nemuri finds it on h3")
+        self.no_harm_is_said()
+
 
 class Ends(ByHand):
     """A VM that its owner ended is not started anew, and can be started by him."""
