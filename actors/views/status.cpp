@@ -200,13 +200,18 @@ Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
 
 // A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
 // gives no command to destroy the part, because a host that does not answer may have the rest.
-Json part_status(const Host& host, const VmId& vm, const Part& part) {
+Json part_status(const Pool& pool, const Host& host, const VmId& vm, const Part& part) {
+  const char* what =
+      has_both_parts(pool, vm)
+          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
+          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
+            "see "
+            "docs/failures.md";
   return {{"id", vm.text()},
           {"name", part.name.empty() ? vm.text() : part.name},
           {"host", host.plan.name.text},
           {"state", "incomplete"},
-          {"why_not", host.plan.name.text + " has a copy of it that is starting or incomplete, and "
-                                            "no other host shows the rest; see docs/failures.md"}};
+          {"why_not", host.plan.name.text + what}};
 }
 
 Json not_running(const Pool& pool) {
@@ -217,7 +222,7 @@ Json not_running(const Pool& pool) {
   for (const auto& [id, host] : pool.hosts)
     for (const auto& [vm, part] : host.passing) {
       if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(host, vm, part));
+      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(pool, host, vm, part));
     }
   return out;
 }

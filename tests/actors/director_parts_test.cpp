@@ -373,6 +373,23 @@ TEST_CASE("director: somebody's migration of an excluded VM breaks: an alert is 
   CHECK(life.status()["alerts"].dump().find("stranded") == std::string::npos);
 }
 
+TEST_CASE("director: a false copy comes and goes: the status does not call the real parts alone") {
+  Life life;
+  life.there = {
+      {kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}, {kOther, running}};
+  life.read(std::vector<ports::KeptMove>{});
+  life.meet_all();
+  life.run(5s);
+  life.there.erase(kOther);
+  life.turn({});
+  life.turn({input::News{{kOther, kVm, ports::News::destroyed}}});
+  life.run(5s);
+  const Json parts = life.status()["shut_off"];
+  REQUIRE(parts.size() == 2);
+  for (const Json& part : parts)
+    CHECK(part.value("why_not", "").find("another host may have the rest") != std::string::npos);
+}
+
 // The owner destroys the VM on the third host, which keeps no trace of it.
 TEST_CASE("director: a third host received the VM, and then all parts fail: it is not restarted") {
   for (const DomainState third : {absent, running_postcopy}) {

@@ -211,7 +211,10 @@ Requests::Answer Requests::start(const Request& request) {
                                     actors::shell_word(name)};
   if (vm == status["shut_off"].end())
     return Error{Errc::refused, "no VM '" + name + "' is shut off; see nemuri status"};
-  if (std::ranges::count_if(status["shut_off"], is_named) > 1)
+  const auto is_namesake = [&](const Json& other) {
+    return is_named(other) && other["id"] != (*vm)["id"];
+  };
+  if (std::ranges::any_of(status["shut_off"], is_namesake))
     return Error{Errc::refused, "several VMs have the name '" + name + "'; give the UUID"};
   const actors::VmId id = *actors::VmId::parse(vm->value("id", ""));
   const HostId host{vm->value("host", "")};
