@@ -205,8 +205,7 @@ Json part_status(const Pool& pool, const Host& host, const VmId& vm, const Part&
       has_both_parts(pool, vm)
           ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
           : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
-            "see "
-            "docs/failures.md";
+            "see docs/failures.md";
   return {{"id", vm.text()},
           {"name", part.name.empty() ? vm.text() : part.name},
           {"host", host.plan.name.text},
