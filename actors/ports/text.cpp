@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 
 namespace actors {
 
@@ -112,6 +113,15 @@ std::string vm_word(std::string_view name, const VmId& vm) {
 
 // Counts keys by the colons outside of strings. A backslash always skips the next character,
 // because valid JSON has backslashes only in strings.
+std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
+                                      std::int64_t most) {
+  std::int64_t number = 0;
+  const char* end = text.data() + text.size();
+  const auto [stop, error] = std::from_chars(text.data(), end, number);
+  const bool is_number = error == std::errc{} && stop == end && text.front() != '-';
+  return is_number && number >= least && number <= most ? std::optional{number} : std::nullopt;
+}
+
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;
   std::array<std::size_t, kDeepest + 1> keys{};

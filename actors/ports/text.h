@@ -4,6 +4,8 @@
 
 #include <concepts>
 #include <cstddef>
+#include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -33,6 +35,11 @@ std::string shell_word(std::string_view text);
 /// Names a VM in a command. Uses the UUID unless the name is a plain word, because a host could
 /// choose a name that reads like advice from nemuri, or like an option.
 std::string vm_word(std::string_view name, const VmId& vm);
+
+/// Parses a decimal number without a sign. None: the text contains anything else, or the number is
+/// not between `least` and `most`.
+std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least = 0,
+                                      std::int64_t most = std::numeric_limits<std::int64_t>::max());
 
 /// True if the JSON has few keys in each object, is not deep, and has not too many values. Check
 /// this before you parse: the parser compares each key with all earlier ones, and copies by

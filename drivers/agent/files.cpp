@@ -5,10 +5,10 @@
 
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <ctime>
 
+#include "actors/ports/text.h"
 #include "reactor/fd.h"
 
 namespace drivers::agent {
@@ -37,7 +37,7 @@ std::string first_word(const std::string& path) {
 }
 
 std::optional<std::int64_t> read_number(const std::string& path) {
-  return to_number(first_word(path));
+  return actors::to_number(first_word(path));
 }
 
 Failure write_file(const std::string& path, std::string_view text) {
@@ -62,13 +62,6 @@ std::string_view next_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find_first_of(kBlank));
   text.remove_prefix(word.size());
   return word;
-}
-
-std::optional<std::int64_t> to_number(std::string_view word) {
-  std::int64_t number = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
-  if (error != std::errc{} || end != word.data() + word.size() || number < 0) return std::nullopt;
-  return number;
 }
 
 reactor::Duration boottime() {

@@ -30,9 +30,6 @@ std::string_view next_line(std::string_view& text);
 /// Removes the first word from `text` and returns it. Empty if there is none left.
 std::string_view next_word(std::string_view& text);
 
-/// Parses a decimal number of 0 or more. None: the word contains anything else.
-std::optional<std::int64_t> to_number(std::string_view word);
-
 /// During a sleep, BOOTTIME continues, and the steady clock of the loop stops.
 reactor::Duration boottime();
 reactor::Duration steady_time();

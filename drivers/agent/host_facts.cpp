@@ -23,6 +23,7 @@
 #include <string>
 #include <string_view>
 
+#include "actors/ports/text.h"
 #include "drivers/agent/files.h"
 
 namespace drivers::agent {
@@ -44,7 +45,7 @@ void for_names_in(const std::string& folder, Use use) {
 
 void add_services(const std::string& proc, std::set<std::string>& found) {
   for_names_in(proc, [&](const std::string& pid) {
-    if (!to_number(pid)) return;
+    if (!actors::to_number(pid)) return;
     const auto text = read_file(proc + '/' + pid + "/comm");
     std::string_view rest = text ? std::string_view{*text} : std::string_view{};
     const std::string_view name = next_line(rest);
@@ -137,7 +138,7 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
   std::error_code none;
   for (const auto& entry : std::filesystem::directory_iterator{folder, none}) {
     struct stat terminal {};
-    const bool found = to_number(entry.path().filename().string()) &&  // skips ptmx
+    const bool found = actors::to_number(entry.path().filename().string()) &&  // skips ptmx
                        stat(entry.path().c_str(), &terminal) == 0;
     // time() is too coarse here: it can be behind the time of a file.
     const auto ago = std::chrono::system_clock::now() -
@@ -158,7 +159,7 @@ void read_qemu_conf(std::string_view text, HostFacts& facts) {
     if (equals == line.npos) continue;
     const std::string_view key = without(line.substr(0, equals), " \t");
     const std::string_view value = without(line.substr(equals + 1), " \t\"");
-    const auto port = to_number(value);
+    const auto port = actors::to_number(value);
     if (key == "user") facts.qemu_user = value;
     if (key == "migration_port_min" && port) facts.first_port = *port;
     if (key == "migration_port_max" && port) facts.last_port = *port;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "drivers/agent/files.h"
 
 namespace drivers::agent {
@@ -14,7 +15,7 @@ namespace {
 std::vector<std::int64_t> numbers(std::string_view text) {
   std::vector<std::int64_t> all;
   for (auto word = next_word(text); !word.empty(); word = next_word(text))
-    all.push_back(to_number(word).value_or(0));
+    all.push_back(actors::to_number(word).value_or(0));
   return all;
 }
 
@@ -32,7 +33,7 @@ std::optional<std::int64_t> value_of(const std::string& path, std::string_view k
   std::string_view rest{text ? *text : std::string_view{}};
   while (!rest.empty()) {
     std::string_view line = next_line(rest);
-    if (next_word(line) == key) return to_number(next_word(line));
+    if (next_word(line) == key) return actors::to_number(next_word(line));
   }
   return std::nullopt;
 }
@@ -75,8 +76,8 @@ std::optional<Memory> memory_use(std::string_view meminfo) {
   while (!meminfo.empty() && !(total && available)) {
     std::string_view line = next_line(meminfo);
     const std::string_view name = next_word(line);
-    if (name == "MemTotal:") total = to_number(next_word(line));
-    if (name == "MemAvailable:") available = to_number(next_word(line));
+    if (name == "MemTotal:") total = actors::to_number(next_word(line));
+    if (name == "MemAvailable:") available = actors::to_number(next_word(line));
   }
   if (!total || !available) return std::nullopt;
   return Memory{{*total}, {std::max<std::int64_t>(*total - *available, 0)}};

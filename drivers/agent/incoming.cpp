@@ -16,6 +16,7 @@
 #include <string>
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "reactor/fd.h"
 
 namespace drivers::agent {
@@ -152,7 +153,7 @@ std::optional<std::uint64_t> socket_inode(std::string_view link) {
   constexpr std::string_view kBefore = "socket:[", kAfter = "]";
   if (!link.starts_with(kBefore) || !link.ends_with(kAfter)) return std::nullopt;
   link = link.substr(kBefore.size(), link.size() - kBefore.size() - kAfter.size());
-  const auto inode = to_number(link);
+  const auto inode = actors::to_number(link);
   return inode ? std::optional{static_cast<std::uint64_t>(*inode)} : std::nullopt;
 }
 

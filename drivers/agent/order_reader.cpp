@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "drivers/agent/files.h"
 #include "drivers/log.h"
 #include "drivers/redis/wire.h"
@@ -100,8 +101,9 @@ void OrderReader::ask_time(Value entries) {
     if (run != run_) return;
     if (!time.ok()) return failed(time.error());
     const auto& parts = time.value().items;
-    const std::int64_t seconds = parts.empty() ? 0 : to_number(parts[0].text).value_or(0);
-    const std::int64_t microseconds = parts.size() < 2 ? 0 : to_number(parts[1].text).value_or(0);
+    const std::int64_t seconds = parts.empty() ? 0 : actors::to_number(parts[0].text).value_or(0);
+    const std::int64_t microseconds =
+        parts.size() < 2 ? 0 : actors::to_number(parts[1].text).value_or(0);
     deliver(entries, seconds * 1'000 + microseconds / 1'000);
   });
 }

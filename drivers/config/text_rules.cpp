@@ -5,6 +5,7 @@
 #include <charconv>
 #include <string_view>
 
+#include "actors/ports/text.h"
 #include "drivers/settings.h"
 
 namespace drivers::config {
@@ -29,9 +30,7 @@ bool is_address(std::string_view text) {
 }  // namespace
 
 bool is_port(std::string_view text) {
-  int port = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), port);
-  return fault == std::errc{} && end == text.data() + text.size() && port > 0 && port < 65'536;
+  return actors::to_number(text, 1, 65'535).has_value();
 }
 
 TextFault bad_name(const std::string& text) {

@@ -7,12 +7,12 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
-#include <charconv>
 #include <cstring>
 #include <ctime>
 #include <filesystem>
 #include <fstream>
 
+#include "actors/ports/text.h"
 #include "actors/ports/units.h"
 
 namespace drivers::energy {
@@ -80,12 +80,9 @@ class Fields {
     return out;
   }
   std::int64_t number() {
-    const std::string_view word = text();
-    std::int64_t value = 0;
-    const auto [end, fault] = std::from_chars(word.data(), word.data() + word.size(), value);
-    good_ = good_ && fault == std::errc{} && end == word.data() + word.size() && value >= 0 &&
-            value <= actors::kMostAmount;
-    return good_ ? value : 0;
+    const auto value = actors::to_number(text(), 0, actors::kMostAmount);
+    good_ = good_ && value;
+    return good_ ? *value : 0;
   }
   bool at_end() const { return rest_.empty(); }
   bool good() const { return good_ && at_end(); }

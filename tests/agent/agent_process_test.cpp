@@ -4,6 +4,7 @@
 
 #include <cstdlib>
 
+#include "actors/ports/text.h"
 #include "drivers/agent/files.h"
 #include "tests/agent/agent_bench.h"
 #include "tests/stopwatch.h"
@@ -67,7 +68,7 @@ class Process {
     std::string_view rest{status_ = agent::read_file(path("status")).value_or("")};
     while (!rest.empty()) {
       std::string_view line = agent::next_line(rest);
-      if (agent::next_word(line) == "RssAnon:") return *agent::to_number(agent::next_word(line));
+      if (agent::next_word(line) == "RssAnon:") return *actors::to_number(agent::next_word(line));
     }
     return -1;
   }

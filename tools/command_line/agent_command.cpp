@@ -1,6 +1,5 @@
 #include <algorithm>
 #include <cerrno>
-#include <charconv>
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
@@ -15,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/ports/text.h"
 #include "drivers/agent/agent.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
@@ -61,10 +61,7 @@ std::optional<std::int64_t> mcores(const std::string& text) {
   std::string digits = text.substr(std::min(dot + 1, text.size()));
   if (digits.size() > 3) return std::nullopt;
   digits = text.substr(0, dot) + digits.append(3 - digits.size(), '0');
-  std::int64_t count = 0;
-  const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), count);
-  const bool good = error == std::errc{} && end == digits.data() + digits.size();
-  return good && count > 0 && count <= 10'000'000 ? std::optional{count} : std::nullopt;
+  return actors::to_number(digits, 1, 10'000'000);
 }
 
 std::vector<std::string> words(const std::string& text) {

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <thread>
 
 #include "actors/policy/policy.h"
+#include "actors/ports/text.h"
 #include "tools/experiments/chaos.h"
 
 namespace sim_tool {
@@ -25,13 +25,6 @@ struct Seeds {
   std::int64_t first = 0, last = 0;
 };
 
-std::optional<std::int64_t> number(std::string_view text) {
-  std::int64_t out = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  if (error != std::errc{} || end != text.data() + text.size()) return std::nullopt;
-  return out;
-}
-
 std::optional<Seeds> seeds_of(const SimOptions& options, std::int64_t of_scenario) {
   if (options.seeds.empty()) {
     const std::int64_t one = options.seed.value_or(of_scenario);
@@ -39,8 +32,8 @@ std::optional<Seeds> seeds_of(const SimOptions& options, std::int64_t of_scenari
   }
   const auto dots = options.seeds.find("..");
   if (dots == std::string::npos) return std::nullopt;
-  const auto first = number(std::string_view{options.seeds}.substr(0, dots));
-  const auto last = number(std::string_view{options.seeds}.substr(dots + 2));
+  const auto first = actors::to_number(std::string_view{options.seeds}.substr(0, dots));
+  const auto last = actors::to_number(std::string_view{options.seeds}.substr(dots + 2));
   if (!first || !last || *first < 0 || *last < *first || *last > kMostSeed ||
       *last - *first >= kMostSeeds)
     return std::nullopt;

@@ -1,6 +1,6 @@
 #include "drivers/sim/scenario/decimals.h"
 
-#include <charconv>
+#include "actors/ports/text.h"
 
 namespace drivers::sim {
 
@@ -15,24 +15,17 @@ struct Kind {
 constexpr Kind kPercent{"%", 4, 10'000, 100'000};
 constexpr Kind kWatts{"W", 3, 1'000, 1'000'000};
 
-bool read_digits(std::string_view text, std::int64_t& value) {
-  if (text.empty() || text.front() == '-') return false;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc{} && stop == text.data() + text.size();
-}
-
 std::optional<std::int64_t> parse(std::string_view text, const Kind& kind) {
   if (!text.ends_with(kind.unit)) return std::nullopt;
   text.remove_suffix(kind.unit.size());
   const std::size_t point = std::min(text.find('.'), text.size());
-  std::int64_t whole = 0, parts = 0;
-  if (!read_digits(text.substr(0, point), whole) || whole > kind.most) return std::nullopt;
-  if (point == text.size()) return whole * kind.scale;
+  const auto whole = actors::to_number(text.substr(0, point), 0, kind.most);
+  if (!whole) return std::nullopt;
+  if (point == text.size()) return *whole * kind.scale;
   std::string places{text.substr(point + 1)};
-  if (places.size() > kind.places || !read_digits(places, parts)) return std::nullopt;
-  for (std::size_t i = places.size(); i < kind.places; ++i)
-    parts *= 10;
-  return whole * kind.scale + parts;
+  if (places.empty() || places.size() > kind.places) return std::nullopt;
+  const auto parts = actors::to_number(places.append(kind.places - places.size(), '0'));
+  return parts ? std::optional{*whole * kind.scale + *parts} : std::nullopt;
 }
 
 }  // namespace

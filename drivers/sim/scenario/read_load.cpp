@@ -1,6 +1,6 @@
 #include <algorithm>
-#include <charconv>
 
+#include "actors/ports/text.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/packed_file.h"
 #include "drivers/sim/scenario/reading.h"
@@ -101,7 +101,7 @@ namespace {
 
 constexpr std::int64_t kMostRows = 1'000'000'000;
 constexpr std::int64_t kDay = 24LL * 3'600'000;
-constexpr std::size_t kMostParts = 1'000;
+constexpr std::int64_t kMostParts = 1'000;
 
 /// A part of the trace's rows. "2/4" is the second of four parts of equal size.
 struct Part {
@@ -109,14 +109,12 @@ struct Part {
 };
 
 std::optional<Part> parse_part(std::string_view text) {
-  Part part;
-  const char* const end = text.data() + text.size();
-  const auto first = std::from_chars(text.data(), end, part.place);
-  if (first.ec != std::errc{} || first.ptr == end || *first.ptr != '/') return std::nullopt;
-  const auto second = std::from_chars(first.ptr + 1, end, part.of);
-  if (second.ec != std::errc{} || second.ptr != end) return std::nullopt;
-  if (part.place < 1 || part.place > part.of || part.of > kMostParts) return std::nullopt;
-  return part;
+  const std::size_t slash = text.find('/');
+  if (slash == text.npos) return std::nullopt;
+  const auto of = actors::to_number(text.substr(slash + 1), 1, kMostParts);
+  const auto place = actors::to_number(text.substr(0, slash), 1, of.value_or(0));
+  if (!of || !place) return std::nullopt;
+  return Part{static_cast<std::size_t>(*place), static_cast<std::size_t>(*of)};
 }
 
 std::optional<std::string> bad_part(const std::string& text) {

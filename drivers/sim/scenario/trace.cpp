@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <optional>
+
+#include "actors/ports/text.h"
 
 namespace drivers::sim {
 
@@ -30,13 +31,6 @@ const Format& format_of(TraceFormat format) {
 constexpr std::size_t kShown = 40;  // characters of a wrong value in an error
 constexpr std::int64_t kMostCores = 10'000, kMostMebibytes = 1'000'000'000;
 constexpr std::int64_t kKibPerMib = 1'024;
-
-std::optional<std::int64_t> number(std::string_view text, std::int64_t least, std::int64_t most) {
-  std::int64_t out = 0;
-  const auto [stop, error] = std::from_chars(text.data(), text.data() + text.size(), out);
-  const bool whole = error == std::errc{} && stop == text.data() + text.size();
-  return whole && out >= least && out <= most ? std::optional{out} : std::nullopt;
-}
 
 std::vector<std::string_view> split(std::string_view text, char at) {
   std::vector<std::string_view> out;
@@ -78,7 +72,7 @@ class LineReader {
   std::int64_t column(std::size_t place, std::int64_t least, std::int64_t most,
                       std::string_view expected) {
     const std::string_view text = columns_[place];
-    const auto value = number(text, least, most);
+    const auto value = actors::to_number(text, least, most);
     if (!value && wrong.empty())
       wrong = fmt::format("column {} is '{}'; expected {}", place + 1, text.substr(0, kShown),
                           expected);
