@@ -1,12 +1,17 @@
 #include "tools/sim/campaign.h"
 
+#include <fmt/format.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <csignal>
+#include <cstring>
+#include <fstream>
 #include <utility>
 
+#include "tools/journal/lines.h"
 #include "tools/sim/in_order.h"
-#include "tools/sim/last_words.h"
 #include "tools/sim/pictures.h"
-#include "tools/sim/run_files.h"
 
 namespace sim_tool {
 
@@ -18,29 +23,57 @@ using reactor::Result;
 
 namespace {
 
+thread_local const char* last_words = nullptr;
+
+// Handles SIGABRT, which a failed INVARIANT raises. Uses only async-signal-safe calls.
+void say_last_words(int signal_number) {
+  if (last_words && ::write(STDERR_FILENO, last_words, std::strlen(last_words)) < 0)
+    last_words = nullptr;
+  ::signal(signal_number, SIG_DFL);
+  ::raise(signal_number);
+}
+
+// 1234 thousandths: "1.234".
+std::string thousandths(std::int64_t count) {
+  return fmt::format("{}.{:03}", count / 1'000, count % 1'000);
+}
+
+/// seconds.csv: a line for each simulated second.
+struct SecondsFile final : experiments::Audience {
+  void second_over(const experiments::Second& second) override {
+    constexpr std::int64_t kUcoresPerMcore = 1'000, kNsPerMs = 1'000'000;
+    out << fmt::format("{},{},{},{},{},{}\n", second.at.count() / 1'000, second.hosts_on,
+                       thousandths(second.milliwatts), thousandths(second.wanted / kUcoresPerMcore),
+                       thousandths(second.lost_ns / kNsPerMs), second.migrations);
+  }
+  void migration_over(const drivers::sim::MigrationRecord&) override {}
+
+  std::ofstream out;
+};
+
 /// One run of the plan.
 class Run {
  public:
   Run(const Plan& plan, const PlannedRun& planned) : plan_(plan), planned_(planned) {}
 
   RunResult carry_out() {
-    const LastWords words{planned_.repeat};
     if (plan_.out && planned_.asked && !open_files()) return std::move(result_);
     Scenario scenario = plan_.of_seed(planned_.seed);
     if (planned_.pictured) pictures_.emplace(scenario, planned_.kind);
     experiments::RunWishes wishes{
         .on_entry = {}, .audiences = {}, .must_settle = plan_.must_settle};
-    if (seconds_) wishes.audiences.push_back(&*seconds_);
+    if (seconds_.out.is_open()) wishes.audiences.push_back(&seconds_);
     if (pictures_) wishes.audiences.push_back(&*pictures_);
-    if (journal_)
+    if (journal_.is_open())
       wishes.on_entry = [this](const SimStream& stream, const SimStream::Entry& entry) {
-        journal_->add(stream, entry);
+        add_to_journal(stream, entry);
       };
     Outcome outcome = experiments::run(std::move(scenario), planned_.kind, wishes);
     result_.summary = std::move(outcome.summary);
     result_.broken = std::move(outcome.broken);
     if (pictures_) result_.recording = pictures_->take();
-    close_files();
+    close(seconds_.out, "seconds.csv");
+    close(journal_, "journal.ndjson");
     return std::move(result_);
   }
 
@@ -52,23 +85,35 @@ class Run {
       if (!own.ok()) return fail(own.error().detail);
       folder = own.value();
     }
-    seconds_.emplace(folder / "seconds.csv");
-    if (plan_.journal && experiments::has_controller(planned_.kind))
-      journal_.emplace(folder / "journal.ndjson");
-    return true;
+    if (!open(seconds_.out, folder / "seconds.csv")) return false;
+    seconds_.out << "t_s,hosts_on,watts,load_cores,lost_cpu_s,migrations\n";
+    const bool has_journal = plan_.journal && experiments::has_controller(planned_.kind);
+    return !has_journal || open(journal_, folder / "journal.ndjson");
+  }
+
+  bool open(std::ofstream& file, const fs::path& path) {
+    file.open(path, std::ios::binary);
+    return file.is_open() || fail(path.string() + " cannot be created: " + std::strerror(errno));
   }
 
   bool several_asked() const { return std::ranges::count_if(plan_.runs, &PlannedRun::asked) > 1; }
 
-  void close_files() {
-    close(seconds_);
-    close(journal_);
+  // Writes the lines that `nemuri replay --file` reads.
+  void add_to_journal(const SimStream& stream, const SimStream::Entry& entry) {
+    const auto lines = journal::lines_of(
+        entry.second, [&](const auto& range) -> Result<std::vector<actors::ports::HostSample>> {
+          return stream.samples(range.host, range.first, range.last);
+        });
+    if (lines.ok())
+      journal_ << lines.value();
+    else
+      fail("journal.ndjson: " + lines.error().detail);
   }
 
-  template <class File>
-  void close(std::optional<File>& file) {
-    if (!file) return;
-    if (const auto closed = file->close(); !closed.ok()) fail(closed.error().detail);
+  void close(std::ofstream& file, const std::string& name) {
+    if (!file.is_open()) return;
+    file.close();
+    if (!file) fail(name + " can't be written; is the disk full?");
   }
 
   bool fail(const std::string& why) {
@@ -78,17 +123,23 @@ class Run {
 
   const Plan& plan_;
   const PlannedRun& planned_;
-  std::optional<SecondsFile> seconds_;
-  std::optional<JournalFile> journal_;
+  SecondsFile seconds_;
+  std::ofstream journal_;
   std::optional<Pictures> pictures_;
   RunResult result_;
 };
 
 }  // namespace
 
+// If the process aborts during a run, it prints the command that repeats this run.
 std::vector<RunResult> carry_out(const Plan& plan) {
+  ::signal(SIGABRT, say_last_words);
   return in_order<RunResult>(plan.runs.size(), plan.at_once, [&](std::size_t i) {
-    return Run{plan, plan.runs[i]}.carry_out();
+    const std::string words = "nemuri sim: broken; again: " + plan.runs[i].repeat + "\n";
+    last_words = words.c_str();
+    RunResult result = Run{plan, plan.runs[i]}.carry_out();
+    last_words = nullptr;
+    return result;
   });
 }
 
