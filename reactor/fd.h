@@ -1,4 +1,4 @@
-// A file descriptor that is closed with its owner, and a function that reads a whole file.
+// A file descriptor that is closed with its owner, and functions that read a whole file.
 #pragma once
 
 #include <unistd.h>
@@ -31,5 +31,16 @@ class Fd {
 /// Errors: unreachable (there is no such file), refused (it cannot be read, or has more than
 /// `most_bytes`). Their text does not name the file.
 Result<std::string> read_file(const std::string& path, std::size_t most_bytes = 1 << 20);
+
+struct SecretFile {
+  std::string text;  ///< its first `most_bytes`
+  uid_t owner;
+};
+
+/// Reads a password file. It must be a regular file whose mode has none of the bits `forbidden`.
+/// Errors: unreachable (it cannot be opened or read), refused. Their text says what to do, and has
+/// neither the file's name nor its content.
+Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
+                                    std::size_t most_bytes);
 
 }  // namespace reactor

@@ -1,13 +1,8 @@
 #include "drivers/power/secret.h"
 
-#include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include <cerrno>
 #include <cstdlib>
-#include <cstring>
-#include <optional>
 
 #include "reactor/fd.h"
 
@@ -17,7 +12,6 @@ namespace {
 
 using reactor::Errc;
 using reactor::Error;
-using reactor::Fd;
 using reactor::Result;
 
 /// A file and the bits that its mode may not have.
@@ -26,17 +20,8 @@ struct Place {
   mode_t forbidden;
 };
 
-// O_NONBLOCK, because opening a pipe would otherwise wait for its writer.
-Fd open_file(const std::string& path) {
-  return Fd{open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)};
-}
-
 Error refused(const std::string& path, const std::string& what) {
   return {Errc::refused, "secret " + path + ": " + what};
-}
-
-Error failed(const std::string& path, const char* tried) {
-  return refused(path, std::string{"cannot "} + tried + ": " + std::strerror(errno));
 }
 
 Result<Place> place_of(const std::string& source) {
@@ -49,32 +34,6 @@ Result<Place> place_of(const std::string& source) {
                    "has no slash, so it is one of systemd's, and there is no "
                    "$CREDENTIALS_DIRECTORY; use LoadCredential=, or an absolute path");
   return Place{std::string{folder} + "/" + source, 0137};
-}
-
-std::string octal(mode_t mode) {
-  std::string out = "0000";
-  for (std::size_t i = 4; i-- > 0; mode >>= 3U)
-    out[i] = static_cast<char>('0' + (mode & 7U));
-  return out;
-}
-
-std::optional<Error> look(const Fd& file, const Place& place) {
-  const auto& path = place.path;
-  if (file.get() < 0 && errno == EACCES)
-    return refused(path,
-                   "permission denied; chown it to the user that runs the controller (nemuri)");
-  if (file.get() < 0) return failed(path, "open it");
-  struct stat info {};
-  if (fstat(file.get(), &info) != 0) return failed(path, "look at it");
-  if (!S_ISREG(info.st_mode)) return refused(path, "is not a regular file");
-  if ((info.st_mode & place.forbidden) != 0)
-    return refused(path, "has mode " + octal(info.st_mode & 07777U) +
-                             ", so others may read or change it; chmod 600 it, and change the "
-                             "password if they may have");
-  if (info.st_uid != 0 && info.st_uid != geteuid())
-    return refused(path, "belongs to user " + std::to_string(info.st_uid) +
-                             "; chown it to root or to the user that nemuri runs as");
-  return {};
 }
 
 // Accepts one line, and removes its newline.
@@ -114,13 +73,12 @@ Result<std::string> read_secret(const std::string& source) {
   const auto place = place_of(source);
   if (!place.ok()) return place.error();
   const std::string& path = place.value().path;
-  const Fd file = open_file(path);
-  if (auto wrong = look(file, place.value())) return *wrong;
-  std::string text(kLongestSecret + 3, '\0');
-  const ssize_t size = read(file.get(), text.data(), text.size());
-  if (size < 0) return failed(path, "read it");
-  text.resize(static_cast<std::size_t>(size));
-  return line_of(path, std::move(text));
+  const auto file = reactor::read_secret_file(path, place.value().forbidden, kLongestSecret + 3);
+  if (!file.ok()) return refused(path, file.error().detail);
+  if (const uid_t owner = file.value().owner; owner != 0 && owner != geteuid())
+    return refused(path, "belongs to user " + std::to_string(owner) +
+                             "; chown it to root or to the user that nemuri runs as");
+  return line_of(path, file.value().text);
 }
 
 Result<std::string> secret_file(const std::string& source) {

@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -15,7 +14,6 @@ namespace {
 
 using reactor::Errc;
 using reactor::Error;
-using reactor::Fd;
 using reactor::Result;
 using reactor::Unit;
 
@@ -76,28 +74,13 @@ Result<std::string> read_small_file(const std::string& path) {
 }
 
 Result<std::string> read_password(const std::string& path) {
-  const Fd file{open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
-  struct stat info {};
-  if (file.get() < 0 || fstat(file.get(), &info) != 0)
-    return bad_password_file(Errc::unreachable, path, std::strerror(errno));
-  if (!S_ISREG(info.st_mode)) return bad_password_file(Errc::refused, path, "not a plain file");
-  // Refuse a link to another user's file. With such a link, the user nemuri could make root read
-  // any secret and send it to a false Redis.
-  struct stat name {};
-  if (lstat(path.c_str(), &name) != 0 || (name.st_uid != 0 && name.st_uid != info.st_uid))
-    return bad_password_file(Errc::refused, path, "it is a link to the file of another user");
-  if ((info.st_mode & 077U) != 0)
-    return bad_password_file(Errc::refused, path,
-                             "others may read it: chmod 600 it, and change it");
-  std::array<char, kLongestPassword + 1> text{};
-  const ssize_t size = read(file.get(), text.data(), text.size());
-  if (size < 0) return bad_password_file(Errc::unreachable, path, std::strerror(errno));
-  std::string_view line{text.data(), static_cast<std::size_t>(size)};
-  line = line.substr(0, line.find_first_of("\r\n"));
+  const auto file = reactor::read_secret_file(path, 077, kLongestPassword + 1);
+  if (!file.ok()) return bad_password_file(file.error().code, path, file.error().detail);
+  const std::string line = file.value().text.substr(0, file.value().text.find_first_of("\r\n"));
   if (line.empty()) return bad_password_file(Errc::malformed, path, "its first line is empty");
   if (line.size() > kLongestPassword)
     return bad_password_file(Errc::malformed, path, "its first line is over 512 bytes");
-  return std::string{line};
+  return line;
 }
 
 }  // namespace drivers::redis

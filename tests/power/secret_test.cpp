@@ -80,6 +80,11 @@ TEST_CASE("secret: a file of somebody else's: refused") {
   const std::string path = fixture.file("hunter2");
   REQUIRE(chown(path.c_str(), 1, 1) == 0);
   fixture.says(path, "belongs to user 1");
+  const std::string link = fixture.folder.path / "link";
+  REQUIRE(symlink(fixture.file("hunter2").c_str(), link.c_str()) == 0);
+  CHECK(read_secret(link).ok());
+  REQUIRE(lchown(link.c_str(), 1, 1) == 0);
+  fixture.says(link, "is a link to the file of another user");
 }
 
 TEST_CASE("secret: what is no file of one line: refused") {
