@@ -213,12 +213,10 @@ std::optional<Reason> HostActor::idle(Instant now, const HostPlan& plan,
 
 std::optional<Reason> HostActor::unneeded(Instant now, const HostPlan& plan,
                                           const PowerSettings& settings) const {
+  if (state_ != awake || now < unneeded_at(plan, settings)) return {};
   const Duration empty = now - std::max(empty_since_, since_);
-  const Duration limit = settings.idle_before_sleep;
-  if (state_ != awake || vms_ > 0 || !plan.may_sleep || reserve_ || empty < limit) return {};
-  if (now < std::max(not_before_, since_ + settings.awake_least)) return {};
   if (drill_) return Reason{.code = host_drilled, .values = {settings.drill_sleep.count()}};
-  return Reason{.code = host_empty, .values = {empty.count(), limit.count()}};
+  return Reason{.code = host_empty, .values = {empty.count(), settings.idle_before_sleep.count()}};
 }
 
 HostActor::Next HostActor::missing(const Turn& turn) const {
@@ -355,11 +353,14 @@ Instant HostActor::missing_at(const PowerSettings& settings) const {
   return (linked_ ? sampled : std::min(sampled, unlinked)) + settings.silent_after;
 }
 
-Instant HostActor::idle_at(const HostPlan& plan, const PowerSettings& settings) const {
+Instant HostActor::unneeded_at(const HostPlan& plan, const PowerSettings& settings) const {
   if (vms_ > 0 || !plan.may_sleep || reserve_) return Instant::max();
   const Instant idle = std::max(empty_since_, since_) + settings.idle_before_sleep;
-  const Instant free = hand_ && !drill_ ? *hand_->clears_at : Instant{};
-  return std::max({idle, free, not_before_, since_ + settings.awake_least});
+  return std::max({idle, not_before_, since_ + settings.awake_least});
+}
+
+Instant HostActor::idle_at(const HostPlan& plan, const PowerSettings& settings) const {
+  return std::max(unneeded_at(plan, settings), hand_ && !drill_ ? *hand_->clears_at : Instant{});
 }
 
 Instant HostActor::proof_at(const PowerSettings& settings) const {

@@ -147,6 +147,7 @@ class HostActor {
   std::optional<Reason> unneeded(reactor::Instant now, const HostPlan& plan,
                                  const PowerSettings& settings) const;
   bool heard(const Turn& turn) const;
+  reactor::Instant unneeded_at(const HostPlan& plan, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
   reactor::Instant proof_at(const PowerSettings& settings) const;
 
