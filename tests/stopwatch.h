@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <ctime>
 #include <thread>
 
 class Stopwatch {
@@ -17,3 +18,15 @@ class Stopwatch {
       std::this_thread::sleep_for(std::chrono::milliseconds{1});
   }};
 };
+
+/// Returns the CPU time that `work` takes in this thread. Compare it only with another such time.
+std::chrono::nanoseconds cpu_time_of(const auto& work) {
+  const auto used = [] {
+    timespec time{};
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time);
+    return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
+  };
+  const auto before = used();
+  work();
+  return used() - before;
+}

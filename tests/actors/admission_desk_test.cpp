@@ -7,6 +7,7 @@
 
 #include "tests/actors/dice.h"
 #include "tests/actors/snapshot.h"
+#include "tests/stopwatch.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -369,4 +370,19 @@ TEST_CASE("desk: snapshot: from any of them the rest of the run comes out the sa
       REQUIRE(to_json(live.desk) == to_json(again.desk));
     }
   }
+}
+
+// The desk once counted all tickets again for each VM in the queue.
+TEST_CASE("desk: a queue 100 times as long: an event costs far less than 10 000 times as much") {
+  const auto cost = [](std::uint64_t length, int events) {
+    Counter counter;
+    counter.limit.queue_limit = 5'000;
+    for (std::uint64_t i = 0; i <= length; ++i)
+      REQUIRE(counter.on(Asked{{1, i}, kSmall}).at(0).to == (i == 0 ? granted : queued));
+    return cpu_time_of([&] {
+      for (int i = 0; i < events; ++i)
+        counter.on(measured({}));
+    });
+  };
+  CHECK(cost(2'000, 500) < 10 * cost(20, 50'000));
 }

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/actors/pools.h"
+#include "tests/stopwatch.h"
 
 using namespace actors;
 
@@ -78,6 +79,26 @@ TEST_CASE("preflight: saved memory or a transient domain goes away: noticed with
   world.run(30s);
   CHECK_FALSE(is_listed());
   world.check_replays();
+}
+
+TEST_CASE("preflight: a host answers the same as before: not all VMs are checked again") {
+  World world{pool_of(1, 1)};
+  world.hardware("wh1").memory = {std::int64_t{1} << 30};
+  for (int i = 0; i < 300; ++i)
+    world.add("v" + std::to_string(i), "wh1", 1, 1);
+  world.run(5s);
+  REQUIRE(world.pool().vms.size() == 300);
+  const auto cost = [&](int newer_each_time) {
+    ports::Survey survey{.offers = *world.seen("s1").offers};
+    std::vector<Input> answers;
+    for (int i = 0; i < 1'000; ++i) {
+      survey.offers.qemu_version += newer_each_time;
+      answers.emplace_back(input::Surveyed{.host = {"s1"}, .survey = survey});
+    }
+    const auto director = Director::restore(world.director().snapshot()).value();
+    return cpu_time_of([&] { director->turn(world.now(), answers); });
+  };
+  CHECK(4 * cost(0) < cost(1));
 }
 
 TEST_CASE("preflight: a domain of its name runs on a host: no candidate, till it is gone") {

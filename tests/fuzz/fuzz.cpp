@@ -71,6 +71,7 @@ void redis(Text text) {
   parse_entries(to_value(list));
   const Value value = to_value(fields);
   check_again<actors::ports::HostSample>(decode_stats(value), encode_stats, decode_stats);
+  decode_moves(value);
   check_again(decode_hello(value), encode_hello, decode_hello);
   check_again(decode_order(value), encode_order, decode_order);
   check_again(decode_reply(value), encode_reply, decode_reply);

@@ -215,9 +215,9 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   pool.hypervisor->migrate(pool.call(vm, kH1, kH2, MigrationMode::precopy),
                            [&](Result<Unit> result) { ended.emplace(std::move(result)); });
   CHECK_FALSE(pool.world.until([&] { return ended.has_value(); }, 12s));
-  CHECK(pool.look(kH1, vm).job);
+  CHECK(pool.look(kH1, vm).job == actors::ports::Job::migration);
   CHECK(pool.look(kH2, vm).state == DomainState::paused_migrating);
-  CHECK(pool.look(kH2, vm).job);
+  CHECK(pool.look(kH2, vm).job == actors::ports::Job::migration);
   const auto aborted = pool.world.answer<Unit>(
       [&](auto done) { pool.hypervisor->act(kH1, vm, actors::ports::DomainAct::abort, done); });
   REQUIRE(aborted);

@@ -46,6 +46,7 @@ class FalseDaemon {
     kHasFeature = 60,
     kAuthList = 66,
     kDomainState = 212,
+    kControlInfo = 229,
     kListDomains = 273,
     kListen = 316,
     kHearClose = 360,
@@ -205,6 +206,25 @@ TEST_CASE("false host: it is asked for one VM, and answers with another: no answ
   };
   CHECK(answers({1, 2}));
   CHECK_FALSE(answers({1, 3}));
+}
+
+// During a precopy, libvirt often has a command running. It then reports the age of the migration.
+TEST_CASE("look: libvirt has been busy with a job for 12 s: that is a migration, not a hang") {
+  tests::World world;
+  tests::Heard heard;
+  const FalseDaemon daemon{{{FalseDaemon::kListDomains, {0, 0}},
+                            {FalseDaemon::kLookUp, {4, 0x61616161, 0, 1, 0, 2, 7}},
+                            {FalseDaemon::kDomainState, {1, 1}},
+                            {FalseDaemon::kDomainInfo, {1, 0, 1, 0, 1, 1, 0, 1}},
+                            {FalseDaemon::kControlInfo, {VIR_DOMAIN_CONTROL_JOB, 0, 0, 12'000}},
+                            {FalseDaemon::kStopHearingClose, {}}}};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
+  hypervisor.open({"busy"}, daemon.uri());
+  REQUIRE(world.until([&] { return heard.links == 1; }));
+  const auto ask = [&](auto done) { hypervisor.look_up({"busy"}, {1, 2}, done); };
+  const auto look = world.answer<actors::ports::DomainLook>(ask).value();
+  REQUIRE(look.ok());
+  CHECK(look.value().job == actors::ports::Job::migration);
 }
 
 TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below 4 MiB") {

@@ -63,6 +63,9 @@ TEST_CASE("own server: files: nobody else can read them; no user without a secre
     REQUIRE(stat((state.path() + file).c_str(), &info) == 0);
     CHECK((info.st_mode & 0777U) == 0600U);
   }
+  struct stat folder {};  // Redis saves the definitions of VMs here, with their VNC passwords
+  REQUIRE(stat((state.path() + "/redis").c_str(), &folder) == 0);
+  CHECK((folder.st_mode & 0777U) == 0700U);
   for (const char* file : {"/secrets/controller", "/secrets/agent-h1"})
     CHECK(text_of(state.path() + "/redis/users.acl").find(text_of(state.path() + file)) ==
           std::string::npos);
@@ -108,6 +111,7 @@ TEST_CASE("own server: an agent's user: its own hash, orders and streams, and no
       {"XRANGE", keys.stats({"h2"}), "-", "+"},
       {"XTRIM", keys.stats({"h1"}), "MAXLEN", "0"},
       {"DEL", keys.host({"h1"})},
+      {"HVALS", keys.moves()},
       {"GET", keys.lease()},
       {"SET", keys.lease(), "me 1"},
       {"EVAL", "return 1", "0"},

@@ -83,6 +83,7 @@ TEST_CASE("faults: an agent dies: its host is silent till its successor says hel
   CHECK(has(tail, "31.008 host srv silent -> awake"));
 }
 
+// Chaos found this. The models dropped such events, so a VM seemed to run, but ran nowhere.
 TEST_CASE("faults: a guest ends while the link is away for a moment: heard once it is back") {
   const std::string tail = tail_with(
       "  - {kind: link_lost, host: srv, at: 20s, until: 23s}\n"

@@ -158,6 +158,16 @@ TEST_CASE("migrator: abort: the VM runs on at its source; after the switch it is
   CHECK_FALSE(migrator.abort(0).ok());
 }
 
+TEST_CASE("migrator: the VM does not run there: as with libvirt, the outcome is unknown") {
+  reactor::VirtualLoop loop;
+  World world{loop, two_hosts()};
+  Migrator migrator{loop, world, two_hosts().link};
+  std::optional<reactor::Errc> code;
+  migrator.begin(0, 1, 0, actors::ports::MigrationMode::postcopy,
+                 [&](const auto& result) { code = result.error().code; });
+  CHECK(code == reactor::Errc::outcome_unknown);
+}
+
 TEST_CASE("world: a host on its way down: a wake then is lost, one later is not") {
   reactor::VirtualLoop loop;
   World world{loop, two_hosts()};
