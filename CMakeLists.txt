@@ -59,29 +59,44 @@ pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl)
 pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(OPENIPMI REQUIRED IMPORTED_TARGET OpenIPMI)
 
-# Files of a library are compiled together, eight at a time: this halves the build time. These files
-# are compiled alone, because their names clash with others, because two libraries contain them, or
-# because they take long.
+# These files are compiled alone (see compile_together()): they take long, two libraries contain them, or
+# their system headers clash with others.
 set_source_files_properties(
-  drivers/agent/power_keeper.cpp actors/controller/controller.cpp actors/controller/journal.cpp actors/director/state.cpp
-  actors/host/admission_desk.cpp actors/host/host_actor.cpp actors/migration/looks.cpp
-  actors/migration/lost_vm.cpp actors/migration/migration.cpp actors/migration/phase.cpp actors/vm/vm_actor.cpp
-  drivers/agent/incoming.cpp drivers/redis/connection.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  actors/controller/journal.cpp actors/director/state.cpp drivers/agent/power_keeper.cpp
+  drivers/agent/incoming.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 8)
+
+# Compiles the files of a folder together, in equal groups of at most ten. This halves the build time.
+# With larger groups, a change in one file would take more than 20 s.
+function(compile_together target folder)
+  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+  target_sources(${target} PRIVATE ${sources})
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  list(LENGTH sources count)
+  foreach(source ${sources})
+    list(FIND sources ${source} place)
+    math(EXPR group "${place} * ((${count} + 9) / 10) / ${count}")
+    string(MAKE_C_IDENTIFIER ${folder}_${group} name)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${name})
+  endforeach()
+endfunction()
 
 # The libraries in HOT work on each sample, and get -O2. All other code gets -Og, which compiles fastest.
 # Common headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
 set(HOT reactor actors drivers_redis drivers_sim experiments)
+# Even precompiled, the JSON library costs each file half a second. So only its users get it.
+set(WITH_JSON views commands journal report sim_tool drivers_local drivers_power actors_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
-foreach(level Og O2)
-  add_library(headers_${level} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
-  target_compile_options(headers_${level} PRIVATE -${level})
-  target_precompile_headers(headers_${level} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
+foreach(headers Og O2 Og_json)
+  add_library(headers_${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
+  string(SUBSTRING ${headers} 0 2 level)
+  target_compile_options(headers_${headers} PRIVATE -${level})
+  target_precompile_headers(headers_${headers} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
     <functional> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>
-    <fmt/format.h> <nlohmann/json.hpp> <random>)
+    <fmt/format.h> <random>)
 endforeach()
+target_precompile_headers(headers_Og_json PRIVATE <nlohmann/json.hpp>)
 function(compile_quickly target)
   if(CMAKE_BUILD_TYPE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
@@ -89,17 +104,20 @@ function(compile_quickly target)
   set(level Og)
   if(target IN_LIST HOT AND NOT SANITIZE)
     set(level O2)
+  elseif(target IN_LIST WITH_JSON)
+    set(json _json)
   endif()
   # g++ collects its garbage only after 1 GB. This saves a tenth of its time.
   target_compile_options(${target} PRIVATE -${level} -fpch-preprocess --param=ggc-min-heapsize=1000000)
-  target_precompile_headers(${target} REUSE_FROM headers_${level})
+  target_precompile_headers(${target} REUSE_FROM headers_${level}${json})
 endfunction()
 
 # One library a layer, and one a driver; what a layer may include is what it links to.
 function(nemuri_library name folders)
-  list(TRANSFORM folders APPEND /*.cpp)
-  file(GLOB sources CONFIGURE_DEPENDS ${folders})
-  add_library(${name} STATIC ${sources})
+  add_library(${name} STATIC)
+  foreach(folder ${folders})
+    compile_together(${name} ${folder})
+  endforeach()
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARGN})
   compile_quickly(${name})

@@ -82,9 +82,9 @@ std::vector<WaySettings> one_of_each(std::index_sequence<I...> /*all*/) {
 }
 
 const std::vector<WaySettings>& kinds() {
-  static const auto kKinds =
+  static const auto kWays =
       one_of_each(std::make_index_sequence<std::variant_size_v<WaySettings>>{});
-  return kKinds;
+  return kWays;
 }
 
 std::vector<std::string> all_kinds() {
@@ -107,8 +107,8 @@ std::string unknown_kind(const std::string& kind) {
   return "'" + kind.substr(0, 64) + "' is not a way of waking; " + advice;
 }
 
-void read_settings(Reader& reader, const std::string& label, const YAML::Node& node,
-                   WaySettings& way) {
+void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
+                       WaySettings& way) {
   const Table table = way_table(way);
   reader.map(node, {table, label, "", {}});
   for (const std::string& key : needed(way))
@@ -127,7 +127,7 @@ void read_value(Reader& reader, const std::string& key, const YAML::Node& value,
                  "exec is not a list here; expected an argument list, such as "
                  "[/usr/sbin/etherwake, MAC]");
   else if (value.IsMap())
-    read_settings(reader, label_of(key, into.size() - 1, way), value, way);
+    read_way_settings(reader, label_of(key, into.size() - 1, way), value, way);
   else
     reader.fault(value.Mark(), key,
                  std::string{kind_of(way)} + " is a section; expected its settings below it");

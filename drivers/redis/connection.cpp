@@ -35,7 +35,7 @@ Result<const redisReply*> checked(const redisReply* reply) {
   return Error{Errc::refused, std::string{reply->str, reply->len}};
 }
 
-struct Free {
+struct FreeRedis {
   void operator()(redisReader* reader) const { redisReaderFree(reader); }
   void operator()(redisReply* reply) const { freeReplyObject(reply); }
 };
@@ -91,7 +91,7 @@ void Connection::connect(const std::string& address) {
     if (!read.ok()) return give_up(read.error().detail);
     password = read.value();
   }
-  reader_ = {redisReaderCreate(), Free{}};
+  reader_ = {redisReaderCreate(), FreeRedis{}};
   channel_ = std::make_unique<Channel>(static_cast<ChannelOwner&>(*this));
   const auto begun = channel_->connect(loop_, endpoint_, address, certificate_in(password));
   if (!begun.ok()) return give_up(begun.error().detail);
@@ -169,7 +169,7 @@ void Connection::received(std::string_view bytes) {
   while (reader == reader_) {
     void* next = nullptr;
     if (redisReaderGetReply(reader.get(), &next) != REDIS_OK) return drop(reader->errstr);
-    const std::unique_ptr<redisReply, Free> reply{static_cast<redisReply*>(next)};
+    const std::unique_ptr<redisReply, FreeRedis> reply{static_cast<redisReply*>(next)};
     if (!reply) return;
     if (out_.empty()) return drop("an answer without a question");
     answered(reply.get());

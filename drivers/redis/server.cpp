@@ -33,7 +33,7 @@ constexpr Duration kStep{100};
 constexpr Duration kStartLimit{60'000};  ///< long, because Redis first reads its append-only file
 constexpr Duration kAdoptLimit{10'000};  ///< for the answer of a server that already runs
 constexpr Duration kTermLimit{10'000};   ///< then SIGKILL
-constexpr Duration kFirstPause{100}, kLongestPause{10'000};
+constexpr Duration kFirstRestart{100}, kLongestRestart{10'000};
 constexpr const char* kFolder = "/redis";  // in the state folder
 constexpr Duration kTryAgain{500};
 constexpr Duration kSetUpAgain{10'000};
@@ -126,7 +126,7 @@ Server::Server(reactor::Loop& loop, ServerSettings settings)
       endpoint_(endpoint_of_own(settings_.state_dir, settings_.user)),
       process_(loop, [this](const std::string& how) { ended(how); }),
       step_(loop, [this] { step(); }),
-      backoff_(kFirstPause, kLongestPause, std::random_device{}()) {}
+      backoff_(kFirstRestart, kLongestRestart, std::random_device{}()) {}
 
 Server::~Server() = default;
 
