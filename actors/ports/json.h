@@ -20,6 +20,10 @@ namespace actors {
 /// Json::parse(), which takes seconds to compile in each file.
 Json parse_json(std::string_view text);
 
+/// Writes a tree as text. Use this instead of Json::dump(), which is slow to compile and throws on
+/// invalid UTF-8. With a negative `indent`, the text is one line.
+std::string print_json(const Json& tree, int indent = -1);
+
 /// Returns the value as a JSON tree, for callers that read or change it.
 template <class T>
 auto to_json(const T& value) {

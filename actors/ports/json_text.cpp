@@ -20,6 +20,10 @@ Json parse_json(std::string_view text) {
   return Json::parse(text, nullptr, false);
 }
 
+std::string print_json(const Json& tree, int indent) {
+  return tree.dump(indent, ' ', false, Json::error_handler_t::replace);
+}
+
 ParsedJson::ParsedJson(std::string_view text) : tree_(std::make_unique<Json>(parse_json(text))) {}
 
 ParsedJson::~ParsedJson() = default;
@@ -27,7 +31,7 @@ ParsedJson::~ParsedJson() = default;
 // Nearly all text needs no escapes. The JSON library escapes the rest.
 void append_quoted(std::string& out, std::string_view text) {
   if (!std::ranges::all_of(text, plain)) {
-    out += Json(text).dump(-1, ' ', false, Json::error_handler_t::replace);
+    out += print_json(Json(text));
     return;
   }
   out += '"';

@@ -136,7 +136,7 @@ void LineClient::follow(std::int64_t from) {
 }
 
 void LineClient::say_error(const std::string& what) {
-  write(json{{"type", "error"}, {"error", what}}.dump() + "\n");
+  write(actors::print_json(json{{"type", "error"}, {"error", what}}) + "\n");
 }
 
 void LineClient::notify() {
@@ -168,7 +168,7 @@ void LineClient::catch_up() {
       from < setting_.log.end() ? setting_.log.at(from).first_line : setting_.log.lines();
   const std::int64_t lost = line - std::exchange(next_line_, line);
   next_ = from;
-  write(json{{"type", "lost"}, {"count", lost}}.dump() + "\n");
+  write(actors::print_json(json{{"type", "lost"}, {"count", lost}}) + "\n");
 }
 
 void LineClient::write(const std::string& text) {

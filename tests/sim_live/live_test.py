@@ -103,6 +103,18 @@ class Live(unittest.TestCase):
         self.assertEqual(next(self.ask({"op": "status"}))["type"], "status")
         self.end()
 
+    def test_a_definition_that_is_not_utf8_is_refused_instead_of_changed(self):
+        self.start("--simulate", DAY, "--state-dir", self.state)
+        self.tail().wait(LIMIT, to="leading")
+        path = os.path.join(self.folder.name, "vm.xml")
+        with open(path, "wb") as out:
+            out.write(b"<domain type='kvm'><name>caf\xe9</name><memory>65536</memory></domain>")
+        done = subprocess.run([NEMURI, "create", path], capture_output=True, text=True, timeout=LIMIT,
+                              env=dict(os.environ, NEMURI_SOCKET=os.path.join(self.state, "nemuri.sock")))
+        self.assertIn("not valid UTF-8", done.stderr)
+        self.assertNotEqual(done.returncode, 0)
+        self.end()
+
     @unittest.skipUnless(os.geteuid() == 0, "needs a second user")
     def test_one_group_reads_and_another_gives_commands(self):
         os.chmod(self.folder.name, 0o711)

@@ -129,7 +129,7 @@ void print_json(const Use& use, const Use& vms) {
     out["hosts"][host] = to_json(joules);
   for (const auto& [vm, joules] : vms.hosts)
     out["vms_j"][vm] = joules.total();
-  fmt::print("{}\n", out.dump());
+  fmt::print("{}\n", actors::print_json(out));
 }
 
 void print_csv(const std::map<std::string, Joules>& hosts) {

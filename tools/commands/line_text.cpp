@@ -50,10 +50,6 @@ const char* colour_of(const Json& line) {
 
 }  // namespace
 
-std::string to_line(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
 std::string shown_name(const Json& entry) {
   const std::string name = text(entry, "name");
   if (actors::VmId::parse(name))
@@ -63,7 +59,7 @@ std::string shown_name(const Json& entry) {
 }
 
 std::string to_terminal(const Json& line, bool colour) {
-  if (text(line, "type") != "change") return actors::clean(line.dump(), kLongest);
+  if (text(line, "type") != "change") return actors::clean(actors::print_json(line), kLongest);
   const std::string from = text(line, "from"), to = text(line, "to");
   const std::string states = from == to ? from : from + " -> " + to;
   const std::string who = text(line, "actor") + " " + shown_name(line);

@@ -7,9 +7,6 @@
 
 namespace commands {
 
-/// Returns one line of JSON, without a newline. Invalid UTF-8 becomes U+FFFD.
-std::string to_line(const actors::Json& json);
-
 /// The name to print for a line of the tail or an entry of the status. If a VM's name looks like a
 /// UUID, returns its own UUID. A command would take that name for the UUID of another VM.
 std::string shown_name(const actors::Json& entry);

@@ -61,7 +61,7 @@ std::optional<Page> LivePage::answer(const std::string& path) {
 std::optional<Page> LivePage::explain(const std::string& name) const {
   const auto found = actors::explanation_of(loop_.now(), controller_.director(), name);
   if (!found.ok()) return std::nullopt;
-  return Page{"application/json", to_line(found.value())};
+  return Page{"application/json", actors::print_json(found.value())};
 }
 
 // What a page needs at its start: the pool, the last hour's power and the last lines of the tail.
@@ -70,7 +70,7 @@ const std::string& LivePage::history() {
   history_at_ = loop_.now();
   std::string& out = history_ = "{\"pool\":" + view() + ",\"points\":[";
   for (const EnergyKeeper::Point& point : energy_.points())
-    out += to_line({point.at.count(), point.power.now, point.power.all_awake}) + ',';
+    out += actors::print_json({point.at.count(), point.power.now, point.power.all_awake}) + ',';
   if (out.ends_with(',')) out.pop_back();
   out += "],\"lines\":[";
   for (const std::string& line : lines_)
@@ -80,7 +80,7 @@ const std::string& LivePage::history() {
 }
 
 std::string LivePage::view() const {
-  return to_line(
+  return actors::print_json(
       actors::live_view(loop_.now(), controller_.director(), energy_.books(), energy_.today()));
 }
 

@@ -191,7 +191,7 @@ Result<Unit> RecordedLoads::write(const std::string& folder) const {
                  {"vms", vms()}};
   std::filesystem::create_directories(folder);
   std::ofstream scenario{folder + "/scenario.yaml"};
-  scenario << out.dump(1) << '\n';
+  scenario << actors::print_json(out, 1) << '\n';
   if (!write_packed(folder + "/loads.csv.gz", loads()) || !scenario.flush())
     return Error{Errc::refused, "cannot write scenario.yaml and loads.csv.gz in " + folder};
   return Unit{};

@@ -79,7 +79,8 @@ std::string Requests::answer(const std::string& text, bool may_act) {
                          ? answer(request, may_act)
                          : reactor::Error{reactor::Errc::malformed,
                                           "the request does not parse: " + text.substr(0, 200)};
-  return to_line(out.ok() ? out.value() : Json{{"type", "error"}, {"error", out.error().detail}});
+  return actors::print_json(out.ok() ? out.value()
+                                     : Json{{"type", "error"}, {"error", out.error().detail}});
 }
 
 // Ends the turn first, because pending events of libvirt may change the answer to a command.

@@ -77,7 +77,10 @@ Result<std::optional<std::string>> SocketClient::read_line() {
 }
 
 Result<actors::Json> SocketClient::ask(const actors::Json& question) {
-  if (const auto sent = send_line(question.dump()); !sent.ok()) return sent.error();
+  const std::string request = actors::print_json(question);
+  if (actors::parse_json(request) != question)
+    return Error{Errc::malformed, "the name or the file is not valid UTF-8; convert it with iconv"};
+  if (const auto sent = send_line(request); !sent.ok()) return sent.error();
   while (true) {
     const auto line = read_line();
     if (!line.ok()) return line.error();
@@ -100,7 +103,8 @@ Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms)
   if (!connected.ok()) return connected;
   SocketClient client = std::move(connected).value();
   const actors::Json request{{"op", "tail"}, {"since_ms", since_ms}};
-  if (const auto sent = client.send_line(request.dump()); !sent.ok()) return sent.error();
+  if (const auto sent = client.send_line(actors::print_json(request)); !sent.ok())
+    return sent.error();
   return client;
 }
 

@@ -174,7 +174,7 @@ void print(const Json& status) {
 int status(const StatusOptions& options) {
   const auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
   if (!status.ok()) return fail("status", status.error().detail);
-  if (options.json) return std::puts(status.value().dump().c_str()) < 0 ? kFailed : 0;
+  if (options.json) return std::puts(actors::print_json(status.value()).c_str()) < 0 ? kFailed : 0;
   (options.meters ? print_meters : options.power ? print_power : print)(status.value());
   return 0;
 }
@@ -183,7 +183,7 @@ int explain(const StatusOptions& options) {
   const auto answer = ask(options.socket, {{"op", "explain"}, {"name", options.name}});
   if (!answer.ok()) return fail("explain", answer.error().detail);
   const Json& all = answer.value();
-  if (options.json) return std::puts(all.dump().c_str()) < 0 ? kFailed : 0;
+  if (options.json) return std::puts(actors::print_json(all).c_str()) < 0 ? kFailed : 0;
   fmt::print("{}: {} for {}\n", shown_name(all), all.value("state", ""),
              age_text(all.value("for_ms", std::int64_t{0})));
   std::size_t wide = 0;

@@ -29,7 +29,7 @@ std::string samples_line(const actors::input::Stats& range,
   line["samples"] = Json::array();
   for (const HostSample& sample : samples)
     line["samples"].push_back(to_object(drivers::redis::encode_stats(sample)));
-  return line.dump() + "\n";
+  return actors::print_json(line) + "\n";
 }
 
 }  // namespace
@@ -42,7 +42,7 @@ Result<std::string> lines_of(const actors::ports::JournalFields& entry,
                              const ReadSamples& read_samples) {
   Json line = Json::object();
   line["journal"] = to_object(entry);
-  std::string out = line.dump() + "\n";
+  std::string out = actors::print_json(line) + "\n";
   const auto read = actors::read_entry(entry);
   if (!read.ok()) return out;
   for (const actors::Input& input : read.value().inputs) {

@@ -65,7 +65,7 @@ std::string summary_json(const std::vector<RunSummary>& rows) {
   out["runs"] = Json::array();
   for (const RunSummary& row : rows)
     out["runs"].push_back(row_json(row));
-  return out.dump(2) + "\n";
+  return actors::print_json(out, 2) + "\n";
 }
 
 void compare_with_baselines(std::vector<RunSummary>& rows) {
