@@ -27,8 +27,12 @@ constexpr std::size_t kLongestName = 200;
 /// unfinished commands, which take up to six times what Redis counts (redis_stream.cpp), 50 MiB in
 /// connections without a password (`maxmemory-clients`), and 8 MiB of data (trimmer.cpp).
 constexpr std::int64_t kMostGrowth = 160 << 20, kGrowthOfAHost = 4'096;
-constexpr std::int64_t kManyClients = 32;  ///< in addition to four for each host
-constexpr std::size_t kClientsOfOne = 16;  ///< limit per user, if Redis has too many clients
+/// Redis has too many clients if it has more than kManyClients, plus kClientsOfOne for each host.
+/// An agent needs two.
+constexpr std::int64_t kManyClients = 32, kClientsOfOne = 4;
+/// Redis accepts only so many more. It does up to 1000 TLS handshakes in a row, and answers nobody
+/// meanwhile. But it refuses a client above `maxclients` before the handshake.
+constexpr std::int64_t kExtraClients = 96;
 
 struct User {
   std::string name;
@@ -150,7 +154,7 @@ void run_in_turn(Connection& connection, Commands commands, Done<Unit> done) {
 
 /// Closes the connections of each user who has too many. `clients` is the answer to CLIENT LIST.
 void close_many(Connection& connection, const Value& clients, const std::string& own) {
-  std::map<std::string, std::size_t> counts;
+  std::map<std::string, std::int64_t> counts;
   for (const Client& client : clients_of(clients))
     ++counts[client.user];
   for (const auto& [user, count] : counts) {
@@ -214,8 +218,9 @@ void set_listen(Connection& connection, const ServerSettings& settings, Done<Uni
 
 void keep_in_bounds(Connection& connection, const ServerSettings& settings) {
   const auto count = static_cast<std::int64_t>(settings.hosts.size());
-  const std::int64_t most = kManyClients + 4 * count;
+  const std::int64_t most = kManyClients + kClientsOfOne * count;
   const std::int64_t growth = kMostGrowth + kGrowthOfAHost * count;
+  connection.command({"CONFIG", "SET", "maxclients", std::to_string(most + kExtraClients)});
   connection.command({"INFO", "memory", "clients"}, [&connection, own = settings.user, most,
                                                      growth](const auto& reply) {
     if (!reply.ok()) return;

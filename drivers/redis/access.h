@@ -52,9 +52,9 @@ void set_listen(Connection& connection, const ServerSettings& settings,
                 actors::ports::Done<reactor::Unit> done);
 
 /// Call this each second. It limits how much Redis can grow until the next call. So no host can
-/// fill the machine's memory before the controller has found that host (trimmer.h). If Redis has
-/// too many clients, it also disconnects each user who has too many, except the controller. All
-/// clients that have not logged in count as one user.
+/// fill the machine's memory before the controller has found that host (trimmer.h). It also limits
+/// the number of clients. If Redis has too many, it disconnects each user who has too many, except
+/// the controller. All clients that have not logged in count as one user.
 void keep_in_bounds(Connection& connection, const ServerSettings& settings);
 
 }  // namespace drivers::redis

@@ -72,7 +72,6 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--acllog-max-len", "0"},  // user names in it can be huge
                       {"--maxmemory-policy", "noeviction"},
                       {"--maxmemory-clients", "64mb"},
-                      {"--maxclients", "32768"},
                       {"--client-query-buffer-limit", "64mb"},
                       {"--client-output-buffer-limit", "normal 256mb 0 0"},
                       // TLS handshakes take long. With few at a time, Redis still

@@ -1,6 +1,8 @@
 // Who gets into nemuri's own redis-server, and what they can do there.
 #include "drivers/redis/access.h"
 
+#include <poll.h>
+
 #include <array>
 #include <ranges>
 
@@ -43,6 +45,12 @@ int begin_command(const Endpoint& as, int arguments) {
     bytes += "$0\r\n\r\n";
   CHECK(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL) > 0);
   return fd;
+}
+
+/// The server gets its limits a moment after its start. Without them, `maxmemory` is 0.
+bool has_limits(Loop& loop, Connection& connection) {
+  const auto limit = ask(loop, connection, {"CONFIG", "GET", "maxmemory"});
+  return limit.ok() && limit.value().items.at(1).text != "0";
 }
 
 bool is_closed(int fd) {
@@ -251,12 +259,13 @@ TEST_CASE("own server: with another certificate, agents get other passwords") {
   CHECK(password() != first);
 }
 
-TEST_CASE("own server: a user's very many connections are closed; other agents get in") {
+TEST_CASE("own server: a user's very many connections: most are refused, the others closed") {
   const State state;
   Loop loop;
   const ServerSettings settings = state.listening();
   Server server{loop, settings};
-  REQUIRE(started(loop, server).ok());
+  Connection controller{loop, started(loop, server).value(), {}, 1};
+  REQUIRE(run_until(loop, [&] { return has_limits(loop, controller); }));
   std::string login;
   Endpoint way = by_tcp(state.agent("h2"), settings.listen);
   SUBCASE("without a password") {}
@@ -265,11 +274,15 @@ TEST_CASE("own server: a user's very many connections are closed; other agents g
     way = state.agent("h2");
   }
   std::vector<int> fds;
-  for (int i = 0; i < 800; ++i) {
+  for (int i = 0; i < 300; ++i) {
     fds.push_back(raw_connection(way));
-    REQUIRE(send(fds.back(), login.data(), login.size(), 0) == static_cast<ssize_t>(login.size()));
+    send(fds.back(), login.data(), login.size(), MSG_NOSIGNAL);
   }
+  // The loop does not run here, so Redis itself refuses the last one, without a TLS handshake.
+  pollfd last{.fd = fds.back(), .events = POLLRDHUP, .revents = 0};
+  CHECK(poll(&last, 1, 20'000) == 1);
   CHECK(run_until(loop, [&] { return is_closed(fds.front()); }));
+  CHECK(controller.up());
   Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
   CHECK(ask(loop, h1, hset(Keys{"p"}, "h1")).ok());
   for (const int fd : fds)

@@ -55,7 +55,6 @@ TEST_CASE("own server: started: takes commands of the controller, keeps them ove
     CHECK(ask(loop, connection, {"SET", "other", "4"}).error().detail.starts_with("NOPERM"));
     CHECK(ask(loop, connection, {"CONFIG", "GET", "maxmemory-policy"}).value().items[1].text ==
           "noeviction");
-    CHECK(ask(loop, connection, {"CONFIG", "GET", "maxmemory"}).value().items[1].text != "0");
   }
   const pid_t pid = server.pid();
   stopped(loop, server);
