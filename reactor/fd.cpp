@@ -52,7 +52,9 @@ Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
                                     std::size_t most_bytes) {
   const auto failed = [](const std::string& tried) {
     if (errno == EACCES)
-      return Error{Errc::unreachable, "permission denied; chown it to the user that runs nemuri"};
+      return Error{Errc::unreachable,
+                   "permission denied; type the command as root, or chown the file to the user "
+                   "that runs the controller"};
     return Error{Errc::unreachable, "cannot " + tried + " it: " + std::strerror(errno)};
   };
   // O_NONBLOCK, because opening a pipe would otherwise wait for its writer.

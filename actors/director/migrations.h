@@ -26,7 +26,8 @@ class Migrations {
   void begin(const VmId& vm, const HostId& target);
   /// Follows a migration that an earlier controller started, and tells its VM.
   void adopt(const VmId& vm, const Ends& ends, Found found);
-  /// None: no followed migration moves the VM from or to this host.
+  /// Returns whether the host is the source or the target of the VM's migration. Returns nothing if
+  /// it is neither, or if we follow no migration of this VM.
   std::optional<Side> side(const HostId& host, const VmId& vm) const;
 
   void tell(const MigrationId& id, const MigrationEvent& event);

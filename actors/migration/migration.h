@@ -226,7 +226,7 @@ class Migration {
   bool has_all_ = false;                      ///< the target has all memory
   bool source_gone_ = false;                  ///< the source has removed its copy
   bool left_ = false;                         ///< source or target says that the VM has switched
-  bool source_switched_ = false;              ///< the source says so; a target may lie
+  bool source_switched_ = false;              ///< the source reported the switch; a target may lie
   bool call_ended_ = false;                   ///< the migration call returned, or we made none
   bool switched_in_call_ = false;             ///< the source had switched when the call returned
   bool aborted_ = false;                      ///< we aborted the migration

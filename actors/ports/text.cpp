@@ -14,24 +14,26 @@ unsigned byte_of(std::string_view text, std::size_t i) {
   return i < text.size() ? static_cast<unsigned char>(text[i]) : 0U;
 }
 
-// Decodes a sequence of two or three bytes. Only these can be marks that change how text is shown.
+// Decodes a valid sequence of two to four bytes.
 unsigned code_of(std::string_view sequence) {
-  const unsigned first = byte_of(sequence, 0), second = byte_of(sequence, 1) & 0x3FU;
-  if (sequence.size() == 2) return (first & 0x1FU) << 6U | second;
-  return (first & 0x0FU) << 12U | second << 6U | (byte_of(sequence, 2) & 0x3FU);
+  unsigned code = byte_of(sequence, 0) & (0x7FU >> sequence.size());
+  for (std::size_t i = 1; i < sequence.size(); ++i)
+    code = code << 6U | (byte_of(sequence, i) & 0x3FU);
+  return code;
 }
 
-// True for C1 controls, direction marks, line separators and zero-width characters.
+// True for C1 controls, direction marks, line separators, zero-width characters and invisible tags.
 bool is_mark(unsigned code) {
   return (code >= 0x80 && code < 0xA0) || code == 0x061C || (code >= 0x200B && code <= 0x200F) ||
-         (code >= 0x2028 && code <= 0x202E) || (code >= 0x2060 && code <= 0x206F) || code == 0xFEFF;
+         (code >= 0x2028 && code <= 0x202E) || (code >= 0x2060 && code <= 0x206F) ||
+         code == 0xFEFF || (code >= 0xE0000 && code <= 0xE007F);
 }
 
 std::string shown(std::string_view sequence) {
   const unsigned first = byte_of(sequence, 0);
   if (first == '\n' || first == '\r' || first == '\t') return " ";
   if (first < ' ' || first == 0x7F) return fmt::format("\\x{:02x}", first);
-  if ((sequence.size() == 2 || sequence.size() == 3) && is_mark(code_of(sequence)))
+  if (sequence.size() > 1 && is_mark(code_of(sequence)))
     return fmt::format("\\u{:04x}", code_of(sequence));
   return std::string{sequence};
 }
@@ -111,8 +113,6 @@ std::string vm_word(std::string_view name, const VmId& vm) {
   return is_safe ? std::string{name} : vm.text();
 }
 
-// Counts keys by the colons outside of strings. A backslash always skips the next character,
-// because valid JSON has backslashes only in strings.
 std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
                                       std::int64_t most) {
   std::int64_t number = 0;
@@ -122,6 +122,8 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
   return is_number && number >= least && number <= most ? std::optional{number} : std::nullopt;
 }
 
+// Counts keys by the colons outside of strings. A backslash always skips the next character,
+// because valid JSON has backslashes only in strings.
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;
   std::array<std::size_t, kDeepest + 1> keys{};

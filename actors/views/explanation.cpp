@@ -133,7 +133,7 @@ class Explanation {
       return say("now", wait_of(now_, *why));
     if (host.reserve)
       return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));
-    if (!host.record.proven(now_, power))
+    if (power.proof == Proof::required && !host.record.proven(now_, power))
       return say("now", plain("may sleep after a test has shown that it wakes (power.proof)"));
     say("now", plain("is empty, and goes to sleep soon"));
   }

@@ -126,7 +126,7 @@ class SleepProof {
     if (counted && successes_)
       return "the host slept for " + std::to_string(slept().count()) +
              " ms only: something woke it at once (look into /sys/kernel/debug/wakeup_sources)";
-    return "accepted, but the host did not sleep: " + last_fault();
+    return "the suspend request was accepted, but the host did not sleep: " + last_fault();
   }
 
  private:

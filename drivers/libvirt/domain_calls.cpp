@@ -258,7 +258,7 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   const auto seen = look(domain);
   if (!seen) return {};
   const bool whole = !is_part(seen->state) || is_restored(*seen);
-  if (act == DomainAct::destroy) return whole ? "all of the VM is there" : "";
+  if (act == DomainAct::destroy) return whole ? "it is a complete copy of the VM" : "";
   if (!whole || seen->job == Job::migration) return "the VM migrates";
   if (act == DomainAct::shut_down && seen->state == DomainState::paused)
     return "the VM is paused, so its guest cannot react";

@@ -32,7 +32,7 @@ class LineClient {
     std::function<void(LineClient&)> leave;
   };
 
-  /// `pipe` is connected.
+  /// The caller must pass a `pipe` that is already connected.
   LineClient(const Setting& setting, reactor::Owned<uv_pipe_t> pipe);
   LineClient(const LineClient&) = delete;
   LineClient& operator=(const LineClient&) = delete;

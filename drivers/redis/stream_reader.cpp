@@ -135,7 +135,8 @@ void StreamReader::place(const Result<Value>& ends) {
   if (!ends.ok()) return failed(ends.error());
   const std::vector<Value>& items = ends.value().items;
   if (items.size() != sources_.size() + 1)
-    return failed({Errc::malformed, "Redis answered something else than the ends of streams"});
+    return failed({Errc::malformed,
+                   "Redis gave an unexpected answer when asked for the last id of each stream"});
   const std::int64_t begin = std::max<std::int64_t>(0, items[0].integer - window_.count());
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     StreamId& at = sources_[i].at;

@@ -336,7 +336,7 @@ Result<Unit> SimHypervisor::start(std::size_t host, std::size_t vm) {
 Result<Unit> SimHypervisor::destroy(std::size_t host, std::size_t vm) {
   const Domain* here = world_.domain(host, vm);
   if (!here) return not_found(world_.vms()[vm].id);
-  if (!is_part(here->state)) return Error{Errc::refused, "all of the VM is there"};
+  if (!is_part(here->state)) return Error{Errc::refused, "it is a complete copy of the VM"};
   world_.end(host, vm, actors::ports::Ending::destroyed);
   migrator_.domain_destroyed(vm);
   return Unit{};

@@ -220,7 +220,7 @@ int HttpServer::serve(MHD_Connection* connection, const std::string& path) {
   if (path == events_path_) return listen_to_events(connection);
   const auto page = answer_(path);
   return page ? send(connection, MHD_HTTP_OK, *page)
-              : refuse(connection, kNotFound, "nemuri: there is no page " + path);
+              : refuse(connection, kNotFound, "nemuri: there is no such page");
 }
 
 int HttpServer::listen_to_events(MHD_Connection* connection) {

@@ -14,6 +14,7 @@ TEST_CASE("text: what is no plain text is written out") {
   CHECK(clean("line\nline\tend\r\n") == "line line end  ");
   CHECK(clean("\u202egnp.sh") == "\\u202egnp.sh");
   CHECK(clean("\u009b2J\u2028\ufeff") == "\\u009b2J\\u2028\\ufeff");
+  CHECK(clean("\U000e0001\U0001f600") == "\\ue0001\U0001f600");
   CHECK(clean("caf\xe9 \xff\xc3") == "caf\\xe9 \\xff\\xc3");
   CHECK(clean(std::string{"a\0b", 3}) == "a\\x00b");
 }

@@ -84,7 +84,9 @@ TEST_CASE("sleep: accepted, but the clocks did not part: no sleep, and the devic
   bench.kernel.counts = false;
   const auto outcome = bench.sleep();
   REQUIRE(outcome.failure);
-  CHECK(without(*outcome.failure, "accepted, but the host did not sleep: clocks apart by 0 ms") ==
+  CHECK(without(
+            *outcome.failure,
+            "the suspend request was accepted, but the host did not sleep: clocks apart by 0 ms") ==
         "");
   CHECK(without(*outcome.failure, "fail 1, last_failed_dev 0000:00:1f.2") == "");
 }

@@ -238,7 +238,8 @@ TEST_CASE("logind: it went down and came up, and the kernel knows of no sleep: s
   bench.bus.prepare_for_sleep(true);
   bench.bus.prepare_for_sleep(false);
   REQUIRE(bench.ended());
-  CHECK(without(bench.outcome->failure.value_or(""), "accepted, but the host did not sleep") == "");
+  CHECK(without(bench.outcome->failure.value_or(""),
+                "the suspend request was accepted, but the host did not sleep") == "");
 }
 
 TEST_CASE("logind: CanSuspend says no, na or challenge: refused, and nothing was begun") {

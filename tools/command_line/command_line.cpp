@@ -195,8 +195,9 @@ void add_maintenance(CLI::App& app, int& exit_code) {
   CLI::Option* end = command->add_flag(
       "--end", options->end, "End the maintenance: the host takes VMs again, and may sleep");
   command
-      ->add_option("--until", options->until,
-                   "End the maintenance at this time, such as 18:00; default: with --end")
+      ->add_option(
+          "--until", options->until,
+          "End the maintenance at this time, such as 18:00; default: it lasts until you use --end")
       ->option_text("TIME")
       ->excludes(end)
       ->check([](const std::string& text) {

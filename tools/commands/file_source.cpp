@@ -75,7 +75,8 @@ class FileSource final : public JournalSource {
   }
 
   std::vector<JournalFields> entries_;
-  std::map<std::string, std::vector<HostSample>> samples_;  ///< by the name of their range
+  std::map<std::string, std::vector<HostSample>>
+      samples_;  ///< the key is journal::name_of() of their range
 };
 
 }  // namespace

@@ -33,7 +33,7 @@ class SocketClient {
 };
 
 /// Connects, sends one request and returns the answer. `socket`: as in socket_path(). Errors:
-/// unreachable, refused (with the controller's reason).
+/// unreachable, refused (with the controller's reason), malformed (the request is not UTF-8).
 reactor::Result<actors::Json> ask(const std::string& socket, const actors::Json& question);
 
 /// Begins to read the tail, with the lines of the last `since_ms`. Errors: as connect().

@@ -12,7 +12,7 @@ using namespace drivers::sim;
 namespace {
 
 constexpr Duration kStatsKept{3'600'000};  // conf.yaml: redis.keep
-constexpr Duration kSecond{1'000};
+constexpr Duration kRecordEvery{1'000};
 
 /// True if the controller is restarted in this scenario. It then reads the last samples again.
 bool started_again(const Scenario& scenario) {
@@ -93,7 +93,7 @@ void Simulation::run_until(Instant end) {
 void Simulation::record() {
   if (!recorder_ || loop_.now() < next_record_) return;
   recorder_->look(loop_.now());
-  next_record_ = loop_.now() + kSecond;
+  next_record_ = loop_.now() + kRecordEvery;
 }
 
 }  // namespace experiments
