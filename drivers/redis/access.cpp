@@ -32,7 +32,7 @@ constexpr std::int64_t kMostGrowth = 160 << 20, kGrowthOfAHost = 4'096;
 constexpr std::int64_t kManyClients = 32, kClientsOfOne = 4;
 /// Redis accepts only so many more. It does up to 1000 TLS handshakes in a row, and answers nobody
 /// meanwhile. But it refuses a client above `maxclients` before the handshake.
-constexpr std::int64_t kExtraClients = 96;
+constexpr std::int64_t kExtraClients = 32;
 
 struct User {
   std::string name;
