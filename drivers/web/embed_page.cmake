@@ -18,6 +18,6 @@ function(embed_page target namespace page)
     VERBATIM)
   # ISO C++ promises no more than 65536 characters in a literal; gcc and clang take any number.
   set_source_files_properties(${embedded} PROPERTIES COMPILE_OPTIONS -Wno-overlength-strings
-                              SKIP_UNITY_BUILD_INCLUSION ON)
+                              SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
   target_sources(${target} PRIVATE ${embedded})
 endfunction()
