@@ -149,6 +149,27 @@ void Controller::create(input::CreateAsked vm, std::string xml) {
   command(std::move(vm));
 }
 
+// These functions are not in the header, because every use of an Input is slow to compile.
+void Controller::tick() {
+  put(input::Ticked{});
+}
+
+void Controller::news(ports::DomainNews news) {
+  put(input::News{std::move(news)});
+}
+
+void Controller::stats(ports::MigrationStats stats) {
+  put(input::Counted{std::move(stats)});
+}
+
+void Controller::reply(ports::Reply reply) {
+  put(input::AgentReply{std::move(reply)});
+}
+
+void Controller::deleted(HostId host, std::string why) {
+  put(input::Deleted{std::move(host), std::move(why)});
+}
+
 void Controller::linked(const HostId& host, ports::HostLook look) {
   put(input::Linked{host, std::move(look.domains), std::move(look.machine)});
 }

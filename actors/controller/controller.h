@@ -38,7 +38,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup setup);
 
   /// Call this every 100 ms.
-  void tick() { put(input::Ticked{}); }
+  void tick();
   /// Call this at the end of each turn of the loop. False: there was no input, and so no turn.
   bool end_turn();
   void settings_changed(Settings settings, std::string difference);
@@ -63,13 +63,11 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   // Listeners.
   void linked(const HostId& host, ports::HostLook look) override;
   void unlinked(const HostId& host, std::string why) override;
-  void news(ports::DomainNews news) override { put(input::News{std::move(news)}); }
-  void stats(ports::MigrationStats stats) override { put(input::Counted{std::move(stats)}); }
+  void news(ports::DomainNews news) override;
+  void stats(ports::MigrationStats stats) override;
   void stats(ports::StatsBatch batch) override;
-  void reply(ports::Reply reply) override { put(input::AgentReply{std::move(reply)}); }
-  void deleted(HostId host, std::string why) override {
-    put(input::Deleted{std::move(host), std::move(why)});
-  }
+  void reply(ports::Reply reply) override;
+  void deleted(HostId host, std::string why) override;
   void leading(std::int64_t epoch) override;
   void blind(std::string why) override;
 

@@ -10,6 +10,10 @@ namespace actors {
 using enum ReasonCode;
 using reactor::Instant;
 
+// These two are not in the header, because they are slow to compile.
+Director::Director() = default;
+Director::~Director() = default;
+
 Director::Director(Settings settings) {
   stage_.pool.use(std::move(settings));
   const bool known = moves_.use_policy();

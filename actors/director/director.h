@@ -18,6 +18,7 @@ class Director {
  public:
   /// `settings.policy` must be one that make_policy() knows.
   explicit Director(Settings settings);
+  ~Director();
 
   Turn turn(reactor::Instant now, const std::vector<Input>& inputs);
 
@@ -34,7 +35,7 @@ class Director {
   static reactor::Result<std::unique_ptr<Director>> restore(std::string_view snapshot);
 
  private:
-  Director() = default;
+  Director();
 
   static void fields(auto& archive, auto& self);
 

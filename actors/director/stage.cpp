@@ -27,6 +27,14 @@ void Stage::may_run(const VmId& vm, Host& host) {
   touch_use(host);
 }
 
+void Stage::ask(Effect effect) {
+  out.effects.push_back(std::move(effect));
+}
+
+void Stage::say(Change change) {
+  out.changes.push_back(std::move(change));
+}
+
 void Stage::say_of(const Host& host, Reason reason) {
   const std::string& id = host.plan.name.text;
   const std::string state{name_of(host.actor.state())};

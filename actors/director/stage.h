@@ -48,12 +48,12 @@ struct Stage {
   /// Records that the VM may run on this host. The host stays awake until a look has checked this.
   void may_run(const VmId& vm, Host& host);
 
-  void say(Change change) { out.changes.push_back(std::move(change)); }
+  void say(Change change);
   /// Reports news about a host that does not change its state.
   void say_of(const Host& host, Reason reason);
   void say_pool(std::string from, std::string to, Reason reason);
   void say_pool(PoolState from, PoolState to, Reason reason);
-  void ask(Effect effect) { out.effects.push_back(std::move(effect)); }
+  void ask(Effect effect);
   /// Writes the host's record to Redis at the end of the turn.
   void keep_record(const HostId& host) { changed_records.insert(host); }
 
