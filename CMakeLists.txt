@@ -83,7 +83,7 @@ endfunction()
 
 # The libraries in HOT work on each sample, and get -O2. All other code gets -Og, which compiles fastest.
 # Common headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
-set(HOT reactor actors drivers_redis drivers_sim experiments)
+set(HOT reactor actors drivers_redis drivers_sim)
 # Even precompiled, the JSON library costs each file half a second. So only its users get it.
 set(WITH_JSON views commands journal report sim_tool drivers_local drivers_power actors_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
