@@ -8,7 +8,7 @@
 
 namespace actors {
 
-/// `before`: number of earlier failures, 0 or more. More than 16 count as 16.
+/// Returns the pause. `before`: number of earlier failures, 0 or more. More than 16 count as 16.
 constexpr reactor::Duration doubled(reactor::Duration first, std::int64_t before,
                                     reactor::Duration longest) {
   constexpr std::int64_t kMost = 16;  // limits the shift, so that the product cannot overflow

@@ -17,7 +17,7 @@ using namespace std::string_view_literals;
 enum class Motive {
   asked,     ///< an operator moves it
   overload,  ///< its host has too little CPU for all its VMs
-  idle,      ///< the VM itself asks to leave, as it needs little now
+  idle,      ///< the VM's load is low, so it asks to leave its host
   drain,     ///< its host is emptied, so that it can sleep
   found      ///< not known: this controller did not begin the migration
 };
@@ -213,7 +213,7 @@ struct Reason {
   friend bool operator==(const Reason&, const Reason&) = default;
 };
 
-/// The sentence for people. It follows the name of the VM or host.
+/// Returns the reason as a sentence for people, to be printed after the name of the VM or host.
 std::string to_text(const Reason& reason);
 
 }  // namespace actors

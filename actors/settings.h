@@ -55,16 +55,16 @@ struct MigrationSettings {
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
   std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
-  Duration precopy_limit_per_gib{800'000};    ///< limit of a precopy; postcopy has none
+  Duration precopy_limit_per_gib{800'000};    ///< precopy time limit per GiB of VM memory
   Duration look_again{1'000};                 ///< interval for checking an unclear migration
   Duration doubt_limit{60'000};               ///< after this time in doubt, the VM is stranded
   std::int64_t resume_tries = 5;     ///< attempts to resume a postcopy; 0: an operator does it
-  Duration resume_wait{5'000};       ///< pause after a failed attempt; doubles
-  Duration resume_limit{300'000};    ///< a try that takes longer is stuck
+  Duration resume_wait{5'000};       ///< pause after a failed resume; doubles each time
+  Duration resume_limit{300'000};    ///< a resume that takes longer counts as stuck
   Duration half_open_after{20'000};  ///< wait for the target to notice a broken link
-  Duration preflight_wait{1'000};    ///< longest wait for a target's answer
+  Duration preflight_wait{1'000};    ///< longest wait for the check of the target
   OnLost on_lost = OnLost::leave;
-  Duration cool_down{60'000};  ///< after a failure; doubles up to cool_down_longest
+  Duration cool_down{60'000};  ///< a VM stays this long after a failed migration; doubles
   Duration cool_down_longest{1'800'000};
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
@@ -82,7 +82,7 @@ struct MigrationSettings {
 /// Whether a host must have shown that it wakes before it may sleep (`power.proof`).
 enum class Proof {
   off,
-  required  ///< within `power.proof_max_age`; otherwise an empty host is tested first
+  required  ///< the host must have woken within `power.proof_max_age`, or it is tested first
 };
 constexpr auto names(Proof) {
   return std::array{"off"sv, "required"sv};
@@ -103,7 +103,7 @@ struct PowerSettings {
   Duration proof_max_age{30LL * 24 * 3'600'000};
   Duration drill_sleep{10'000};            ///< how long a host sleeps in a wake test (drill)
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
-  Duration reserve_window{3'600'000};      ///< auto: the peak demand in this time counts
+  Duration reserve_window{3'600'000};      ///< an auto reserve is the peak demand in this time
   std::int64_t spare = 0;  ///< keep room on awake hosts for the VMs of this many failed hosts
   std::vector<std::string> never_sleep;  ///< host names or labels
   bool rotate = false;                   ///< hosts sleep about equally often
@@ -151,7 +151,7 @@ struct AlertSettings {
 
 /// Limits for ignoring samples (actors/host/sample_guard.h), and for the share of silent hosts.
 struct GuardSettings {
-  std::int64_t frozen_samples = 10;    ///< limit of identical samples in a row; 0: no check
+  std::int64_t frozen_samples = 10;    ///< ignore samples after this many equal ones; 0: off
   std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
   static void fields(auto& archive, auto& self) {
     archive("frozen_samples", self.frozen_samples);
@@ -193,8 +193,8 @@ struct Settings {
   std::int64_t queue_limit = 1'000;
   std::int64_t admission_margin_pct = 5;
   Kib memory_reserve{512LL * 1024};
-  /// 100: the maximum memory of all VMs must fit in their host. Above 100: the memory that they use
-  /// counts.
+  /// Limits the summed maximum memory of a host's VMs, in percent of the host's memory. Above 100,
+  /// the memory that the VMs really use must also fit.
   std::int64_t memory_overcommit_pct = 100;
   Duration ticket_expiry{60'000};
   Duration snapshot_every{300'000};

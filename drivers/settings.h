@@ -17,7 +17,7 @@ namespace drivers {
 struct RedisSettings {
   std::string url;  ///< rediss:, tcp: or unix:; empty: nemuri starts its own redis-server
   std::string user = "nemuri-controller";  ///< in nemuri's own Redis, nemuri creates it
-  std::string password_file;               ///< of `url`; mode 0600
+  std::string password_file;               ///< password file for the Redis at `url`; mode 0600
   std::string listen;  ///< host:port of nemuri's own Redis, for agents; empty: unix socket only
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;
@@ -26,19 +26,19 @@ struct RedisSettings {
 };
 
 struct LibvirtSettings {
-  std::int64_t migrate_calls = 8;  ///< at the same time, in their own thread pool
-  std::int64_t control_calls = 4;  ///< all other calls, in their own thread pool
+  std::int64_t migrate_calls = 8;  ///< most migration calls at a time; they have their own threads
+  std::int64_t control_calls = 4;  ///< most short calls at a time; they have their own threads
   reactor::Duration call_limit{10'000};
   reactor::Duration reconnect_longest{10'000};
 };
 
-/// The path of the socket for commands is that of the tail socket with this at its end.
+/// The command socket's path is the tail socket's path plus this suffix.
 inline constexpr const char* kCommandSocketEnd = ".commands";
 
 struct TailSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock
-  std::string group;      ///< of the socket; empty: none
-  std::string operators;  ///< group of the socket for commands; empty: none
+  std::string group;      ///< Unix group that may use the tail socket; empty: none
+  std::string operators;  ///< Unix group that may use the command socket; empty: none
   std::int64_t history_bytes = 16LL * 1024 * 1024;  ///< kept for --since
 };
 
@@ -58,9 +58,9 @@ struct WolSettings {
   static constexpr std::string_view kKind = "wol";
   static constexpr bool kReads = false;
   std::string mac;        ///< 52:54:00:00:00:01
-  std::string broadcast;  ///< of the host's subnet, IPv4: 10.0.0.255
+  std::string broadcast;  ///< IPv4 broadcast address of the host's subnet, such as 10.0.0.255
   std::int64_t port = 9;
-  std::string secure_on_file;  ///< 4 or 6 bytes as 01:02:03:04[:05:06]; empty: none
+  std::string secure_on_file;  ///< file with the SecureOn password; empty: no password
 };
 
 /// Chassis control by a BMC, IPMI 2.0 over LAN.
@@ -70,7 +70,7 @@ struct IpmiSettings {
   std::string address;  ///< of the BMC; a name is looked up each time
   std::int64_t port = 623;
   std::string user, password_file;
-  std::int64_t cipher_suite = 3;  ///< 3, or 17 (then by `ipmitool`)
+  std::int64_t cipher_suite = 3;  ///< 3 or 17; suite 17 needs the program `ipmitool`
   reactor::Duration limit{5'000};
 };
 
@@ -79,9 +79,10 @@ struct RedfishSettings {
   static constexpr std::string_view kKind = "redfish";
   static constexpr bool kReads = true;
   std::string url;     ///< https://10.0.1.11, without a path
-  std::string system;  ///< /redfish/v1/Systems/1
+  std::string system;  ///< the host's path on the BMC, such as /redfish/v1/Systems/1
   std::string user, password_file;
-  std::string ca_file, pin;  ///< TLS is verified by the system's CAs, this file, or sha256//BASE64
+  /// `ca_file` replaces the system's CAs. `pin` is the hash of the BMC's key: sha256//BASE64.
+  std::string ca_file, pin;
   reactor::Duration limit{30'000};  ///< a BMC may need 11 s to report its new state
 };
 
@@ -91,7 +92,7 @@ struct AmtSettings {
   static constexpr bool kReads = true;
   std::string url;  ///< https://10.0.1.12:16993, without a path
   std::string user = "admin", password_file;
-  std::string ca_file, pin;         ///< as Redfish
+  std::string ca_file, pin;         ///< see RedfishSettings
   reactor::Duration limit{30'000};  ///< sleeping firmware misses the first requests
 };
 
@@ -110,13 +111,13 @@ inline bool reads(const WaySettings& way) {
 /// How one host is woken, and how its power state is read.
 struct HostPower {
   std::vector<WaySettings> wake;           ///< in the order they are tried
-  std::vector<std::string> power_command;  ///< prints on, asleep or off; empty: ask a way
+  std::vector<std::string> power_command;  ///< prints on, asleep or off; empty: ask the BMC
   std::int64_t asleep_below_mw = 15'000;   ///< for `suspend.verify: watts`
 };
 
 struct WakeSettings {
-  std::int64_t operations = 16;          ///< in flight at a time, in the whole pool
-  reactor::Duration exec_limit{10'000};  ///< of one command
+  std::int64_t operations = 16;          ///< most power operations at a time, in the pool
+  reactor::Duration exec_limit{10'000};  ///< time limit of one command
   std::map<actors::HostId, HostPower> hosts;
 };
 
@@ -131,7 +132,9 @@ struct MeterSettings {
   std::string host{}, network_switch{};
   std::string url{}, user{}, password_file{}, pin{};
   std::vector<std::string> command{};
-  std::string json{}, metric{};  ///< where the number is; both empty: it is the whole line
+  /// Where the reading is in the answer: a JSON pointer, or the text before the number. If both are
+  /// empty, the last line must be only the number.
+  std::string json{}, metric{};
   std::int64_t unit_mw = 1'000;
   std::int64_t accuracy_pct = 2;
 
@@ -139,14 +142,14 @@ struct MeterSettings {
   friend bool operator==(const MeterSettings&, const MeterSettings&) = default;
 };
 
-/// What a host draws, if no meter says so, and what a kilowatt-hour costs.
+/// The meters, the estimated power of a host without a meter, and the cost of a kilowatt-hour.
 struct EnergySettings {
   std::int64_t idle_mw = 100'000, full_mw = 250'000, asleep_mw = 5'000;
   std::vector<MeterSettings> meters;
   reactor::Duration meter_every{10'000};
   bool bmc = true;         ///< read the watts from the BMCs, too
-  std::string price;       ///< of a kWh: "0.30 EUR"; empty: not known
-  std::int64_t co2_g = 0;  ///< of a kWh; 0: not known
+  std::string price;       ///< price per kWh, such as "0.30 EUR"; empty: not known
+  std::int64_t co2_g = 0;  ///< grams of CO2 per kWh; 0: not known
 
   actors::ports::PowerModel model() const { return {{idle_mw, full_mw}, asleep_mw, idle_mw}; }
 };
@@ -162,7 +165,7 @@ struct DriverSettings {
   AlertCommand alert;
   WakeSettings wake;
   EnergySettings energy;
-  std::string web_listen = "127.0.0.1:7380";  ///< of the live page; empty: none
+  std::string web_listen = "127.0.0.1:7380";  ///< address of the live page; empty: no page
 };
 
 }  // namespace drivers

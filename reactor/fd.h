@@ -28,12 +28,12 @@ class Fd {
   int fd_;
 };
 
-/// Errors: unreachable (there is no such file), refused (it cannot be read, or has more than
-/// `most_bytes`). Their text does not name the file.
+/// Reads a whole file. Errors: unreachable (there is no such file), refused (it cannot be read, or
+/// has more than `most_bytes`). The error text does not name the file.
 Result<std::string> read_file(const std::string& path, std::size_t most_bytes = 1 << 20);
 
 struct SecretFile {
-  std::string text;  ///< its first `most_bytes`
+  std::string text;  ///< the file's content, cut after `most_bytes`
   uid_t owner;
 };
 

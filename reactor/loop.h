@@ -39,8 +39,8 @@ class Loop final : public Scheduler {
   /// Called on the loop when the process gets `signum`.
   void on_signal(int signum, Work work);
 
-  void run();   ///< until stop()
-  void stop();  ///< at the end of this turn
+  void run();   ///< runs the loop until stop() is called
+  void stop();  ///< makes run() return at the end of this turn
 
   uv_loop_t* uv() { return &uv_; }
 

@@ -30,7 +30,7 @@ struct ControllerSetup {
   /// false: writes no journal, but keeps the same timing. For simulations whose journal nobody
   /// reads.
   bool journaled = true;
-  std::function<void(const Change&)> changed{};  ///< like `tail`, but without making a text
+  std::function<void(const Change&)> changed{};  ///< gets each change as a struct; may be empty
 };
 
 class Controller final : public ports::HypervisorListener, public ports::StreamListener {
@@ -117,12 +117,12 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   std::vector<Input> inbox_;
   std::map<std::string, std::int64_t> reached_;
   std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
-  /// The looks that are running. The value is true if another look must follow.
+  /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
   std::map<std::pair<HostId, VmId>, bool> looks_;
   bool leading_ = false;
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
-  std::vector<ports::JournalFields> backlog_;  ///< turns not written while the pool was blind
+  std::vector<ports::JournalFields> backlog_;  ///< journal entries that wait to be written
   std::size_t backlog_length_ = 0;             ///< in bytes; at most kLongestBacklog
   reactor::Instant next_state_{};
 };

@@ -22,7 +22,7 @@ class Replay {
   /// Errors: malformed (a state that does not parse).
   reactor::Result<std::optional<Difference>> feed(const JournalEntry& entry);
 
-  /// Null: no full state yet, or the last entries were skipped.
+  /// The director that replays. Null: no full state was read yet, or the last entries were skipped.
   const Director* director() const { return director_.get(); }
   std::int64_t turns() const { return turns_; }    ///< turns replayed, including idle ones
   std::int64_t states() const { return states_; }  ///< states that were compared

@@ -70,7 +70,7 @@ class Alerts {
   std::vector<Open> open_;  ///< oldest first; at most one of a kind for each VM, host or pool
 };
 
-/// One JSON object without a line end, for `alert.command`. `since` and `wall` are since 1970.
+/// The alert as JSON for `alert.command`, without a newline. `since` and `wall` count from 1970.
 std::string alert_line(const Alert& alert, const std::string& pool, Duration since, Duration wall);
 
 }  // namespace actors

@@ -22,7 +22,7 @@ struct Change {
   std::string name;      ///< for people
   std::string from, to;  ///< equal: news without a change of state
   Reason reason;
-  std::string vm, host;  ///< also concerned; for `nemuri tail --vm` and `--host`
+  std::string vm, host;  ///< the VM and host involved; for `nemuri tail --vm` and `--host`
   static void fields(auto& archive, auto& self) {
     archive("actor", self.kind)("id", self.id)("name", self.name)("from", self.from);
     archive("to", self.to)("reason", self.reason)("vm", self.vm)("host", self.host);

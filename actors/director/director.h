@@ -25,7 +25,7 @@ class Director {
   const Pool& pool() const { return stage_.pool; }
   bool blind() const { return guard_.why_blind().has_value(); }
   const std::optional<std::string>& why_blind() const { return guard_.why_blind(); }
-  /// blind: Redis is gone, or another controller leads.
+  /// The pool's state. It is `blind` if Redis is gone or another controller leads.
   PoolState pool_state() const { return guard_.state(); }
   std::optional<Reason> why_held() const { return guard_.why_held(); }
   const Alerts& alerts() const { return alerts_; }

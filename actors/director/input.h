@@ -229,7 +229,7 @@ struct CreateAsked {
 struct StopAsked {
   static constexpr auto kKind = "stop_asked"sv;
   VmId vm;
-  bool at_once = false;  ///< without asking the guest
+  bool at_once = false;  ///< true: power the VM off without a shutdown of the guest
   static void fields(auto& archive, auto& self) { archive("vm", self.vm)("at_once", self.at_once); }
 };
 

@@ -17,7 +17,8 @@ class Links {
   /// Reads the hello if a retry is due.
   void ask_hello_again(Host& host);
   void take(const input::Hello& event);
-  /// False: the connection leads to the wrong machine, or was closed. Ignore its list of domains.
+  /// Checks a new connection to libvirt. Returns false if it leads to the wrong machine or was
+  /// closed. Then ignore its list of domains.
   bool accept(const input::Linked& event);
 
   /// Connects to the host's libvirt. Replaces a connection that has another URI.

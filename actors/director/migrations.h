@@ -20,7 +20,7 @@ class Migrations {
   Migrations(Stage& stage, Vms& vms, Surveys& surveys)
       : stage_(stage), pool_(stage.pool), vms_(vms), surveys_(surveys) {}
 
-  /// Gives a look at one of its two hosts to a migration.
+  /// Tells a migration what its source or target reported about the VM.
   void looked(const Side& side, const ports::DomainLook& look);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);

@@ -21,7 +21,7 @@ class PoolGuard {
   const std::optional<std::string>& why_blind() const { return blind_; }
   /// Why the pool is held or paused; none: it is neither.
   std::optional<Reason> why_held() const;
-  /// Only a pool that is `leading` starts anything new.
+  /// The pool's state. nemuri starts new actions only in the state `leading`.
   PoolState state() const;
 
   void take(const input::Leading& event);
@@ -29,7 +29,7 @@ class PoolGuard {
   void take(const input::PauseAsked& event);
   /// Hosts changed: count the silent ones again.
   void hosts_changed() { recount_ = true; }
-  /// Counts the silent hosts again if this host is known only from its hello in Redis.
+  /// Call this after reading a hello. Recounts the silent hosts if this host sent no sample yet.
   void said_hello(const HostId& host);
 
   // Call the next three in each turn.

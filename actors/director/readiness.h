@@ -24,7 +24,7 @@ class Readiness {
   void take(const input::Linked& event);
   void take(const input::LookDone& event);
 
-  /// Records that a VM needs a server node.
+  /// Records that a VM needs an empty host. This sets the size of an automatic reserve.
   void demanded() { reserve_.demanded(stage_.now, pool_.settings.power); }
   /// Call this in each turn, before needs_of().
   void choose_reserve();
@@ -34,7 +34,7 @@ class Readiness {
   void changed(Host& host, const HostChanged& change, reactor::Instant since);
   /// Reads the host's record from Redis, or saves it if it was read before.
   void sync_record(const Host& host);
-  /// Saves until when a person uses the host, for the next controller.
+  /// Saves the time at which a person's use of the host ends, for the next controller.
   void note_use(Host& host);
   /// Cancels a drill that an operator asked for and that has not begun: a person uses the host now.
   void cancel_drill(const Host& host);

@@ -24,7 +24,7 @@ struct Stage {
 
   Pool pool;
   std::int64_t epoch = 0;          ///< the epoch of this controller
-  reactor::Instant leads_since{};  ///< since when this controller can read Redis again
+  reactor::Instant leads_since{};  ///< when this controller last began to lead
 
   // The state of the current turn.
   reactor::Instant now{};

@@ -44,7 +44,7 @@ class EnergyBooks final : public ports::MeterListener {
   /// The state of a meter at the last call of book().
   struct Gauge {
     ports::MeterReading last;
-    std::optional<reactor::Instant> heard_at{};  ///< none: `last` arrived after the last book()
+    std::optional<reactor::Instant> heard_at{};  ///< when book() first saw `last`; none: not yet
     std::string refused{};  ///< why the reading does not count; empty: it counts
   };
   /// By the name of the host or switch.
@@ -65,7 +65,7 @@ class EnergyBooks final : public ports::MeterListener {
 
     Account used, all_awake, ideal;
     Duration metered{}, busy{}, waited{};
-    ports::Joules told;  ///< already returned by close()
+    ports::Joules told;  ///< the energy that close() has already returned
     std::optional<ports::PowerModel> model;
     std::optional<std::int64_t> milliwatts;
     bool is_metered = false;           ///< `milliwatts` is what the meter said

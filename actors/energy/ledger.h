@@ -35,7 +35,8 @@ struct VmShare {
 
 /// What the host or switch did since the last reading.
 struct Doing {
-  Cause state = Cause::idle;       ///< idle: awake, split the energy; else book all to this cause
+  /// `idle`: the host is awake, so its energy is split by cause. Any other cause gets all energy.
+  Cause state = Cause::idle;
   std::int64_t idle_mw = 0;        ///< its power when awake without load
   std::int64_t migration_mw = 0;   ///< the part of its power that migrations use
   Mcores own{};                    ///< CPU used by the host itself
@@ -48,8 +49,8 @@ class Account {
   /// `longest_gap`: 1 ms to 10 min.
   explicit Account(Duration longest_gap);
 
-  /// Returns false and books nothing if the reading is negative, above 1 MW, or not newer than the
-  /// last one.
+  /// Books the energy used since the last reading. Returns false and books nothing if the reading
+  /// is negative, above 1 MW, or not newer than the last one.
   bool book(reactor::Instant t, std::int64_t milliwatts, const Doing& doing);
 
   const Energy& energy() const { return energy_; }

@@ -11,11 +11,11 @@ namespace actors {
 
 /// What the policy allows on a host.
 struct DeskLimits {
-  std::int64_t tickets = 1;           ///< how many may be in use at a time
+  std::int64_t tickets = 1;           ///< how many VMs may move to the host at a time
   std::int64_t queue_limit = 0;       ///< requests that may wait
   Load most{};                        ///< CPU and memory for all VMs together
   std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
-  Duration ticket_expiry{};  ///< for the migration to start; counts while the host is awake
+  Duration ticket_expiry{};           ///< time to start the migration; runs while the host is awake
   static void fields(auto& archive, auto& self) {
     archive("tickets", self.tickets)("queue_limit", self.queue_limit);
     archive("most_cpu", self.most.cpu)("most_memory", self.most.memory)("vms", self.vms);
@@ -28,8 +28,8 @@ struct DeskLimits {
 /// A VM that arrived, but was not measured for a full window yet.
 struct Newcomer {
   VmId vm;
-  Mcores measured;  ///< its share of `Measured::used`
-  bool full = false;
+  Mcores measured;    ///< its share of `Measured::used`
+  bool full = false;  ///< the host's window now contains no time before the VM came
 };
 struct Measured {
   std::optional<Load> used{};  ///< average CPU, and Pool::memory_of(); none: not known yet
@@ -57,7 +57,7 @@ struct Starting {  ///< sent before the migration starts; if refused, it must no
 };
 struct Ended {
   VmId vm;
-  bool arrived = false;  ///< as libvirt says after a look at both ends
+  bool arrived = false;  ///< true: the VM now runs on this host
 };
 using DeskEvent = std::variant<Measured, Asked, FoundComing, Withdrawn, Starting, Ended>;
 
@@ -86,9 +86,9 @@ class AdmissionDesk {
 
   /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
   std::optional<Reason> misfit(const DeskLimits& limits, const Load& need) const;
-  /// Like misfit(), but also returns why the host accepts no VM at all.
+  /// Like misfit(), but first checks whether the host accepts any VM now.
   std::optional<Reason> refusal(const DeskLimits& limits, const Load& need) const;
-  /// When the next ticket expires; none: only an event changes anything.
+  /// When the next ticket expires; none: no ticket has a deadline now.
   std::optional<reactor::Instant> due() const;
   std::int64_t tickets_out() const;
   std::int64_t waiting() const { return count(RequestState::queued); }
@@ -107,7 +107,7 @@ class AdmissionDesk {
  private:
   struct Request {
     VmId vm;
-    Mcores cpu;       ///< reserved
+    Mcores cpu;       ///< CPU reserved for the VM
     Mcores measured;  ///< the part of it that used_cpu_ already contains
     Kib memory;
     Motive motive = Motive::idle;

@@ -22,7 +22,7 @@ struct Needed {
 struct Linked {
   bool up = false;  ///< libvirt answers
 };
-struct Sampled {                         ///< a fresh sample; the agent has said hello before it
+struct Sampled {                         ///< a fresh sample; sent only after the agent's hello
   std::optional<reactor::Instant> at{};  ///< when it was taken; none: now
 };
 struct Doubted {  ///< why its samples are ignored (sample_guard.h)
@@ -158,7 +158,7 @@ class HostActor {
   std::optional<reactor::Instant> unlinked_at_;  ///< when libvirt stopped answering
   bool linked_ = false;
   reactor::Instant empty_since_{};  ///< when vms_ last became 0
-  std::int64_t vms_ = 1;            ///< until Needed arrives, a VM may be here
+  std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
   bool may_suspend_ = false;
   bool stranger_ = false, drill_ = false, reserve_ = false;
   std::optional<Reason> doubt_;  ///< why its samples are ignored

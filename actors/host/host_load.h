@@ -74,7 +74,7 @@ class HostLoad {
     Kib memory;
     Window window;
     std::int64_t usual_ucores = 0;  ///< a slow average, in millionths of a core
-    reactor::Duration learnt{};     ///< how much time it covers, up to an hour
+    reactor::Duration learnt{};     ///< time that `usual_ucores` covers, up to an hour
     std::int64_t wait_ucores = 0;   ///< see cpu_wait()
 
     void learn(reactor::Duration dt);

@@ -15,7 +15,7 @@
 
 namespace actors {
 
-/// Values of HostRecord::last_end() if nemuri did not see the VM end: it was saved, or it was not.
+/// Values of HostRecord::last_end() for a VM that was saved, or ended, while nemuri did not watch.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;
@@ -47,7 +47,7 @@ class RecentTimes {
 
 struct WayRecord {
   std::string name;
-  std::int64_t tried = 0, woke = 0;  ///< wakes that tried it; wakes that succeeded by it
+  std::int64_t tried = 0, woke = 0;  ///< how often this way was tried, and how often it worked
   RecentTimes took;                  ///< from the way's first request to the hello
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("tried", self.tried)("woke", self.woke)("took", self.took);
@@ -86,7 +86,7 @@ class HostRecord {
   /// Records that the VM now runs on another host, and that we did not see how it ended here. We
   /// assume that this host has outdated saved memory of the VM, until libvirt shows otherwise.
   void left_unseen(const VmId& vm);
-  /// None: there is no saved memory, as far as we know.
+  /// The kind of saved memory that the VM has on this host. None: we know of no saved memory.
   std::optional<SavedMemory> saved_memory(const VmId& vm) const;
 
   /// The host stays awake until this time, because a person uses it.
@@ -105,7 +105,7 @@ class HostRecord {
     maintenance_until_ = until;
   }
   bool in_maintenance() const { return maintenance_.value_or(false); }
-  /// None: until an operator ends it.
+  /// When the maintenance ends by itself. None: it lasts until an operator ends it.
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
   /// The machine that nemuri last reached under this host's name; empty: not known.

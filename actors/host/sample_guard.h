@@ -31,7 +31,7 @@ class SampleGuard {
     wrong
   };
 
-  /// `cores`: all cores of the host; none: unknown, so CPU is not checked.
+  /// Checks one sample. `cores`: the host's number of cores; none: unknown, so CPU is not checked.
   Verdict judge(reactor::Instant now, const ports::HostSample& sample,
                 std::optional<std::int64_t> cores, const GuardSettings& settings);
   /// What is wrong with the newest sample; none: it is good.

@@ -18,7 +18,7 @@ class Window {
   /// Drops all samples.
   void restart() { *this = {}; }
 
-  /// None while samples cover less than `cover_pct` of `span`.
+  /// The average CPU. None: the samples cover less than `cover_pct` per cent of `span`.
   std::optional<Mcores> average(reactor::Duration span, std::int64_t cover_pct) const;
 
   /// The average of all samples, however few. None: there are no samples.

@@ -58,7 +58,7 @@ class Clearing {
   }
 
  private:
-  /// How far we are with the remains of a VM that has switched. libvirt never destroys these.
+  /// Progress in destroying the remains of a VM that has switched. libvirt never destroys them.
   enum class Remains { none, seen, destroying, destroyed };
   friend constexpr auto names(Remains) {
     return std::array{"none"sv, "seen"sv, "destroying"sv, "destroyed"sv};
@@ -81,7 +81,7 @@ class Clearing {
   Side source_, target_;
   bool has_definition_ = false;
   reactor::Instant wait_until_{};
-  Start start_ = Start::due;  ///< `due` again if libvirt did not answer
+  Start start_ = Start::due;  ///< the VM's restart; `due` again if libvirt did not answer
   std::int64_t tries_ = 0;    ///< attempts to remove the remains and start the VM
   bool counts_ = false;       ///< the last attempt is included in `tries_`
   bool destroyed_ = false;    ///< the source's remains were destroyed; nothing seen there since

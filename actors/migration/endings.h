@@ -47,8 +47,8 @@ class Endings {
   bool target_unheard() const { return target_unheard_; }
   /// True if a person may have ended the VM. Then nemuri must not start it again.
   bool may_be_meant(ports::DomainState source, ports::DomainState target) const;
-  /// True if a copy disappeared while nemuri could not watch its host. `rebooted` selects the case:
-  /// if the host did not reboot, a person probably ended the copy.
+  /// True if a copy disappeared while nemuri could not watch its host, and the host's reboot state
+  /// was `rebooted`. If the host did not reboot, a person probably ended the copy.
   bool vanished(Rebooted rebooted) const;
   /// How the domain on this host ended, as far as is known.
   ports::Ending at(End end) const { return end == End::source ? source_ : target_; }
@@ -64,7 +64,8 @@ class Endings {
   std::optional<Meant> meant_;
   std::optional<End> runs_on_;
   bool source_unheard_ = false, target_unheard_ = false;
-  std::optional<Rebooted> source_vanished_, target_vanished_;  ///< set if gone for no known reason
+  /// Set if the copy on that host is gone for no known reason. Says whether the host rebooted.
+  std::optional<Rebooted> source_vanished_, target_vanished_;
   bool ran_at_target_ = false;
   bool heard_person_ = false;  ///< an event showed that a person may have ended the VM
   ports::Ending source_ = ports::Ending::unknown, target_ = ports::Ending::unknown;

@@ -65,7 +65,7 @@ struct Looked {
   ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
   std::int64_t run = 0;                           ///< as in ports::DomainLook
   Rebooted rebooted = Rebooted::no;
-  std::optional<HostId> rest_on{};  ///< a third host that may have the rest of this copy
+  std::optional<HostId> rest_on{};  ///< a third host that may have the other part of this VM
 };
 /// Result of asking all other hosts for the VM. If no field is set, none of them has the VM.
 struct Searched {

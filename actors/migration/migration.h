@@ -23,8 +23,8 @@ struct MigrationPlan {
   HostId source, target;
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
   Kib memory;  ///< the VM's maximum; the limit of a precopy grows with it
-  BootId source_boot{},
-      target_boot{};  ///< when nemuri began or found the migration; empty: unknown
+  /// The boot ids of both hosts when nemuri began or found the migration. Empty: unknown.
+  BootId source_boot{}, target_boot{};
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("source", self.source)("target", self.target);
     archive("mode", self.mode)("memory_kib", self.memory);
@@ -102,7 +102,7 @@ class Migration {
   /// Why the migration ended, or the last news about it.
   const Reason& reason() const { return reason_; }
   reactor::Instant began_at() const { return began_at_; }
-  /// The reason for the VM's arrival.
+  /// The message that reports the VM's arrival on the target.
   Reason arrival() const;
   Duration downtime() const;
   Duration total() const { return ended_at_ - began_at_; }
@@ -209,8 +209,8 @@ class Migration {
   Phase phase_ = Phase::preparing;
   Reason reason_;
   reactor::Instant began_at_{}, ended_at_{};
-  std::optional<reactor::Instant> stopped_at_;  ///< the source stopped executing
-  std::optional<reactor::Instant> resumed_at_;  ///< the target started executing
+  std::optional<reactor::Instant> stopped_at_;  ///< when the VM stopped running on the source
+  std::optional<reactor::Instant> resumed_at_;  ///< when the VM began to run on the target
   std::optional<reactor::Instant> doubt_since_;
   reactor::Instant look_at_{};  ///< while in doubt: the next look at both ends
   std::optional<ports::DomainState> source_, target_;  ///< states at the last look, while in doubt
@@ -226,7 +226,7 @@ class Migration {
   bool has_all_ = false;                      ///< the target has all memory
   bool source_gone_ = false;                  ///< the source has removed its copy
   bool left_ = false;                         ///< source or target says that the VM has switched
-  bool source_switched_ = false;              ///< the source reported the switch; a target may lie
+  bool source_switched_ = false;              ///< the source itself reported the switch
   bool call_ended_ = false;                   ///< the migration call returned, or we made none
   bool switched_in_call_ = false;             ///< the source had switched when the call returned
   bool aborted_ = false;                      ///< we aborted the migration
@@ -239,7 +239,7 @@ class Migration {
   bool paused_there_ = false;  ///< somebody paused the VM on the target
   bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
-  std::int64_t switches_ = 0;  ///< how often we tried to switch it without a call
+  std::int64_t switches_ = 0;  ///< tries to switch to postcopy while no migration call of ours runs
   Recovery recovery_;
   bool seen_ = true;  ///< a host shows, or has shown, a part of the VM
   bool may_be_meant_ = false;

@@ -61,7 +61,7 @@ struct HostSide {
   const ports::HostHello* hello = nullptr;
   const std::vector<ports::DefinedDomain>* running = nullptr;
   std::optional<std::int64_t> silent_port;         ///< this migration port did not answer
-  std::optional<reactor::Duration> clock_ahead{};  ///< relative to a clock common to both hosts
+  std::optional<reactor::Duration> clock_ahead{};  ///< how far its clock is ahead of a common clock
 };
 
 struct Move {

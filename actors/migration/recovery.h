@@ -16,9 +16,9 @@ namespace actors {
 
 enum class RecoveryStep {
   wait,
-  pause_source,    ///< so that both hosts report the failure
+  pause_source,    ///< pause the postcopy, so that both hosts report the failure
   pause_and_end,   ///< pause_source and end_incoming together
-  end_incoming,    ///< only the target's agent closes the connection
+  end_incoming,    ///< the target's agent closes the connection; the source is not paused
   tell_half_open,  ///< closing the connection did not help; reported once
   resume,
   tell_stuck,  ///< resuming takes too long, and postcopy does not run again; reported once

@@ -37,7 +37,7 @@ class Drills {
 
  private:
   std::optional<HostId> running_;
-  std::vector<HostId> asked_;  ///< no host twice
+  std::vector<HostId> asked_;  ///< hosts that an operator wants to test, each listed once
 };
 
 }  // namespace actors

@@ -1,5 +1,5 @@
-// For any policy: VMs that must leave their host, because it is in maintenance, a rule forbids it,
-// or another VM has to start there. Hosts are woken for them.
+// Proposes moves for VMs that must leave their host: it is in maintenance, a rule forbids them
+// there, or another VM has to start there. Hosts are woken for these VMs. Used with every policy.
 #pragma once
 
 #include "actors/policy/policy.h"

@@ -11,13 +11,13 @@ namespace actors {
 class MoveBudget {
  public:
   void begun(reactor::Instant now, const FlappingSettings& settings);
-  /// Why the policy may move no VM now; none: it may. `nemuri migrate` does not check this.
+  /// Returns a reason if this hour's limit is reached. `nemuri migrate` does not check this.
   std::optional<Reason> spent(reactor::Instant now, const Pool& pool);
 
   static void fields(auto& archive, auto& self) { archive("moves", self.moves_); }
 
  private:
-  std::vector<reactor::Instant> moves_;  ///< begun in the last hour; empty without a limit
+  std::vector<reactor::Instant> moves_;  ///< start times in the last hour; empty without a limit
 };
 
 }  // namespace actors

@@ -6,8 +6,8 @@
 
 namespace actors {
 
-/// How soon VMs can move there. Lower is sooner: awake, waking, asleep, falling asleep. None: the
-/// host cannot be used.
+/// Ranks the host by how soon it can take VMs. From lowest to highest: awake, waking, asleep,
+/// falling asleep. None: the host cannot be used.
 std::optional<int> wait_for(const Host& host);
 
 /// Why the VM cannot move to this host now; none: it can.
@@ -22,7 +22,7 @@ std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct);
 /// sleep as the time since its last VM arrived.
 reactor::Instant drain_pays_at(const Pool& pool, const Host& host);
 
-/// Computed from the settings and the host's capacity.
+/// The limits for the host's admission desk, from the settings and the host's capacity.
 DeskLimits desk_limits(const Pool& pool, const Host& host);
 
 }  // namespace actors

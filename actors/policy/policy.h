@@ -30,7 +30,7 @@ using Proposal = std::variant<Move, Stay, Say>;
 
 /// What may have changed since the last plan.
 struct Scope {
-  std::vector<const Host*> hosts;  ///< with a new load, or other VMs or tickets
+  std::vector<const Host*> hosts;  ///< hosts whose load, VMs or tickets changed
   bool rooms = true;               ///< some host has more or less room for VMs, or another state
   bool drains = true;  ///< hosts may be emptied now; rarely true, because planning this is slow
 };
@@ -44,7 +44,7 @@ class Policy {
                                      const Scope& scope) const = 0;
 };
 
-/// By the name in conf.yaml (`policy`). None: no such policy.
+/// Creates the policy with this name (`policy` in conf.yaml). Null: there is no such policy.
 std::unique_ptr<Policy> make_policy(std::string_view name);
 /// Names that make_policy() knows.
 std::vector<std::string_view> policy_names();

@@ -15,7 +15,7 @@ class Reserve {
  public:
   /// Records that a VM needs an empty host.
   void demanded(reactor::Instant now, const PowerSettings& settings);
-  /// `wake_takes`: 95 % of the pool's wakes took no longer.
+  /// Returns how many empty hosts should stay awake. `wake_takes`: the time that one wake needs.
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,
                       const PowerSettings& settings) const;
 

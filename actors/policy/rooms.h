@@ -9,7 +9,7 @@
 
 namespace actors {
 
-/// A host and the load of its VMs. It takes their current or their usual load, whichever is higher.
+/// A host and the load of its VMs. A VM counts with its current or usual load, whichever is higher.
 struct Room {
   const Host* host = nullptr;
   Load used;  ///< includes VMs that are coming, but not VMs that are leaving
@@ -36,8 +36,9 @@ class Rooms {
   const Planned& planned() const { return planned_; }
   std::set<VmId> group_of(const VmId& vm) const { return with_partners(*pool_, vm, planned_); }
   void move(const VmId& vm, const Host& from, const Host& to);
-  /// The fullest host in use that has room, so that others can be emptied. Otherwise the empty host
-  /// that is ready first. Hosts that the VM failed to reach come last. Null: no host can take it.
+  /// Chooses a target for the VM: the fullest host in use that has room, so that others can be
+  /// emptied. Otherwise the empty host that is ready first. Hosts that the VM failed to reach come
+  /// last. Null: no host can take the VM.
   const Host* place(const VmId& vm, Partners partners) const;
   /// Like place(), but only among the hosts in use.
   const Host* place_in_use(const VmId& vm) const;

@@ -26,13 +26,13 @@ std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const 
 std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm, const Host& to);
 /// The VM itself, and those on its host that a rule keeps together with it.
 std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned = {});
-/// The first VM of a group that belongs together is on another host than this member.
+/// True if a `together` rule covers the VM, and the rule's first VM is on another host.
 bool must_join(const Pool& pool, const VmId& vm, const Planned& planned);
 /// Returns the rule that forces this VM to leave its host. None: the VM may stay. If a host has
 /// more VMs of a group than a rule allows, the first ones may stay.
 std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm,
                                        const Planned& planned = {});
-/// The `vms` of each rule that names no VM.
+/// Finds the rules that match no VM. Returns the `vms` patterns of each, as text.
 std::vector<std::string> unused_rules(const Pool& pool);
 
 }  // namespace actors

@@ -129,13 +129,13 @@ struct Host {
   /// lost VMs, second copies, VMs with a running job, and VMs that may run here (state `absent`).
   std::map<VmId, Part> passing;
   reactor::Instant look_again{};  ///< when to check these parts again
-  // What a false host can make the other hosts do.
+  // These limit the work that a lying host can cause on the other hosts.
   Allowance searches;  ///< see Sightings::seek()
   Allowance new_cpus;  ///< see Surveys::learn_cpus()
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
   std::map<CpuId, ports::CpuVerdict> fits;
-  reactor::Instant surveying_until{};            ///< a migration waits for the answer until then
+  reactor::Instant surveying_until{};            ///< migrations wait for its survey until then
   reactor::Instant survey_again{};               ///< when to check saved or transient domains again
   std::optional<ports::SurveyCall> next_survey;  ///< questions that wait; see Surveys::send()
   reactor::Instant next_survey_at{};
@@ -205,7 +205,7 @@ struct Vm {
   std::string name;
   std::int64_t vcpus = 1;
   Kib max_memory;
-  std::int64_t run = 0;                  ///< as in DomainLook; during a migration, on the source
+  std::int64_t run = 0;                  ///< libvirt's domain id; the source's while it migrates
   std::optional<std::string> unmovable;  ///< why it cannot move, as its host's agent reports
   bool listed = false;                   ///< an agent has listed it, so `unmovable` is known
   /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
@@ -252,7 +252,7 @@ struct Pool {
     archive("rules", self.rules);
   }
 
-  /// Null: the pool has no such host or VM (any more).
+  /// Returns the host with this name, or null if the pool does not have it.
   Host* find(const HostId& host);
   /// Hosts in the order of conf.yaml.
   const std::vector<const Host*>& in_order() const { return in_order_; }

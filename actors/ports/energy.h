@@ -28,10 +28,10 @@ namespace ports {
 /// The energy used, in joules, and two estimates for the same load to compare it with.
 struct Joules {
   std::array<std::int64_t, kCauses> used{};  ///< by Cause
-  std::int64_t all_awake = 0;                ///< if no host ever slept
-  std::int64_t ideal = 0;       ///< if only as many hosts were awake as the CPU load needs
+  std::int64_t all_awake = 0;                ///< energy if no host ever slept
+  std::int64_t ideal = 0;       ///< energy if only as many hosts were awake as the CPU load needs
   std::int64_t covered_ms = 0;  ///< the time for which the energy is known
-  std::int64_t metered_ms = 0;  ///< the part that a meter measured; the rest is estimated
+  std::int64_t metered_ms = 0;  ///< the part of `covered_ms` that a meter measured
   std::int64_t busy_ms = 0;     ///< CPU use, as time with all cores of the host busy
   std::int64_t waited_ms = 0;   ///< time that VMs waited for CPU, summed over their vCPUs
 

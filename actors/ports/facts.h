@@ -41,7 +41,7 @@ struct HostSample {
   std::vector<VmSample> vms;
 };
 
-/// Why libvirt refuses to migrate a VM, although nothing ties it to its host.
+/// The reason shown for a VM with snapshots. libvirt refuses to migrate such a VM.
 inline constexpr std::string_view kHasSnapshots = "it has snapshots";
 /// libvirt does not refuse to migrate a VM with checkpoints, so nemuri checks this itself.
 inline constexpr std::string_view kHasCheckpoints =
@@ -145,19 +145,19 @@ enum class News {
   started,                 ///< booted or restored here, not by a migration
   arriving,                ///< Started Migrated: a target process exists
   suspended_migrating,     ///< Suspended Migrated: the source has stopped executing
-  suspended_postcopy,      ///< source: the VM has switched; never abort now
+  suspended_postcopy,      ///< source: the VM has switched to postcopy; never abort now
   postcopy_failed_source,  ///< Suspended Post-copy Error
-  resumed_postcopy,        ///< target executes, pages still missing
+  resumed_postcopy,        ///< the VM runs on the target, but pages are still missing
   postcopy_failed_target,  ///< Resumed Post-copy Error
-  resumed_migrated,        ///< target executes and has everything
+  resumed_migrated,        ///< the VM runs on the target and has all its memory
   stopped_migrated,        ///< source: its copy was removed
   stopped_failed,          ///< target: its incomplete copy is gone
   shut_down,               ///< the guest shut down, by itself or on request
-  destroyed,               ///< by hand, or by libvirt on a target that lost the source
-  saved,                   ///< to a file, or by managedsave
+  destroyed,               ///< destroyed by hand, or by libvirt on a target that lost the source
+  saved,                   ///< saved to a file, or by managedsave
   crashed,                 ///< its QEMU died
-  stopped,                 ///< for any other reason
-  suspended,               ///< by an operator, or an I/O error; also in the middle of a migration
+  stopped,                 ///< stopped for any other reason
+  suspended,               ///< paused by an operator or an I/O error, even during a migration
   resumed,
   changed,  ///< redefined, or any other event that may change the inventory
 };
@@ -196,8 +196,8 @@ enum class DomainState {
   absent,
   running,
   running_canceled,  ///< its migration failed, and libvirt let it run again
-  running_migrated,  ///< arrived, has everything
-  running_postcopy,  ///< executes, pages still missing
+  running_migrated,  ///< the VM has migrated here and has all its memory
+  running_postcopy,  ///< the VM runs here, but pages are still missing
   running_postcopy_failed,
   paused_migrating,  ///< incoming, before it runs; or outgoing, just before the switch
   paused_postcopy,   ///< source: the VM has switched to the target
@@ -267,7 +267,7 @@ constexpr std::string_view words_of(Ending ending) {
 /// What libvirt is busy with on a domain.
 enum class Job {
   none,
-  migration,  ///< at either end, whoever began it
+  migration,  ///< an incoming or outgoing migration, begun by nemuri or by others
   other       ///< a save, dump, snapshot, backup or block job
 };
 constexpr auto names(Job) {
@@ -318,9 +318,9 @@ struct MigrationStats {
   VmId vm;
   reactor::Duration total{};
   std::int64_t bytes = -1;
-  std::int64_t page_requests = -1;  ///< of postcopy
+  std::int64_t page_requests = -1;  ///< pages that the target requested during postcopy
   std::int64_t dirty_pages_s = -1;  ///< dirty rate of the last pass
-  std::int64_t passes = -1;         ///< of precopy
+  std::int64_t passes = -1;         ///< precopy passes over the memory
   static void fields(auto& archive, auto& self) {
     archive("source", self.source)("vm", self.vm)("total_ms", self.total)("bytes", self.bytes);
     archive("page_requests", self.page_requests)("dirty_pages_s", self.dirty_pages_s);

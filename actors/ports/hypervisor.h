@@ -112,8 +112,8 @@ class Hypervisor {
   /// result and the errors are those of migrate(). `call` is the migration's original call.
   virtual void resume_postcopy(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
-  /// Errors: refused (the domain is not there, or not in a state for it), unreachable,
-  /// outcome_unknown.
+  /// Performs `act` on one domain. Errors: refused (the domain is not there, or its state does not
+  /// allow the action), unreachable, outcome_unknown.
   virtual void act(const HostId& host, const VmId& vm, DomainAct act, Done<reactor::Unit> done) = 0;
 
   /// Starts a domain from its XML. Errors: refused (it is there already, or can't be

@@ -50,14 +50,14 @@ class Reader {
   bool complete() const { return ok_; }
 
  private:
-  /// Returns null if the key is missing, or if an earlier key was wrong.
+  /// Returns the key's value. Null: the key is missing, or an earlier key was wrong.
   const Json* find(const char* key, bool optional);
 
   const Json& in_;
   bool ok_;
 };
 
-/// Returns false if the JSON is malformed. Then do not use `value`.
+/// Reads `in` into `value`. Returns false if the JSON is malformed. Then do not use `value`.
 template <class T>
 bool from_json(const Json& in, T& value);
 
@@ -69,7 +69,7 @@ bool read(const Json& in, std::int64_t& value);
 bool read(const Json& in, bool& value);
 bool read(const Json& in, std::string& value);
 
-/// None: `in` is not an array, or not an object.
+/// Return the items of an array, or the members of an object. None: `in` has another type.
 std::optional<std::vector<const Json*>> items_of(const Json& in);
 std::optional<std::vector<std::pair<std::string, const Json*>>> members_of(const Json& in);
 

@@ -14,8 +14,8 @@ namespace actors::ports {
 struct MeterFacts {
   std::string source;  ///< "ipmi", "http" and so on
   std::int64_t accuracy_pct = 0;
-  reactor::Duration every{1'000};  ///< between two readings
-  bool of_switch = false;          ///< false: of a host
+  reactor::Duration every{1'000};  ///< time between two readings
+  bool of_switch = false;          ///< true: the meter measures a network switch, not a host
 };
 
 struct MeterReading {

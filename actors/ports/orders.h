@@ -24,9 +24,9 @@ constexpr auto names(OrderKind) {
 
 struct Order {
   OrderKind kind = OrderKind::suspend;
-  BootId boot;                ///< an agent refuses an order meant for another boot of its host,
-  std::int64_t epoch = 0;     ///< or an order of an earlier controller,
-  reactor::Duration ttl{};    ///< or an order older than this, by Redis's clock (its entry id)
+  BootId boot;                ///< the agent refuses an order for another boot of its host
+  std::int64_t epoch = 0;     ///< the agent refuses an order from an earlier controller
+  reactor::Duration ttl{};    ///< the agent refuses an order older than this, by Redis's clock
   std::optional<OrderId> of;  ///< cancel, ack: the suspend order that they refer to
   /// suspend: the host's own clock wakes it after this time, even if the controller and the network
   /// are gone

@@ -11,7 +11,7 @@ struct PowerModel {
   /// Power at equal steps of CPU load from 0 to 100 %; at least two values. Loads between them are
   /// interpolated. The paper's Table II and footnote 1 give 53 W + (100 W - 53 W) * load.
   std::vector<std::int64_t> awake{53'000, 100'000};
-  std::int64_t asleep = 7'000;  ///< Table III
+  std::int64_t asleep = 7'000;  ///< power of a sleeping host; Table III
   /// While the host falls asleep or wakes. §II-B: a suspend of 5 s and a migration (0.08 Wh, §II-A)
   /// use 0.15 Wh together. That leaves 50 W for the suspend, about the power of an idle host.
   std::int64_t transition = 53'000;

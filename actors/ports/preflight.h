@@ -19,7 +19,7 @@ using namespace std::string_view_literals;
 enum class TieKind {
   host_device,         ///< PCI, USB, mediated, vDPA, TPM
   vhost_user,          ///< interface or disk served by a process of the host
-  local_disk,          ///< not a file, not on a network, not marked shareable
+  local_disk,          ///< a disk that is not a file, a network disk, or marked shareable
   host_folder,         ///< virtiofs, 9p
   shared_memory,       ///< ivshmem, NVDIMM and other memory devices
   file_memory,         ///< memory backed by a file: no postcopy
@@ -62,7 +62,7 @@ struct VmNeeds {
   Kib memory;  ///< maximum
   std::string virt, arch, machine;
   std::optional<CpuId> cpu;        ///< none: QEMU's default, or the model is not known
-  std::vector<Kib> page_sizes;     ///< huge pages; 0: the host's usual size
+  std::vector<Kib> page_sizes;     ///< sizes of the VM's huge pages; 0: the host's default size
   std::vector<std::string> files;  ///< the VM's writable disk files; they must be on shared storage
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
@@ -177,9 +177,9 @@ inline constexpr std::int64_t kFirstPort = 49'152, kLastPort = 49'215;
 
 /// What only the host's agent can see.
 struct HostFacts {
-  std::int64_t version = 1;  ///< of this list of fields
+  std::int64_t version = 1;  ///< format version of these facts
   Userfaultfd userfaultfd = Userfaultfd::none;
-  std::string qemu_user;  ///< qemu.conf; empty: not set there, or not readable
+  std::string qemu_user;  ///< `user` in qemu.conf; empty: not set there, or not readable
   std::int64_t first_port = kFirstPort, last_port = kLastPort;  ///< ports for incoming migrations
   std::optional<bool> address_here;  ///< the migration address belongs to this host
   ClockState clock = ClockState::unknown;

@@ -51,8 +51,8 @@ struct KeptMove {
   Kib max_memory;
   HostId source, target;
   KeptStage stage = KeptStage::moving;
-  std::optional<std::string> target_boot{};  ///< boot id when the migration began; none: unknown
-  std::optional<std::int64_t> source_run{};  ///< as in DomainLook; none or 0: not known
+  std::optional<std::string> target_boot{};  ///< target's boot id at the start; none: unknown
+  std::optional<std::int64_t> source_run{};  ///< domain ID on the source; none or 0: not known
   /// True if `run` (a domain ID on the source) is surely newer than the domain that migrated.
   bool is_later(std::int64_t run) const {
     return run != 0 && source_run.value_or(0) != 0 && run != source_run;
@@ -88,8 +88,9 @@ class Stream {
   /// is in Redis.
   virtual void keep_definition(const KeptMove& move, const std::string& xml,
                                Done<reactor::Unit> done) = 0;
-  /// Updates a saved migration. If that has another source, it is only marked as over, so that no
-  /// host gets another host's definition. Errors also: refused (no such migration is saved).
+  /// Updates the saved migration of this VM. If the saved one has a different source host, it can
+  /// only be marked as over, so that no host gets another host's definition.
+  /// Errors also: refused (no such migration is saved).
   virtual void mark_definition(const KeptMove& move, Done<reactor::Unit> done) = 0;
   virtual void drop_definition(const VmId& vm) = 0;
   /// Reads the saved XML. Errors also: refused (none is saved).
@@ -98,10 +99,10 @@ class Stream {
   /// parsed.
   virtual void read_moves(Done<std::vector<KeptMove>> done) = 0;
 
-  /// Saves the host's record for the next controller.
+  /// Saves the host's record (actors/host/host_record.h) for the next controller.
   virtual void keep_record(const HostId& host, const std::string& record,
                            Done<reactor::Unit> done) = 0;
-  /// Errors also: refused (none is kept).
+  /// Reads the record that keep_record() saved. Errors also: refused (none is saved).
   virtual void read_record(const HostId& host, Done<std::string> done) = 0;
 
   /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis).

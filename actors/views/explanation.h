@@ -9,6 +9,7 @@ namespace actors {
 /// Errors: refused (no such VM, several, or it cannot be stopped now).
 reactor::Result<VmId> vm_to_stop(const Pool& pool, const std::string& name);
 
+/// Explains the state of one host or VM, as JSON:
 /// {"type":"explanation","name":..,"state":..,"for_ms":..,"lines":[{"about":..,"why":..},..]}
 /// `name`: a host, or the name or UUID of a VM. Errors: refused (no such name, or several VMs).
 reactor::Result<Json> explanation_of(reactor::Instant now, const Director& director,

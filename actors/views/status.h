@@ -6,14 +6,14 @@
 
 namespace actors {
 
-/// {"type":"status","pool":..,"hosts":[..],"vms":[..],"shut_off":[..],"migrations":[..]}; times are
-/// ages in ms.
+/// Returns the status of the pool. Times are ages in ms.
+/// {"type":"status","pool":..,"hosts":[..],"vms":[..],"shut_off":[..],"migrations":[..]}
 Json status_of(reactor::Instant now, const Director& director);
 
 /// True if `word` is the name or UUID of this entry (a VM or a host) of the status.
 bool is_called(const Json& entry, const std::string& word);
 
-/// {"why":..,"clears_in_ms":..}
+/// Returns why something waits, as JSON: {"code":..,"why":..,"clears_in_ms":..}
 Json wait_of(reactor::Instant now, const Reason& reason);
 
 }  // namespace actors

@@ -13,10 +13,11 @@
 
 namespace actors {
 
-/// How VMs stay on a host.
+/// The policy's rules for when a VM may leave a host.
 struct StayTerms {
-  Duration hold{};                                ///< an arrived VM is left alone for so long
-  std::optional<std::int64_t> leave_below_pct{};  ///< of its vCPUs; none: it never asks to leave
+  Duration hold{};  ///< a VM is not moved for this long after it came
+  /// A VM asks to leave when its load is below this share of its vCPUs. None: it never asks.
+  std::optional<std::int64_t> leave_below_pct{};
   static void fields(auto& archive, auto& self) {
     archive("hold_ms", self.hold)("leave_below_pct", self.leave_below_pct);
   }
@@ -27,33 +28,33 @@ struct StayTerms {
 struct Placed {  ///< libvirt shows the VM there, but not by a migration of ours
   HostId host;
   StayTerms terms;
-  bool moved = false;  ///< its last migration ended at an unknown time
+  bool moved = false;  ///< the VM may have just migrated, so its hold begins now
 };
-struct Movable {  ///< may come again unchanged; no `why_not`: the VM can move
+struct Movable {  ///< says whether the VM can move (no `why_not`: it can); may be repeated
   std::optional<Reason> why_not;
 };
-struct Measure {                  ///< the VM's load; comes after new samples if listens()
+struct Measure {                  ///< the VM's load; sent after new samples if listens() is true
   std::optional<Mcores> average;  ///< none: too few samples
   std::int64_t vcpus = 1;
 };
-struct Queued {  ///< the desk has it in its queue
+struct Queued {  ///< the VM waits in the queue of this admission desk
   HostId desk;
   Motive motive = Motive::idle;
   Reason why;
 };
-struct Granted {  ///< it has a ticket there
+struct Granted {  ///< the VM got a ticket from this admission desk
   HostId desk;
   Motive motive = Motive::idle;
   Reason why;
 };
-struct Refused {  ///< it does not move now: no host has room, or there is no need any more
+struct Refused {  ///< the VM does not move now: no host has room, or it no longer has to
   Reason why;
 };
 struct ToldToStop {};
 struct MigrationBegan {};
-struct FoundMoving {  ///< in a migration that we did not start, or on both hosts of one
+struct FoundMoving {  ///< the VM was found in a migration that we did not follow until now
   HostId source;
-  StayTerms terms;  ///< the source's
+  StayTerms terms;  ///< the terms of the source host
   HostId target;
   Reason why;
 };
@@ -62,7 +63,7 @@ struct CameTo {  ///< its migration is complete
   StayTerms terms;
   Reason why;
 };
-struct Stayed {  ///< its migration ended where it began
+struct Stayed {  ///< its migration failed, and the VM is still on the source
   Reason why;
 };
 struct Broke {  ///< its migration is stranded, or the VM is lost and will be started again
@@ -70,7 +71,7 @@ struct Broke {  ///< its migration is stranded, or the VM is lost and will be st
 };
 struct Vanished {
   Reason why;
-  std::optional<HostId> last_on{};  ///< none: on the host where it was known
+  std::optional<HostId> last_on{};  ///< the VM's last host; none: the host that the actor knows
 };
 using VmEvent =
     std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused, ToldToStop,
@@ -83,7 +84,7 @@ enum class VmState {
   waiting,    ///< has a ticket, and waits until both hosts are ready
   moving,     ///< migrates
   stranded,   ///< its migration broke
-  unmanaged,  ///< left alone
+  unmanaged,  ///< nemuri does not move it
   gone
 };
 constexpr auto names(VmState) {
@@ -175,11 +176,11 @@ class VmActor {
   StayTerms terms_;  ///< of its host
   std::optional<Mcores> average_;
   std::int64_t vcpus_ = 1;
-  reactor::Instant hold_until_{};  ///< after a migration ended or an operator moved it
+  reactor::Instant hold_until_{};  ///< end of the hold that follows each migration
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
-  reactor::Instant stop_until_{};  ///< its guest has time to shut down
-  reactor::Instant retry_at_{};    ///< asks for a ticket again
-  std::int64_t failures_ = 0;      ///< in a row
+  reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
+  reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again
+  std::int64_t failures_ = 0;      ///< failed migrations in a row
   std::vector<HostId> failed_;     ///< see failed_to_reach()
   std::optional<ReasonCode> refused_;  ///< while it asks: why it did not get a ticket the last time
   Flapping flapping_;

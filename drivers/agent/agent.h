@@ -68,7 +68,8 @@ class Agent {
   actors::ports::HostHello hello_;
   std::string machine_;
   bool orders_heard_ = false, ending_ = false;
-  std::optional<reactor::Duration> after_hand_;  ///< the last suspend order's after_hand
+  /// From the last suspend order: refuse to sleep if somebody typed within this time.
+  std::optional<reactor::Duration> after_hand_;
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 
   OrderGate gate_;

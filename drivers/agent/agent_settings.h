@@ -22,7 +22,7 @@ struct AgentSettings {
   std::string redis_user;
   std::string redis_password_file;
 
-  std::string libvirt = "qemu:///system";  ///< URI for this agent
+  std::string libvirt = "qemu:///system";  ///< URI of this host's libvirt
   std::string address;                     ///< where other machines reach this host
   std::string migration_address;
 

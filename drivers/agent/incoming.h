@@ -62,7 +62,7 @@ reactor::Result<std::vector<TcpConnection>> quiet_incoming(
     PortRange ports);
 
 /// Closes the quiet incoming connections of a VM. The caller has checked with libvirt that the VM
-/// waits for its source. Failure: why not all connections were closed.
+/// waits for its source. Returns an error message if a connection could not be found or closed.
 Failure end_incoming(const AgentSettings& settings, const std::string& name, const actors::VmId& vm,
                      PortRange ports);
 

@@ -61,7 +61,7 @@ class InventoryWatch {
 
   bool known_ = false;
   std::vector<actors::ports::InventoryVm> inventory_;
-  /// The domains when a read became due. A slow read may miss those that came later.
+  /// The domains that existed when due() asked for a read. The read may miss newer domains.
   std::optional<std::vector<Mark>> asked_;
   std::vector<Mark> put_;  ///< the domains that the last read surely saw
   reactor::Instant put_at_{}, now_{};

@@ -49,7 +49,7 @@ struct SuspendAsked {
 };
 struct CancelAsked {
   actors::OrderId order;
-  std::optional<actors::OrderId> of;  ///< none: the current order
+  std::optional<actors::OrderId> of;  ///< the order to cancel; none: the current order
 };
 struct AckHeard {
   actors::OrderId of;
@@ -59,7 +59,7 @@ struct AckHeard {
 /// hello. person: somebody works at a terminal.
 enum class Presence { quiet, in_use, unfit, unknown, person };
 struct Looked {
-  int look = 0;  ///< the number in Look; answers to earlier ones are ignored
+  int look = 0;  ///< copy of Look::look; answers to earlier checks are ignored
   Presence presence = Presence::unknown;
   std::string detail;
 };

@@ -29,7 +29,7 @@ Failure suspend(const AgentSettings& settings, bool only_check);
 
 struct SleepOutcome {
   Failure failure;
-  reactor::Duration slept{};  ///< by the clocks; for a command: the time that it ran
+  reactor::Duration slept{};  ///< how long the host slept; with a command: how long it ran
 };
 
 struct Clocks {

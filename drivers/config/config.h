@@ -27,7 +27,7 @@ struct Fault {
   std::string key;           ///< "consolidation.return_threshold"; empty: the file as a whole
   std::string message;       ///< what is wrong, and what to write
 };
-using Faults = std::vector<Fault>;  ///< by line and column
+using Faults = std::vector<Fault>;  ///< sorted by line and column
 
 /// Parses the text of a conf.yaml.
 std::variant<Loaded, Faults> read(std::string_view text);

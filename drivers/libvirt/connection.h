@@ -100,7 +100,8 @@ class LinkConnection {
   Conn conn_;
   std::function<void()> cut_;
   std::vector<int> callbacks_;
-  std::shared_ptr<Ear> close_ear_;  ///< ours to free: drivers without a daemon never do
+  /// Data of the close callback. We free it, because libvirt drivers without a daemon never do.
+  std::shared_ptr<Ear> close_ear_;
 };
 
 }  // namespace drivers::libvirt

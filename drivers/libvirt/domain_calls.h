@@ -17,24 +17,25 @@ class Domain {
   Domain(const Conn& conn, const actors::VmId& vm);
   /// Takes over a reference from libvirt.
   explicit Domain(virDomainPtr taken) : domain_(taken, virDomainFree) {}
-  virDomainPtr get() const { return domain_.get(); }  ///< null: see last_fault()
+  /// Null if the lookup failed; see last_fault().
+  virDomainPtr get() const { return domain_.get(); }
 
  private:
   std::unique_ptr<virDomain, int (*)(virDomainPtr)> domain_;
 };
 
-/// The domains that match the flags of virConnectListAllDomains(). None: see last_fault().
+/// Lists domains with virConnectListAllDomains(). Returns none on failure; see last_fault().
 std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags);
 
 /// All domains, running or not, in the order of their ids. Errors: unreachable.
 reactor::Result<actors::ports::HostLook> list(const Conn& conn);
 
-/// See ports::Hypervisor. Errors: unreachable.
+/// Reads the state of one domain (see ports::Hypervisor). Errors: unreachable.
 reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actors::VmId& vm);
 
 inline constexpr std::string_view kMigrates = "you or another program migrates it";
 
-/// See ports::Hypervisor. Errors: busy, refused, unreachable.
+/// Reads the domain's migratable XML (see ports::Hypervisor). Errors: busy, refused, unreachable.
 reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
 
 /// libvirt's jobs have no owner, so an abort or a switch would also hit somebody else's migration.

@@ -31,7 +31,7 @@ class OwnSockets {
  public:
   OwnSockets(Owner owner, const std::string& uri);
   ~OwnSockets();
-  /// False: cut_all() was called, and no new connection is allowed.
+  /// True if new connections are allowed. They are not allowed after cut_all().
   bool allowed() const;
   OwnSockets(const OwnSockets&) = delete;
   OwnSockets& operator=(const OwnSockets&) = delete;

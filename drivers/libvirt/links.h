@@ -69,7 +69,7 @@ class Links {
     int looks = 0;
     std::vector<Announcement> early;  ///< events since the last listing of domains began
     std::string why_down;
-    int events = 0;  ///< since `counted_since`
+    int events = 0;  ///< number of events since `counted_since`
     reactor::Instant counted_since{};
     std::set<actors::VmId> named{};  ///< VMs named in events of this connection
   };
@@ -99,8 +99,10 @@ class Links {
   LinkEvents told_;
   Reach reach_;
   std::map<actors::HostId, Link> links_;
-  std::map<actors::HostId, reactor::Instant> cut_off_until_;  ///< survives a change of the URI
-  std::map<actors::HostId, int> threads_;  ///< attempts that use a thread, also of closed links
+  /// We do not reconnect to a host before this time, even if its URI changes.
+  std::map<actors::HostId, reactor::Instant> cut_off_until_;
+  /// Number of connection attempts that still use a thread, including those of closed links.
+  std::map<actors::HostId, int> threads_;
 
   mutable std::mutex mutex_;
   /// Protected by mutex_: threads add connections, and remove them to close them.

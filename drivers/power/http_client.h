@@ -77,7 +77,7 @@ class HttpClient {
   CURLcode perform();
 
   std::stop_token stop_;
-  std::unique_ptr<CURLM, Close> multi_;  ///< curl_easy_perform() could not be interrupted
+  std::unique_ptr<CURLM, Close> multi_;  ///< because curl_easy_perform() cannot be stopped
 };
 
 }  // namespace drivers::power

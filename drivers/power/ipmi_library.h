@@ -16,7 +16,7 @@ namespace drivers::power {
 class IpmiLibrary {
  public:
   explicit IpmiLibrary(reactor::Loop& loop);
-  /// Close all sessions first.
+  /// The caller must destroy all IpmiSessions first.
   ~IpmiLibrary();
   IpmiLibrary(const IpmiLibrary&) = delete;
   IpmiLibrary& operator=(const IpmiLibrary&) = delete;

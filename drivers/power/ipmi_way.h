@@ -16,7 +16,7 @@
 
 namespace drivers::power {
 
-/// Translates the first byte of the answer to Get ACPI Power State. None: the BMC does not know it.
+/// Translates the first byte of the answer to Get ACPI Power State. None: the state is unknown.
 std::optional<Power> power_of_acpi(std::uint8_t system_state);
 /// Translates the answer to Get Power Reading. None: the BMC does not measure, at least not now.
 std::optional<Milliwatts> reading_of_dcmi(std::span<const std::uint8_t> answer);

@@ -25,10 +25,10 @@ class MeterSource {
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
                                         std::unique_ptr<Way> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell);
-/// All these meters have the same URL. `limit` is for one request.
+/// Reads meters that share one URL. `limit` is the time limit of one request.
 std::unique_ptr<MeterSource> http_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
                                          reactor::Duration limit, MeterSource::Tell tell);
-/// All these meters have the same command. It is killed if it prints no line for `limit`.
+/// Reads meters that share one command. The command is killed if it prints no line for `limit`.
 std::unique_ptr<MeterSource> exec_source(reactor::Loop& loop, std::vector<MeterSettings> meters,
                                          reactor::Duration limit, MeterSource::Tell tell);
 

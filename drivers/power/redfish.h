@@ -21,7 +21,7 @@ struct System {
   std::string said;                                 ///< the text of PowerState; empty: missing
   std::optional<actors::ports::Power> power;        ///< none: missing or unknown
   std::string target;                               ///< path of the Reset action
-  std::optional<std::vector<std::string>> allowed;  ///< ResetTypes; none: missing
+  std::optional<std::vector<std::string>> allowed;  ///< allowed ResetTypes; none: not listed
   std::string action_info;  ///< path of a resource that lists the ResetTypes; empty: none
   std::string chassis{};    ///< path of the chassis, which reports the watts; empty: none
 };
@@ -33,17 +33,17 @@ reactor::Result<System> read_system(std::string_view body);
 /// The ResetTypes that an ActionInfo allows. None: it does not list them.
 std::optional<std::vector<std::string>> read_action_info(std::string_view body);
 
-/// The power in the EnvironmentMetrics of a chassis, or in its old Power resource. None: neither.
+/// Reads the watts from a chassis' EnvironmentMetrics or old Power resource. None: no valid value.
 std::optional<actors::Milliwatts> read_reading(std::string_view body);
 
 /// Chooses `On`, unless the BMC says that it does not support it. Then chooses the power button,
 /// but only if the host is off, because the button shuts a running host down. Errors: refused.
 reactor::Result<Request> choose(const System& system);
 
-/// {"ResetType":"On"}
+/// Returns the JSON body of the Reset request, such as {"ResetType":"On"}.
 std::string reset_body(Request request);
 
-/// "HTTP status 400: ResourceInUse: ...": the status of a refusal, and its message if it has one.
+/// Returns the error text for a refused request, such as "HTTP status 400: ResourceInUse: ...".
 std::string explain(int status, std::string_view body);
 
 /// True if this error body says that the BMC has no free session.

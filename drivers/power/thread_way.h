@@ -23,7 +23,7 @@ namespace drivers::power {
 /// once, because the loop waits for its thread.
 using Stop = std::stop_token;
 
-/// Kept from one power reading to the next, because a TLS handshake costs much more than a reading.
+/// The connection to a BMC. It stays open, because a TLS handshake costs much more than a reading.
 struct RedfishLink {
   HttpClient http{{}};
   std::string resource;  ///< path that gave the last reading; empty: not known

@@ -67,7 +67,7 @@ class Waker final : public actors::ports::HostWake {
   std::list<Slot> slots_;
   std::map<actors::HostId, Host> hosts_;
   Queue wakes_, reads_;
-  reactor::Timer serve_;  ///< so that no way is called or destroyed inside its own `done`
+  reactor::Timer serve_;  ///< defers work: no way is called or destroyed inside its `done`
 };
 
 }  // namespace drivers::power

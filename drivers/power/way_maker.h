@@ -12,7 +12,7 @@ namespace drivers::power {
 
 class WayMaker {
  public:
-  /// Must exist longer than the ways that it makes.
+  /// The WayMaker must outlive the ways that it makes.
   explicit WayMaker(reactor::Loop& loop) : loop_(loop) {}
 
   PoolWays make(const WakeSettings& settings);

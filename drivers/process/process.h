@@ -36,7 +36,7 @@ class Process {
   reactor::Result<reactor::Unit> adopt(pid_t pid, const std::function<bool(pid_t)>& is_it);
 
   bool running() const { return held_ != nullptr; }
-  pid_t pid() const;  ///< 0: none
+  pid_t pid() const;  ///< 0 if no process runs
   void signal(int signum) const;
 
  private:

@@ -15,7 +15,7 @@
 
 namespace drivers::redis {
 
-/// The owner may destroy the channel inside these calls.
+/// Receives the events of a Channel. The owner may destroy the channel inside these calls.
 class ChannelOwner {
  public:
   virtual ~ChannelOwner() = default;

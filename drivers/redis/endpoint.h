@@ -22,7 +22,7 @@ struct Endpoint {
   std::string user;              ///< empty: the user `default` if there is a password, else no AUTH
   std::string password_file;     ///< mode 0600; read at each attempt, so it may appear later
   std::string password{};        ///< used if `password_file` is empty
-  Trust trust = Trust::network;  ///< only for host and port
+  Trust trust = Trust::network;  ///< not used for a unix socket
 };
 
 /// Parses "host:port" (nemuri's own Redis, with Trust::own), "tcp://host:port",

@@ -13,7 +13,7 @@ inline std::string agent_user(const actors::HostId& host) {
   return "agent-" + host.text;
 }
 
-/// The host of such a user. Empty for all other users.
+/// Returns the host H for the user "agent-H", and an empty id for all other users.
 inline actors::HostId host_of_user(const std::string& user) {
   const std::string prefix = agent_user({});
   return {user.starts_with(prefix) ? user.substr(prefix.size()) : ""};

@@ -40,7 +40,7 @@ class SlowHosts {
   actors::HostId host_of(const Value& entry) const;
 
   const Keys keys_;
-  std::int64_t started_;    ///< 0 after the first read, because the clock may be set back
+  std::int64_t started_;    ///< set to 0 after the first read: the clock may be set back
   std::int64_t last_ = -1;  ///< number of the newest entry that was taken
   std::vector<Slow> slow_;
 };

@@ -48,7 +48,7 @@ class StreamReader {
     actors::HostId host;
     bool replies = false;
     std::string key;
-    actors::StreamId at{};  ///< the last entry read; empty: not known yet where to begin
+    actors::StreamId at{};  ///< id of the last entry read; empty: start not known yet
   };
 
   void begin();

@@ -21,9 +21,10 @@ namespace drivers::redis {
 
 struct TrimSettings {
   reactor::Duration keep{3'600'000};
-  std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< each stream keeps this / number of hosts
+  std::int64_t keep_bytes = 256LL * 1024 * 1024;  ///< for the pool; divided among the hosts
   std::int64_t journal_bytes = 1024LL * 1024 * 1024;
-  /// After a longer stop, an honest host may have added as much as a flood. So we count anew.
+  /// If the trimmer is stopped for longer than this, it forgets the size of each host's data.
+  /// Otherwise normal growth during the stop could look like a flood.
   reactor::Duration longest_stop{60'000};
 };
 

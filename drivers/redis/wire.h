@@ -12,11 +12,11 @@
 
 namespace drivers::redis {
 
-inline constexpr std::size_t kMostVms = 4'096;  ///< of one host
+inline constexpr std::size_t kMostVms = 4'096;  ///< most VMs on one host
 
 /// These limits ensure that CPU multiplied by time never overflows, whatever a host reports.
 inline constexpr std::int64_t kMostMcores = 1'000'000'000;
-inline constexpr std::int64_t kMostVcpus = 65'536;  ///< of a VM or a host
+inline constexpr std::int64_t kMostVcpus = 65'536;  ///< most vCPUs of a VM or a host
 inline constexpr std::int64_t kLongestDtMs = 3'600'000;
 
 /// An entry of `stats`, version 1, has these fields in this order: `v 1 host H boot B seq N inv REV

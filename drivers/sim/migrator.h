@@ -106,7 +106,7 @@ class Migrator {
     bool paused = false;         ///< the VM was paused before the migration, and stays paused
     bool over = false;           ///< nothing is left to copy; only the call has not returned yet
     std::int64_t passes = 0, bytes = 0;
-    std::int64_t dirty_bytes_s = 0;  ///< in the last pass
+    std::int64_t dirty_bytes_s = 0;  ///< how fast the VM changed its memory in the last pass
     std::int64_t cpu_ns = 0;         ///< CPU time of the source's domain when this pass began
     std::int64_t rest = 0;           ///< postcopy: bytes to send after the switch
     Instant pass_began{};

@@ -26,7 +26,7 @@ struct LinkModel {
   std::int64_t bytes_s = 0;  ///< bandwidth of each host, for sending and for receiving; required
   std::int64_t usable_pct = 100;  ///< share of it that migrations can use
   Duration setup{1'000};          ///< from the call to the first page (paper §III-A: α)
-  Duration downtime{200};         ///< of a switch to postcopy
+  Duration downtime{200};         ///< how long the VM stops at a switch to postcopy
   Duration downtime_limit{300};   ///< precopy stops the VM when the rest can be sent in this time
   std::int64_t background_pct = 100;  ///< share of the usable rate after a switch to postcopy
   /// Right after a switch to postcopy, a VM waits for pages and loses this share of the CPU that it
@@ -52,7 +52,7 @@ struct HostModel {
   actors::Mcores capacity;  ///< as its agent reports it; 0: all cores
   actors::Kib memory;
   Ucores overhead = 0;                                 ///< CPU that the host itself always uses
-  bool asleep = false;                                 ///< at the beginning of the run
+  bool asleep = false;                                 ///< the host sleeps when the run begins
   Duration suspend_takes{5'000}, resume_takes{5'000};  ///< paper §II-B
   PowerModel power;
 };
@@ -113,12 +113,12 @@ enum class FaultKind {
   postcopy_broken,    ///< the host's running postcopies break; resuming fails until the end
   half_open,          ///< the target does not notice that its source failed (libvirt.md §2 C5)
   half_told,          ///< the target's libvirt hears of the failure, but its QEMU does not
-  libvirtd_killed,    ///< libvirtd starts again at the end (libvirt.md §2 P1, C1, C2)
+  libvirtd_killed,    ///< libvirtd restarts when the fault ends (libvirt.md §2 P1, C1, C2)
   guest_off,          ///< one guest shuts down, a migrating one if possible; `until` is ignored
-  host_crash,         ///< the host loses power; it boots at the end
+  host_crash,         ///< the host loses power; it boots when the fault ends
   redis_gone,
   redis_emptied,     ///< Redis is gone, and comes back without data
-  controller_killed  ///< the controller starts again at the end
+  controller_killed  ///< the controller is killed; it restarts when the fault ends
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -216,7 +216,7 @@ struct Scenario {
   std::vector<SwitchModel> switches;
   std::vector<VmModel> vms;
   std::vector<Fault> faults;
-  std::vector<Deed> deeds;  ///< by people and tools, not by nemuri
+  std::vector<Deed> deeds;  ///< virsh commands of people and tools, not of nemuri
   std::vector<PaperFigure> paper;
 };
 

@@ -30,12 +30,12 @@ class SimAgent {
 
   /// Call this once, before the loop runs.
   void start();
-  /// The agent is connected to Redis again.
+  /// Call this when Redis is reachable again.
   void reconnected();
   void hear(const actors::OrderId& id, const actors::ports::Order& order);
   void domains_changed();
   void power_changed();
-  /// Faults have begun or ended.
+  /// Call this when a fault begins or ends.
   void check();
   /// The host name that the agent uses in Redis. During agent_renamed, it is the next host's name.
   const HostId& name() const { return shared_.world.hosts()[named_].model.plan.name; }

@@ -15,7 +15,7 @@ class SimAgents final : public actors::ports::Orders, private WorldListener {
 
   /// Call this once, before the loop runs.
   void start();
-  /// Faults have begun or ended.
+  /// Call this when a fault begins or ends.
   void check();
   void reconnected();
   /// Passes an order to the host's agent directly, for example one that came from a real Redis.

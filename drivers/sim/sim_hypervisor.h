@@ -20,7 +20,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
 
   /// Call this before the loop runs.
   void tell(actors::ports::HypervisorListener& listener) { listener_ = &listener; }
-  /// Faults of connections have begun or ended.
+  /// Call this when a fault begins or ends. Opens or drops the connections to the hosts.
   void check_links();
   /// The controller's process has ended. Nobody waits for answers any more.
   void client_ended();

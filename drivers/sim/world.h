@@ -60,7 +60,7 @@ struct Host {
   Instant counted{};           ///< when all counters were last updated
 };
 
-/// The last domain of a VM that ended.
+/// Describes the VM's most recently ended domain.
 struct LeftBehind {
   std::optional<std::size_t> host;  ///< none: no domain has ended yet
   std::int64_t cpu_ns = 0;          ///< CPU time of that domain

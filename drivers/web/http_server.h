@@ -27,12 +27,12 @@ namespace drivers::web {
 
 inline constexpr unsigned kMostClients = 64;
 inline constexpr unsigned kMostOfOneAddress = 16;
-/// These are below the limits for connections, so that event listeners cannot block page requests.
+/// Limits for event listeners. They are below those for connections, so that pages still load.
 inline constexpr std::size_t kMostListeners = 48, kMostListenersOfOneAddress = 12;
 inline constexpr std::size_t kMostUnsent = 1UL << 20;  ///< bytes of events waiting per client
 
 struct Page {
-  std::string type;  ///< "text/html; charset=utf-8"
+  std::string type;  ///< the Content-Type, such as "text/html; charset=utf-8"
   std::string text;
 };
 

@@ -11,8 +11,8 @@
 namespace drivers::xml {
 
 struct Capabilities {
-  std::string uuid;  ///< of the host
-  std::string cpu;   ///< <cpu>, as libvirt compares it
+  std::string uuid;
+  std::string cpu;  ///< the host's <cpu> element, for libvirt's CPU comparison
   std::vector<actors::ports::GuestKind> guests;
   std::vector<actors::Kib> huge_page_sizes;  ///< sizes that the kernel supports
 };

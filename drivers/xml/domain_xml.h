@@ -13,11 +13,11 @@ namespace drivers::xml {
 
 struct DomainFacts {
   actors::ports::VmNeeds needs;
-  std::int32_t vcpus = 1;                      ///< at present
-  std::optional<actors::ports::GuestCpu> cpu;  ///< the one that `needs.cpu` names
+  std::int32_t vcpus = 1;                      ///< the current number, not the maximum
+  std::optional<actors::ports::GuestCpu> cpu;  ///< the VM's CPU model; `needs.cpu` is its id
 };
 
-/// In bytes. The limit keeps a host from filling the controller's memory.
+/// Most bytes of a domain XML, so that a host cannot fill the controller's memory.
 inline constexpr std::size_t kLongestDefinition = 256 << 10;
 
 /// Returns none unless the XML is a domain with a name, and is not too long. An invalid UUID also

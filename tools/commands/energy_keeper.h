@@ -50,7 +50,7 @@ class EnergyKeeper {
   actors::ports::PowerModel assumed_;
   std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Duration minute_, hour_, midnight_;
-  actors::ports::Joules earlier_;      ///< today, by earlier controllers
+  actors::ports::Joules earlier_;      ///< energy that earlier controllers recorded today
   actors::ports::Joules at_midnight_;  ///< the total energy at midnight
   std::deque<Point> points_;
   std::string said_;

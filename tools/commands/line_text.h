@@ -11,6 +11,7 @@ namespace commands {
 /// UUID, returns its own UUID. A command would take that name for the UUID of another VM.
 std::string shown_name(const actors::Json& entry);
 
+/// Formats a line of the tail for a terminal, for example:
 /// "14:03:07.412  vm web1           resting -> waiting        h1 is overloaded: ..."
 std::string to_terminal(const actors::Json& line, bool colour);
 

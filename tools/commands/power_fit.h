@@ -8,7 +8,7 @@
 
 namespace commands {
 
-/// In watts.
+/// A host's fitted power without load (`idle`) and at full load (`full`). Power is in watts.
 struct PowerLine {
   double idle = 0, full = 0;
   double error = 0;              ///< RMS distance of the measured minutes from the line
@@ -21,7 +21,7 @@ class PowerFit {
   /// Uses only minutes in which the meter answered, and the host was awake or asleep all the time.
   void add(const actors::ports::Joules& minute);
 
-  /// None: too few minutes, or the load was always nearly the same.
+  /// Returns the fitted line. None: too few minutes, or the load was always nearly the same.
   std::optional<PowerLine> line() const;
   /// Returns `assumed`, corrected by the measured minutes. Works even if line() has no result.
   actors::ports::PowerModel model(actors::ports::PowerModel assumed) const;

@@ -37,7 +37,7 @@ class RecordedLoads {
   };
   struct VmSeen {
     std::string name;
-    actors::HostId on;  ///< at the beginning
+    actors::HostId on;  ///< its host when the recording begins
     std::int64_t vcpus = 1;
     actors::Kib memory{};
     std::vector<std::int64_t> per_mille{};  ///< wanted CPU, as a share of all its vCPUs

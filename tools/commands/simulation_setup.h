@@ -10,7 +10,7 @@
 
 namespace commands {
 
-/// None: the scenario has faults, which were printed on stderr.
+/// Loads the scenario `options.simulate`. None: the file has errors; this prints them on stderr.
 std::optional<drivers::sim::Scenario> load_simulation(const RunOptions& options);
 
 class StateFolder {

@@ -20,7 +20,8 @@ class SocketClient {
                                                std::chrono::seconds patience = {});
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
-  /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: as ask().
+  /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: the same
+  /// as for the function ask() below.
   reactor::Result<actors::Json> ask(const actors::Json& question);
   /// Reads the next line, without its newline. None: the other side closed. Errors: unreachable.
   reactor::Result<std::optional<std::string>> read_line();

@@ -18,7 +18,8 @@ struct HostSeen {
   std::vector<actors::ports::DefinedDomain> running;
   std::map<actors::CpuId, actors::ports::CpuVerdict> fits;
   std::optional<actors::ports::HostHello> hello;
-  std::optional<std::int64_t> silent_port;  ///< only the first and last migration port are tried
+  /// A migration port that did not answer. Only the first and the last port are tried.
+  std::optional<std::int64_t> silent_port;
   std::optional<reactor::Duration> clock_ahead;  ///< compared with Redis' clock
 
   bool seen() const { return why_unseen.empty(); }
@@ -35,7 +36,7 @@ constexpr auto names(Answer) {
   return std::array{"here"sv, "yes"sv, "warning"sv, "no"sv, "unseen"sv};
 }
 
-/// One VM and one host: its current host, or a possible target.
+/// Says whether one VM can move to this host, or already runs there.
 struct Cell {
   HostId host;
   Answer answer = Answer::yes;

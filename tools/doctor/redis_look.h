@@ -16,7 +16,7 @@ namespace doctor {
 struct AgentsSaid {
   std::string why_not;  ///< why Redis did not answer; empty: it answered
   std::map<actors::HostId, actors::ports::HostHello> hellos;
-  std::map<actors::HostId, reactor::Duration> clocks;  ///< ahead of Redis' clock; needs samples
+  std::map<actors::HostId, reactor::Duration> clocks;  ///< how far each is ahead of Redis' clock
 };
 
 class RedisLook {

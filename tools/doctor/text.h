@@ -10,7 +10,7 @@ namespace doctor {
 
 std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows);
 
-/// Returns one line.
+/// Returns the result as one line of JSON.
 std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows);
 
 }  // namespace doctor

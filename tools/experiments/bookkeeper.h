@@ -21,7 +21,7 @@ class Bookkeeper final : public Audience {
             sim::Instant t);
 
   std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
-  std::vector<sim::HostPower> powers_;             ///< of the hosts, a second ago
+  std::vector<sim::HostPower> powers_;             ///< the power state of each host, a second ago
   std::vector<actors::VmShare> shares_;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::vector<reactor::Duration> downtimes_;

@@ -16,7 +16,7 @@ namespace journal {
 using ReadSamples = std::function<reactor::Result<std::vector<actors::ports::HostSample>>(
     const actors::input::Stats& range)>;
 
-/// "HOST FIRST LAST"
+/// Returns "HOST FIRST LAST": the host, and the stream ids of its first and last sample.
 std::string name_of(const actors::input::Stats& range);
 
 /// Returns the lines of one entry, each with a newline. Errors: those of reading samples.

@@ -63,7 +63,7 @@ class Recorder {
   Sum on_, watts_;
   std::vector<Sum> host_ucores_;
   std::vector<std::int64_t> host_deciwatts_, switch_deciwatts_;
-  std::vector<std::vector<Use>> uses_;  ///< by VM; mostly one host each
+  std::vector<std::vector<Use>> uses_;  ///< by VM: its CPU use on each host in the open bucket
 };
 
 }  // namespace report

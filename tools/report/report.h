@@ -49,11 +49,11 @@ struct Move {
 struct Recording {
   std::int64_t seconds = 0;
   std::int64_t bucket_s = 1;
-  Track hosts_on;                  ///< hundredths of a host
+  Track hosts_on;                  ///< number of hosts that are on, times 100
   Track deciwatts;                 ///< of all hosts and switches
-  std::vector<Track> host_ucores;  ///< VMs and the host itself
+  std::vector<Track> host_ucores;  ///< CPU use of each host, including its VMs
   std::vector<std::vector<std::int32_t>> host_deciwatts, switch_deciwatts;
-  std::vector<Share> shares;  ///< by bucket
+  std::vector<Share> shares;  ///< sorted by bucket
   std::vector<Move> moves;
 };
 
@@ -81,9 +81,9 @@ struct Booked {
 /// A policy with a migration mode, or a baseline.
 struct Mode {
   std::string name;     ///< unique: "postcopy"
-  std::string command;  ///< repeats the run shown; empty for a baseline
+  std::string command;  ///< the command that repeats the run shown; empty for a baseline
   std::vector<Figures> runs;
-  std::map<std::string, Spread> all;  ///< of all runs, by the same names
+  std::map<std::string, Spread> all;  ///< the spread of each figure over all runs
   std::optional<Reference> reference;
   std::optional<Recording> shown;
   std::vector<Booked> booked;  ///< energy of the run shown; none: not known
@@ -91,9 +91,9 @@ struct Mode {
 
 struct Report {
   std::string scenario, version;
-  std::string command;            ///< makes this whole report again
+  std::string command;            ///< the command that makes this whole report again
   std::int64_t seed = 0;          ///< of the runs shown
-  std::int64_t begin_s = 0;       ///< of a real pool, since 1970; 0: it was simulated
+  std::int64_t begin_s = 0;       ///< start time of a real report, since 1970; 0: simulated
   std::int64_t measured_pct = 0;  ///< of a real pool: share of its time with watt meters
   std::string reference;          ///< where the modes' references come from: "the paper's Table IV"
   Pool pool;

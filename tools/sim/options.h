@@ -9,7 +9,7 @@ struct SimOptions {
   std::string scenario;               ///< scenario.yaml or its folder; empty: a random one
   std::optional<std::int64_t> chaos;  ///< random faults a minute
   std::optional<std::int64_t> seed;
-  std::string seeds;             ///< "1..200"; empty: not given
+  std::string seeds;             ///< a range such as "1..200"; empty: not given
   std::string policy;            ///< empty: the scenario's
   std::string migration;         ///< a name of RunKind, or "all"; empty: the scenario's mode
   std::vector<std::string> set;  ///< each "key=value"

@@ -13,7 +13,7 @@
 
 namespace workload {
 
-/// Since the guest booted.
+/// Returns the seconds since the guest booted.
 double now_s();
 
 struct alignas(4096) Page {
@@ -27,7 +27,7 @@ class Memory {
   explicit Memory(std::size_t pages)
       : pages_(std::make_unique_for_overwrite<Page[]>(pages)), numbers_(pages) {}
 
-  /// Writes the first `working_set` pages in turn, one at each call. Counts it if it was damaged.
+  /// Writes the next of the first `working_set` pages. If that page was damaged, bad() counts it.
   void write_next(std::size_t working_set);
 
   /// Counts the damaged pages, and repairs them so that each is counted once.
@@ -61,7 +61,7 @@ class Worker {
   /// Carries out an order, and returns "ok ..." or "err ...".
   std::string answer(const std::string& order, double now_s);
 
-  /// Does the next task, if there is one by now.
+  /// Does the next task if it is due. Returns false if no task is due.
   bool work(double now_s);
 
   /// Sleeps until the next task, or until `port` has an order, but 1 s at most.

@@ -10,7 +10,8 @@
 
 namespace drivers::sim {
 
-/// Returns none if the text is no valid percentage. Limits: four digits after the point, 100 000 %.
+/// Parses a percentage of one core. None: the text is invalid. Limits: four digits after the point,
+/// 100 000 %.
 std::optional<Ucores> parse_percent(std::string_view text);
 /// Returns milliwatts, or none if the text is invalid. Limits: three digits after the point, 1 000
 /// 000 W.

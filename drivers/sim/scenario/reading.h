@@ -36,7 +36,7 @@ using Entry = std::function<void(const YAML::Node&, const std::string& label)>;
 
 /// How the VMs of an entry get their loads.
 struct LoadPlan {
-  LoadModel load;                       ///< for each VM; a LoadTrace has no values yet
+  LoadModel load;                       ///< the same for each VM; a LoadTrace is still empty
   std::vector<const TraceRow*> rows{};  ///< the trace rows for the VMs; empty: no trace
 };
 
