@@ -60,7 +60,7 @@ struct WolSettings {
   std::string mac;        ///< 52:54:00:00:00:01
   std::string broadcast;  ///< IPv4 broadcast address of the host's subnet, such as 10.0.0.255
   std::int64_t port = 9;
-  std::string secure_on_file;  ///< file with the SecureOn password; empty: no password
+  std::string secure_on_file;  ///< file with the SecureOn password, 01:02:03:04[:05:06]; or empty
 };
 
 /// Chassis control by a BMC, IPMI 2.0 over LAN.
@@ -82,6 +82,7 @@ struct RedfishSettings {
   std::string system;  ///< the host's path on the BMC, such as /redfish/v1/Systems/1
   std::string user, password_file;
   /// `ca_file` replaces the system's CAs. `pin` is the hash of the BMC's key: sha256//BASE64.
+  /// With `pin` and no `ca_file`, only the key is checked.
   std::string ca_file, pin;
   reactor::Duration limit{30'000};  ///< a BMC may need 11 s to report its new state
 };

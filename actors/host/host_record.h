@@ -16,6 +16,7 @@
 namespace actors {
 
 /// Values of HostRecord::last_end() for a VM that was saved, or ended, while nemuri did not watch.
+/// kEndedUnseen also marks a VM that shut down on the target of its migration.
 constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
 /// Value of HostRecord::last_end() if the VM has run on another host since.
 constexpr std::int64_t kOldDefinition = -2;

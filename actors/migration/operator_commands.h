@@ -8,7 +8,7 @@
 
 namespace actors {
 
-/// A migration of ours in trouble, or a copy that is left over, with the names that virsh needs.
+/// Data for the commands with which an operator repairs a migration, or removes a left-over copy.
 struct Trouble {
   VmId vm;
   std::string source_uri{}, target_uri{};

@@ -15,7 +15,8 @@ class Reserve {
  public:
   /// Records that a VM needs an empty host.
   void demanded(reactor::Instant now, const PowerSettings& settings);
-  /// Returns how many empty hosts should stay awake. `wake_takes`: the time that one wake needs.
+  /// Returns how many empty hosts should stay awake. `wake_takes`: the slowest host's wake time
+  /// (95th percentile).
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,
                       const PowerSettings& settings) const;
 

@@ -22,8 +22,8 @@ class Agenda {
   void begin(reactor::Instant now);
   /// Adds a host to this turn, or to the next one if this turn has already taken its hosts.
   void touch(Host& host);
-  /// From now on, touched hosts are also on the next turn's agenda, because the desks or the policy
-  /// may already have looked at them.
+  /// Call this before the desks and the policy read this turn's hosts. From then on, touch() also
+  /// adds a host to the next turn, so that they see its change.
   void begin_looks() { looking_ = true; }
   /// Adds the host to the first turn at or after `when`.
   void touch_at(reactor::Instant when, Host& host);

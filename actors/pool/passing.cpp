@@ -22,9 +22,10 @@ bool leaves_for_nowhere(const Pool& pool, const Host& host) {
   });
 }
 
-// If the target runs the VM in postcopy, only a host that has switched can be the source. A host
-// with the complete VM cannot: somebody has started the VM there again. Before the switch, the
-// source may not have reported yet. Then the VM's last known host counts as the source.
+// Finds the source and the target of a migration. In postcopy, the source must report that it has
+// handed the VM over. A host with the complete VM is then not the source: somebody has started the
+// VM there again. Before postcopy, the source may not have reported yet; we use the last known
+// host.
 std::optional<Ends> ends_of(const Pool& pool, const VmId& vm) {
   HostId switched, copying, arrived;
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())

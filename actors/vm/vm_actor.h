@@ -15,7 +15,7 @@ namespace actors {
 
 /// The policy's rules for when a VM may leave a host.
 struct StayTerms {
-  Duration hold{};  ///< a VM is not moved for this long after it came
+  Duration hold{};  ///< the policy does not move a VM for this long after it came
   /// A VM asks to leave when its load is below this share of its vCPUs. None: it never asks.
   std::optional<std::int64_t> leave_below_pct{};
   static void fields(auto& archive, auto& self) {
@@ -63,7 +63,7 @@ struct CameTo {  ///< its migration is complete
   StayTerms terms;
   Reason why;
 };
-struct Stayed {  ///< its migration failed, and the VM is still on the source
+struct Stayed {  ///< the VM did not move as planned: a failure, a dry run, or it went elsewhere
   Reason why;
 };
 struct Broke {  ///< its migration is stranded, or the VM is lost and will be started again
@@ -176,7 +176,7 @@ class VmActor {
   StayTerms terms_;  ///< of its host
   std::optional<Mcores> average_;
   std::int64_t vcpus_ = 1;
-  reactor::Instant hold_until_{};  ///< end of the hold that follows each migration
+  reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again

@@ -15,7 +15,8 @@ void read_ways(Reader& reader, const std::string& key, const YAML::Node& node,
 /// Formats the way as in conf.yaml.
 std::string show(const WaySettings& way);
 
-/// The prefix for faults of the way with index `place` (from 0), such as "hosts.h1.wake[2].ipmi.".
+/// Returns the prefix of error messages about one entry of a `wake` list. `place` counts from 0,
+/// the text from 1: place 1 gives "hosts.h1.wake[2].ipmi.".
 std::string label_of(const std::string& key, std::size_t place, const WaySettings& way);
 
 }  // namespace drivers::config
