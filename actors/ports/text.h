@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <limits>
 #include <optional>
+#include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 
