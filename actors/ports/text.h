@@ -8,6 +8,8 @@
 #include <optional>
 #include <limits>
 #include <optional>
+#include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 
