@@ -6,10 +6,6 @@
 #include <cstddef>
 #include <limits>
 #include <optional>
-#include <limits>
-#include <optional>
-#include <limits>
-#include <optional>
 #include <string>
 #include <string_view>
 
