@@ -205,6 +205,20 @@ TEST_CASE("sim: a result is replaced with --force only") {
   CHECK(desk.runs("result")[0]["seed"] == 9);
 }
 
+TEST_CASE("sim: --force removes the earlier runs, but no other files") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  REQUIRE(desk.run("sim small.yaml --seeds 1..2 --out result").code == 0);
+  desk.write("result/runs/notes.txt", "mine");
+  desk.write("result/runs/1-postcopy/notes.txt", "mine");
+  REQUIRE(desk.has("result/runs/2-postcopy/seconds.csv"));
+  CHECK(desk.run("sim small.yaml --out result --force").code == 0);
+  CHECK(desk.read("result/runs/notes.txt") == "mine");
+  CHECK(desk.read("result/runs/1-postcopy/notes.txt") == "mine");
+  CHECK_FALSE(desk.has("result/runs/1-postcopy/seconds.csv"));
+  CHECK_FALSE(desk.has("result/runs/2-postcopy"));
+}
+
 TEST_CASE("sim: wrong wishes: said with what would be right, and nothing is run or written") {
   const Desk desk;
   desk.write("small.yaml", kSmall);

@@ -1,11 +1,15 @@
 #include "tools/sim/result_folder.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <fstream>
+#include <vector>
 
 #include "actors/ports/fields.h"
+#include "actors/ports/text.h"
 
 namespace sim_tool {
 
@@ -17,10 +21,29 @@ using reactor::Unit;
 
 namespace {
 
-constexpr std::array kNames{"summary.json", "report.html", "seconds.csv", "journal.ndjson", "runs"};
+constexpr std::array kNames{"summary.json", "report.html", "seconds.csv", "journal.ndjson"};
 
 Error refused(const fs::path& path, const std::string& why) {
   return {Errc::refused, path.string() + ": " + why};
+}
+
+bool is_folder_of_run(const fs::path& folder) {
+  const std::string name = folder.filename();
+  const std::size_t dash = name.rfind('-');
+  return dash != name.npos && actors::to_number(name.substr(0, dash)) &&
+         std::ranges::count(names(drivers::sim::RunKind{}), name.substr(dash + 1)) > 0;
+}
+
+/// Returns the files in this folder that an earlier run may have written.
+std::vector<fs::path> results_in(const fs::path& path) {
+  std::error_code missing;
+  std::vector<fs::path> folders{path}, out;
+  for (const auto& entry : fs::directory_iterator{path / "runs", missing})
+    if (is_folder_of_run(entry.path())) folders.push_back(entry.path());
+  for (const fs::path& folder : folders)
+    for (const char* name : kNames)
+      if (fs::exists(folder / name, missing)) out.push_back(folder / name);
+  return out;
 }
 
 }  // namespace
@@ -29,14 +52,16 @@ Result<ResultFolder> ResultFolder::open(const fs::path& path, bool force) {
   std::error_code failed;
   if (fs::exists(path, failed) && !fs::is_directory(path, failed))
     return refused(path, "is not a folder; give --out another one");
-  for (const char* name : kNames) {
-    if (!fs::exists(path / name, failed)) continue;
-    if (!force) return refused(path / name, "is the result of an earlier run; --force replaces it");
-    fs::remove_all(path / name, failed);
-    if (failed) return refused(path / name, "can't be removed: " + failed.message());
+  for (const fs::path& file : results_in(path)) {
+    if (!force) return refused(file, "exists already; --force replaces it");
+    fs::remove(file, failed);
+    if (failed) return refused(file, "can't be removed: " + failed.message());
+    if (file.parent_path().parent_path() == path / "runs") ::rmdir(file.parent_path().c_str());
   }
   fs::create_directories(path, failed);
   if (failed) return refused(path, "can't be made: " + failed.message());
+  if (::access(path.c_str(), W_OK) != 0)
+    return refused(path, "can't be written; give --out another folder");
   return ResultFolder{path};
 }
 
