@@ -45,7 +45,7 @@ class Usage(unittest.TestCase):
         self.assertRegex(done.stdout, r"\d+\.\d+\.\d+")
 
     def test_bad_usage_is_2(self):
-        for words in ([], ["dance"], ["tail", "--since", "soon"], ["run", "--no-such-option"],
+        for words in ([], ["dance"], ["tail", "--since", "soon"], ["tail", "--since=-1h"], ["run", "--no-such-option"],
                       ["doctor", "--limit", "soon"], ["doctor", "--config", "/nonexistent"]):
             self.assertEqual(nemuri(*words).returncode, 2, words)
 

@@ -14,6 +14,6 @@ void add_agent(CLI::App& app, int& exit_code);
 std::string no_address(const std::string& text);
 
 /// Parses a time option (`500ms`, `10s`, `5m`, `1h`) into milliseconds. The unit is required.
-CLI::AsNumberWithUnit time_with_unit();
+CLI::Validator time_with_unit();
 
 }  // namespace command_line
