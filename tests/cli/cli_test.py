@@ -161,6 +161,10 @@ class Controller(unittest.TestCase):
             "name,covered_s,metered_s,all_awake_j,ideal_j,used_j,vms_j,idle_j,sleep_j,transition_j,migration_j,network_j",
             "s1,60,0,3600000,36000,36000,0,0,36000,0,0,0",
             "wh1,60,0,7200000,7200000,7200000,3600000,3600000,0,0,0,0"])
+        link = f"{self.folder}/stdout"
+        os.symlink("/dev/stdout", link)
+        self.assertIn("</html>", nemuri("report", "--config", self.config, "--out", link).stdout)
+        self.assertTrue(os.path.islink(link))
 
     def test_people_are_told_by_their_own_command(self):
         got = f"{self.folder}/alerts"

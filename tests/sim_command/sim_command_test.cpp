@@ -155,6 +155,9 @@ TEST_CASE("sim: a recorded dry run is simulated with its moves") {
   REQUIRE(desk.run("sim small.yaml --set conf.dry_run=true --out result").code == 0);
   REQUIRE(desk.run("replay --file result/journal.ndjson --scenario hour").code == 0);
   CHECK(desk.read("hour/scenario.yaml").find("dry_run") == std::string::npos);
+  desk.write("hour/scenario.yaml", "edited");
+  CHECK(desk.run("replay --file result/journal.ndjson --scenario hour").code == 1);
+  CHECK(desk.read("hour/scenario.yaml") == "edited");
 }
 
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {

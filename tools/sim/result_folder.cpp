@@ -74,13 +74,16 @@ Result<fs::path> ResultFolder::for_run(std::int64_t seed, drivers::sim::RunKind 
 }
 
 Result<Unit> write_file(const fs::path& file, const std::string& text) {
+  std::error_code missing, failed;
+  const fs::file_status old = fs::symlink_status(file, missing);
+  const bool in_place = fs::exists(old) && !fs::is_regular_file(old);
   const fs::path unfinished = file.string() + ".part";
-  std::ofstream out{unfinished, std::ios::binary};
+  std::ofstream out{in_place ? file : unfinished, std::ios::binary};
   out << text;
   out.close();
-  std::error_code failed;
-  if (out) fs::rename(unfinished, file, failed);
-  if (!out || failed) return refused(file, "can't be written; is the disk full?");
+  if (out && !in_place) fs::rename(unfinished, file, failed);
+  if (!out || failed)
+    return refused(file, "can't be written; check its folder, your rights and the free space");
   return Unit{};
 }
 

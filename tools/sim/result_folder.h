@@ -25,7 +25,8 @@ class ResultFolder {
   std::filesystem::path path_;
 };
 
-/// Writes the whole file or nothing. Errors: refused.
+/// Writes the whole file or nothing. A device, pipe or link such as /dev/stdout is written to, not
+/// replaced. Errors: refused.
 reactor::Result<reactor::Unit> write_file(const std::filesystem::path& file,
                                           const std::string& text);
 
