@@ -83,6 +83,11 @@ int join(const JoinOptions& options) {
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const std::string& listen = config->drivers.redis.listen;
+  if (!config->drivers.redis.url.empty())
+    return fail(
+        "join",
+        "it does not work with redis.url; set up each agent by hand: see nemuri agent --help",
+        kBadUsage);
   if (listen.empty())
     return fail(
         "join",
