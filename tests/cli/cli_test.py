@@ -66,6 +66,14 @@ class Usage(unittest.TestCase):
                 self.assertEqual(done.returncode, 2)
                 self.assertRegex(done.stderr, rf"{file.name}: .*{fault}")
 
+    def test_join_with_another_redis_says_what_to_do_instead(self):
+        with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
+            file.write('redis: {url: "unix:/nonexistent"}\nhosts: [{name: h1, may_sleep: false}]\n')
+            file.flush()
+            done = nemuri("join", "h1", "10.0.0.1", "--config", file.name)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("set up each agent by hand", done.stderr)
+
     def test_nobody_listens_is_1_and_says_what_to_do(self):
         for command in ("tail", "status"):
             done = nemuri(command, "--socket", "/nonexistent/nemuri.sock")
