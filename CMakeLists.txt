@@ -17,9 +17,12 @@ endif()
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion
                     -Wnon-virtual-dtor -Woverloaded-virtual -Werror)
+# The default build is for trying and testing: -Og compiles fastest. The Debian packages and the benchmarks
+# use the build type Release.
 if(NOT CMAKE_BUILD_TYPE)
-  string(APPEND CMAKE_CXX_FLAGS " -O2")  # unless compile_quickly() lowers it
+  string(APPEND CMAKE_CXX_FLAGS " -Og")
 endif()
+set(CMAKE_CXX_FLAGS_RELEASE -O2)
 if(SANITIZE STREQUAL "address")
   add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all
                       -fno-omit-frame-pointer -g1 -D_GLIBCXX_ASSERTIONS)
@@ -81,35 +84,28 @@ function(compile_together target folder)
   endforeach()
 endfunction()
 
-# The libraries in HOT work on each sample, and get -O2. All other code gets -Og, which compiles fastest.
-# Common headers are compiled once for each of the two levels. A CMAKE_BUILD_TYPE switches both off.
-set(HOT reactor actors drivers_redis drivers_sim)
-# Even precompiled, the JSON library costs each file half a second. So only its users get it.
+# Common headers are compiled once. Even then, the JSON library costs each file half a second.
+# So only the targets that use it get it.
 set(WITH_JSON views commands journal report sim_tool drivers_local drivers_power actors_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
-foreach(headers Og O2 Og_json)
-  add_library(headers_${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
-  string(SUBSTRING ${headers} 0 2 level)
-  target_compile_options(headers_${headers} PRIVATE -${level})
-  target_precompile_headers(headers_${headers} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
+foreach(headers headers headers_json)
+  add_library(${headers} OBJECT EXCLUDE_FROM_ALL ${CMAKE_BINARY_DIR}/empty.cpp)
+  target_precompile_headers(${headers} PRIVATE <algorithm> <array> <chrono> <deque> <filesystem>
     <functional> <map> <memory> <mutex> <optional> <set> <span> <sstream> <string> <thread> <variant> <vector>
     <fmt/format.h> <random>)
 endforeach()
-target_precompile_headers(headers_Og_json PRIVATE <nlohmann/json.hpp>)
+target_precompile_headers(headers_json PRIVATE <nlohmann/json.hpp>)
 function(compile_quickly target)
-  if(CMAKE_BUILD_TYPE OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     return()
   endif()
-  set(level Og)
-  if(target IN_LIST HOT AND NOT SANITIZE)
-    set(level O2)
-  elseif(target IN_LIST WITH_JSON)
+  if(target IN_LIST WITH_JSON)
     set(json _json)
   endif()
   # g++ collects its garbage only after 1 GB. This saves a tenth of its time.
-  target_compile_options(${target} PRIVATE -${level} -fpch-preprocess --param=ggc-min-heapsize=1000000)
-  target_precompile_headers(${target} REUSE_FROM headers_${level}${json})
+  target_compile_options(${target} PRIVATE -fpch-preprocess --param=ggc-min-heapsize=1000000)
+  target_precompile_headers(${target} REUSE_FROM headers${json})
 endfunction()
 
 # One library a layer, and one a driver; what a layer may include is what it links to.
@@ -158,8 +154,6 @@ nemuri_library(command_line tools/command_line commands CLI11::CLI11)
 
 add_executable(nemuri main.cpp)
 target_link_libraries(nemuri PRIVATE command_line)
-# The linker takes the first copy of each inline function. So the objects with -O2 come first.
-target_sources(nemuri PRIVATE $<TARGET_OBJECTS:actors> $<TARGET_OBJECTS:drivers_sim>)
 compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 

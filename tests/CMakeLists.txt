@@ -94,10 +94,6 @@ add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
 python_test(sim_live sim sim_live/live_test.py)
 nemuri_tests(report sim report)
-if(NOT SANITIZE)
-  python_test(sim_goals "sim;long" sim_command/goals_test.py)
-  set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
-endif()
 
 python_test(meters "meters;long" power/meters_test.py)
 
@@ -200,4 +196,10 @@ endforeach()
 # Random faults; by hand for as long as you like (docs/lab.md).
 guest_test(lab_soak "fault;long" ${CMAKE_SOURCE_DIR}/tools/lab soak --minutes 1.5 --seed 4)
 guest_test(lab_smoke "lab;long" ${CMAKE_CURRENT_SOURCE_DIR}/lab/lab_smoke.sh)
-guest_test(package_install "package;long" ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
+
+# These need the optimised build. tools/test names them again, because it builds no other test there.
+if(CMAKE_BUILD_TYPE STREQUAL Release)
+  python_test(sim_goals "sim;long" sim_command/goals_test.py)
+  set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
+  guest_test(package_install "package;long" ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
+endif()

@@ -51,3 +51,6 @@ build() {
   shift || true
   cmake -S "$REPO" -B "$folder" -G Ninja "${options[@]}" >/dev/null && ninja -C "$folder" "$@"
 }
+
+# build_release TARGET...: the optimised build, in build-release/.
+build_release() { build "$REPO/build-release" -DCMAKE_BUILD_TYPE=Release -- "$@"; }
