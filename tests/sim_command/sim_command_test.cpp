@@ -158,6 +158,20 @@ TEST_CASE("sim: a recorded dry run is simulated with its moves") {
   desk.write("hour/scenario.yaml", "edited");
   CHECK(desk.run("replay --file result/journal.ndjson --scenario hour").code == 1);
   CHECK(desk.read("hour/scenario.yaml") == "edited");
+  desk.write("loads.csv.gz", "mine");
+  CHECK(desk.run("replay --file result/journal.ndjson --scenario .").code == 1);
+  CHECK(desk.read("loads.csv.gz") == "mine");
+}
+
+TEST_CASE("sim: a folder that cannot be made is named in the error") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  CHECK(desk.run("sim small.yaml --out small.yaml/x").errors.find("small.yaml/x: can't be made") !=
+        std::string::npos);
+  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
+  CHECK(desk.run("replay --file result/journal.ndjson --scenario small.yaml/x")
+            .errors.find("cannot write scenario.yaml and loads.csv.gz in small.yaml/x") !=
+        std::string::npos);
 }
 
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {

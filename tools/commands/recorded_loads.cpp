@@ -189,7 +189,11 @@ Result<Unit> RecordedLoads::write(const std::string& folder) const {
                  {"trace", "loads.csv.gz"},
                  {"hosts", hosts()},
                  {"vms", vms()}};
-  std::filesystem::create_directories(folder);
+  std::error_code ignored;  // a folder that cannot be made fails the writes below
+  for (const char* name : {"/scenario.yaml", "/loads.csv.gz"})
+    if (std::filesystem::exists(folder + name, ignored))
+      return Error{Errc::refused, folder + name + " exists already; name another folder"};
+  std::filesystem::create_directories(folder, ignored);
   std::ofstream scenario{folder + "/scenario.yaml"};
   scenario << actors::print_json(out, 1) << '\n';
   if (!write_packed(folder + "/loads.csv.gz", loads()) || !scenario.flush())

@@ -20,8 +20,8 @@ class RecordedLoads {
 
   /// Call this after each entry of the journal.
   void look(reactor::Instant now, const actors::Pool& pool);
-  /// Writes scenario.yaml and loads.csv.gz. Errors: refused (no load was recorded, or the files
-  /// cannot be written).
+  /// Writes scenario.yaml and loads.csv.gz. Errors: refused (no load was recorded, or one of the
+  /// files exists or cannot be written).
   reactor::Result<reactor::Unit> write(const std::string& folder) const;
   /// CPU time that VMs waited for.
   reactor::Duration lacked() const { return lacked_; }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <filesystem>
 #include <memory>
 
 #include "actors/controller/replay.h"
@@ -69,8 +68,6 @@ int report(const actors::Difference& different) {
 }
 
 int make_scenario(const RecordedLoads& loads, std::int64_t migrations, const std::string& folder) {
-  if (std::error_code none; std::filesystem::exists(folder + "/scenario.yaml", none))
-    return fail("replay", folder + "/scenario.yaml exists already; name another folder");
   const auto written = loads.write(folder);
   if (!written.ok()) return fail("replay", written.error().detail);
   fmt::print("{} migrations were recorded. To compare: nemuri sim {}\n", migrations, folder);
