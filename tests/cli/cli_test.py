@@ -171,7 +171,7 @@ class Controller(unittest.TestCase):
             "wh1,60,0,7200000,7200000,7200000,3600000,3600000,0,0,0,0"])
         link = f"{self.folder}/stdout"
         os.symlink("/dev/stdout", link)
-        self.assertIn("</html>", nemuri("report", "--config", self.config, "--out", link).stdout)
+        self.assertRegex(nemuri("report", "--config", self.config, "--out", link).stdout, r"</html>\s*$")
         self.assertTrue(os.path.islink(link))
 
     def test_people_are_told_by_their_own_command(self):

@@ -199,7 +199,7 @@ int write_report(const EnergyOptions& options) {
   const std::string page = report::page(report.made(config->settings.pool));
   const auto written = sim_tool::write_file(options.out, page);
   if (!written.ok()) return fail("report", written.error().detail);
-  fmt::print("{}\n", options.out);
+  fmt::print(stderr, "the report is in {}\n", options.out);  // the report itself may go to stdout
   return 0;
 }
 
