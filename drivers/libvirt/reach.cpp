@@ -1,8 +1,9 @@
 #include "drivers/libvirt/reach.h"
 
-#include <charconv>
 #include <memory>
 #include <utility>
+
+#include "actors/ports/text.h"
 
 namespace drivers::libvirt {
 
@@ -62,8 +63,7 @@ void Reach::ask(const std::string& asker, const Endpoint& endpoint, reactor::Dur
   open_.insert(question);
   question->self = std::make_shared<Question*>(question);
   question->socket.data = question->connect.data = question->timer.data = question;
-  const std::string& port = endpoint.port;
-  std::from_chars(port.data(), port.data() + port.size(), question->port);
+  question->port = static_cast<int>(actors::to_number(endpoint.port, 0, UINT16_MAX).value_or(0));
   uv_tcp_init(loop_.uv(), &question->socket);
   uv_timer_init(loop_.uv(), &question->timer);
   answer_after(limit, *question, true);

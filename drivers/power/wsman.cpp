@@ -1,8 +1,9 @@
 #include "drivers/power/wsman.h"
 
-#include <charconv>
 #include <optional>
 #include <pugixml.hpp>
+
+#include "actors/ports/text.h"
 
 namespace drivers::power::wsman {
 
@@ -58,13 +59,8 @@ class Answer {
     return std::string{found.node().text().get()};
   }
 
-  std::optional<int> number(const char* name) const {
-    const auto said = text(name);
-    int value = 0;
-    if (!said) return std::nullopt;
-    const auto [end, error] = std::from_chars(said->data(), said->data() + said->size(), value);
-    if (error != std::errc{} || end != said->data() + said->size()) return std::nullopt;
-    return value;
+  std::optional<std::int64_t> number(const char* name) const {
+    return actors::to_number(text(name).value_or(""));
   }
 
   /// Why the answer has no element `name`.
@@ -82,7 +78,7 @@ class Answer {
 };
 
 // From DSP1027, RequestPowerStateChange(). AMT adds 4097.
-const char* meaning(int return_value) {
+const char* meaning(std::int64_t return_value) {
   switch (return_value) {
     case 1: return "not supported";
     case 2: return "unknown error";
