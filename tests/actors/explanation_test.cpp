@@ -27,6 +27,14 @@ TEST_CASE("explanation: a host: who needs it, and what keeps each VM there") {
   CHECK(why(world, "s1", "now") == "no VM needs it");
 }
 
+TEST_CASE("explanation: with proof off, an empty host does not wait for a test") {
+  Settings settings = pool_of(1, 1);
+  settings.power.idle_before_sleep = 10min;
+  World world{settings};
+  world.run(1min);
+  CHECK(why(world, "s1", "now") == "is empty, and goes to sleep soon");
+}
+
 TEST_CASE("explanation: a host that is silent: said of it, and of its VMs") {
   World world = quiet_world();
   world.fail("wh1", FaultKind::agent_silent);

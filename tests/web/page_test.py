@@ -38,7 +38,9 @@ class Web(RunningPool):
         self.assertEqual(self.ask("/", Host="evil.example").status, 403)
         self.assertEqual(self.ask("/", Host=f"evil.example:{self.address.split(':')[1]}").status, 403)
         self.assertEqual(self.ask("/", method="POST").status, 405)
-        self.assertEqual(self.ask("/etc/passwd").status, 404)
+        missing = self.ask("/etc/passwd")
+        self.assertEqual(missing.status, 404)
+        self.assertNotIn(b"passwd", missing.read())  # a link must not put its own words on the page
         page = self.ask("/")
         self.assertEqual(page.status, 200)
         self.assertIsNone(page.headers["Access-Control-Allow-Origin"])
