@@ -149,6 +149,33 @@ TEST_CASE("sim: a recorded run with other settings") {
   CHECK(desk.run(what_if + " --set windw=5s").code == 2);
 }
 
+TEST_CASE("replay: a difference is shown with its surroundings, and without control characters") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  REQUIRE(desk.run("sim small.yaml --set length=6m --out result").code == 0);
+  std::string journal = desk.read("result/journal.ndjson");
+  journal.insert(journal.find("calm", journal.find(R"("kind":"snapshot")")), "\u009b2J");
+  desk.write("changed.ndjson", journal);
+  const Ended ended = desk.run("replay --file changed.ndjson");
+  CHECK(ended.code == 1);
+  CHECK(ended.out.find("state differs") != std::string::npos);
+  CHECK(ended.out.find("2Jcalm") != std::string::npos);
+  CHECK(ended.out.find("\u009b") == std::string::npos);
+}
+
+TEST_CASE("replay: a VM without CPUs can be simulated") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  REQUIRE(desk.run("sim small.yaml --set length=30s --out result").code == 0);
+  std::string journal = desk.read("result/journal.ndjson");
+  const std::string one = R"(vcpus\":1)";
+  REQUIRE(journal.find(one) != std::string::npos);
+  for (auto at = journal.find(one); at != std::string::npos; at = journal.find(one, at))
+    journal[at + one.size() - 1] = '0';
+  desk.write("changed.ndjson", journal);
+  CHECK(desk.run("replay --file changed.ndjson --what-if").code == 0);
+}
+
 TEST_CASE("sim: a recorded dry run is simulated with its moves") {
   const Desk desk;
   desk.write("small.yaml", kSmall);

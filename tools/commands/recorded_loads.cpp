@@ -125,7 +125,7 @@ void RecordedLoads::note_loads(const Pool& pool) {
     if (host == pool.hosts.end()) continue;
     if (!vms_.contains(id)) vms_.emplace(id, VmSeen{unique_word(vm.name, vms_), host->first});
     VmSeen& seen = vms_.at(id);
-    seen.vcpus = vm.vcpus;
+    seen.vcpus = std::max(vm.vcpus, std::int64_t{1});  // a false host may report none
     seen.memory = vm.max_memory;
     const auto used = pool.average(id);
     const std::int64_t last = seen.per_mille.empty() ? 0 : seen.per_mille.back();
@@ -133,7 +133,7 @@ void RecordedLoads::note_loads(const Pool& pool) {
     const std::int64_t lacks = host->second.load.cpu_wait(id).count;
     const std::int64_t wants = used ? used->count + lacks : 0;
     lacked_ += kEvery * lacks / kMcoresPerCore;
-    seen.per_mille.push_back(used ? std::min(wants / vm.vcpus, std::int64_t{1'000}) : last);
+    seen.per_mille.push_back(used ? std::min(wants / seen.vcpus, std::int64_t{1'000}) : last);
   }
   ++looks_;
 }

@@ -61,9 +61,16 @@ Result<reactor::Unit> fill_samples(JournalSource& source, JournalEntry& entry) {
   return reactor::Unit{};
 }
 
+// Shows both texts around their first difference. They are cleaned, as they contain XML from hosts.
 int report(const actors::Difference& different) {
+  constexpr std::ptrdiff_t kBefore = 300;
+  const auto at = std::ranges::mismatch(different.journal, different.replay).in1;
+  const auto from = std::max(at - different.journal.begin(), kBefore) - kBefore;
+  const auto part = [&](const std::string& text) {
+    return (from > 0 ? "..." : "") + actors::clean(text.substr(static_cast<std::size_t>(from)));
+  };
   fmt::print("turn {}: {} differs\n  journal: {}\n  replay:  {}\n", different.turn, different.what,
-             different.journal, different.replay);
+             part(different.journal), part(different.replay));
   return kFailed;
 }
 
