@@ -370,7 +370,7 @@ tail:
   # Trust these people like root on all hosts, because they can create any VM. Empty: no group.
   operators: ""
 
-  # Memory for old lines, for `nemuri tail --since`. [0B..16GiB]
+  # Memory for old lines, for `nemuri tail --since`. A restart empties it. [0B..16GiB]
   history_bytes: 16MiB
 
 # --------------------------------------------------------------------------------------------------

@@ -120,6 +120,7 @@ void LineClient::serve(const std::string& line) {
   if (!request.is_object() || !request.contains("op") || !request["op"].is_string())
     return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");
   asked_ = true;
+  if (request["op"] == "history") return say_history();
   if (request["op"] != "tail") return write(setting_.answer(line) + "\n");
   const json since = request.value("since_ms", json(0U));
   if (!since.is_number_unsigned() || since.get<std::uint64_t>() > INT32_MAX * std::uint64_t{1'000})
@@ -133,6 +134,11 @@ void LineClient::follow(std::int64_t from) {
   next_ = from;
   live_from_ = setting_.log.end();
   next_line_ = from < live_from_ ? setting_.log.at(from).first_line : setting_.log.lines();
+}
+
+void LineClient::say_history() {
+  const Duration back = setting_.loop.now() - setting_.log.begins();
+  write(actors::print_json(json{{"type", "history"}, {"reaches_ms", back.count()}}) + "\n");
 }
 
 void LineClient::say_error(const std::string& what) {

@@ -56,6 +56,7 @@ class LineClient {
   void serve_requests(bool at_end);
   void serve(const std::string& line);
   void follow(std::int64_t from);
+  void say_history();
   void say_error(const std::string& what);
   void pump();
   void send_batches();

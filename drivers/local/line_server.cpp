@@ -24,7 +24,7 @@ reactor::Owned<uv_pipe_t> new_pipe(reactor::Loop& loop) {
 LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer)
     : loop_(loop),
       options_(std::move(options)),
-      log_(std::max(options_.history_bytes, options_.client_bytes)),
+      log_(std::max(options_.history_bytes, options_.client_bytes), loop.now()),
       setting_{loop,
                log_,
                options_.no_progress,

@@ -5,8 +5,9 @@
 // {"type":"lost","count":n} instead. A client that reads nothing for 30 s is disconnected.
 //
 // A client that sends nothing within 200 ms gets all new lines. After
-// {"op":"tail","since_ms":600000} it first gets the lines of the last ten minutes. A request with
-// any other "op" goes to the function `answer`, which returns one line.
+// {"op":"tail","since_ms":600000} it first gets the lines of the last ten minutes. The answer to
+// {"op":"history"} says how far back these lines reach. A request with any other "op" goes to the
+// function `answer`, which returns one line.
 #pragma once
 
 #include <functional>

@@ -27,8 +27,10 @@ void TailLog::seal(reactor::Instant now) {
   next.first_line = open_.first_line + open_.lines;
   next.begin = open_.begin + static_cast<std::int64_t>(open_.text.size());
   batches_.push_back(std::exchange(open_, std::move(next)));
-  for (; open_.begin - batches_.front().begin > most_bytes_ && batches_.size() > 1; ++first_)
+  for (; open_.begin - batches_.front().begin > most_bytes_ && batches_.size() > 1; ++first_) {
+    begins_ = batches_.front().at;
     batches_.pop_front();
+  }
 }
 
 const TailLog::Batch& TailLog::at(std::int64_t number) const {

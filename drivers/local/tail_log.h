@@ -24,7 +24,8 @@ class TailLog {
     reactor::Instant at;     ///< when it was closed
   };
 
-  explicit TailLog(std::size_t most_bytes) : most_bytes_(static_cast<std::int64_t>(most_bytes)) {}
+  explicit TailLog(std::size_t most_bytes, reactor::Instant now = {})
+      : most_bytes_(static_cast<std::int64_t>(most_bytes)), begins_(now) {}
 
   /// Adds a line to the open batch. True: the batch is full, so call seal() now.
   bool add(std::string_view line);
@@ -39,6 +40,8 @@ class TailLog {
 
   std::int64_t lines() const { return open_.first_line; }  ///< in all closed batches so far
 
+  /// The log has all lines after this time, and none from before.
+  reactor::Instant begins() const { return begins_; }
   /// The oldest batch that was closed at `from` or later.
   std::int64_t since(reactor::Instant from) const;
   /// The oldest batch that begins within the last `bytes` bytes of the log.
@@ -46,6 +49,7 @@ class TailLog {
 
  private:
   std::int64_t most_bytes_;
+  reactor::Instant begins_;
   std::deque<Batch> batches_;
   std::int64_t first_ = 0;
   Batch open_;

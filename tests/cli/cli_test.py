@@ -254,6 +254,22 @@ class Controller(unittest.TestCase):
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
 
+    def test_after_a_restart_the_tail_warns_and_the_journal_has_the_older_lines(self):
+        process = self.start()
+        self.write(CONF + "window: 20s\n")
+        process.send_signal(signal.SIGHUP)
+        self.until(lambda: "read again" in self.log())
+        self.end(process)
+        self.start()
+        with subprocess.Popen([NEMURI, "tail", "--socket", self.socket, "--since", "1h"], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as tail:
+            first = tail.stdout.readline()
+            tail.kill()
+        self.assertRegex(first, r"only the lines of the last [\d.]+s; `nemuri replay --tail`")
+        older = ("replay", "--config", self.config, "--tail")
+        self.assertIn("window: 10s -> 20s", nemuri(*older).stdout)
+        self.assertEqual(nemuri(*older, "--vm", "nobody").stdout, "")
+
     # Other long lines end with commands to paste.
     def test_the_tail_shows_a_long_line_whole(self):
         process = self.start()

@@ -45,6 +45,7 @@ TEST_CASE("tail log: more than it keeps: the oldest batches go, numbers stay") {
   CHECK(log.first() == 7);
   CHECK(log.end() == 10);
   CHECK(log.at(7).first_line == 7);
+  CHECK(log.begins() == ten_byte_batches(10, 1'000).at(6).at);
 }
 
 TEST_CASE("tail log: one batch larger than all that is kept: it is kept") {

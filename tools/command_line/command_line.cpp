@@ -173,10 +173,11 @@ void add_pause(CLI::App& app, int& exit_code) {
 void add_sleep(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<HostOptions>();
   CLI::App* command =
-      app.add_subcommand("sleep", "Puts an empty host to sleep now, even if you have just used it");
+      app.add_subcommand("sleep", "Puts an empty host to sleep, even if you have just used it");
   command->footer(
       "Example: nemuri sleep srv2\n"
-      "Without this command, the host stays awake for power.after_hand after you used it.");
+      "Without this command, the host stays awake for power.after_hand after you used it.\n"
+      "The host still waits for power.idle_before_sleep and power.awake_least.");
   command->add_option("host", options->hosts, "Names of hosts")->required();
   command->add_flag("--no-wait", options->no_wait, "Do not wait until the hosts sleep");
   command->add_option("--socket", options->socket, "Socket of `nemuri run`");
@@ -366,6 +367,10 @@ void add_replay(CLI::App& app, int& exit_code) {
                       "Read a journal that --save wrote, instead of Redis");
   command->add_option("--save", options->save,
                       "Write journal and samples to this file; replay nothing");
+  CLI::Option* lines = command->add_flag(
+      "--tail", options->tail, "Print all lines of the tail that the journal has; replay nothing");
+  command->add_option("--vm", options->lines.vm, "With --tail: only this VM")->needs(lines);
+  command->add_flag("--json", options->lines.json, "With --tail: print JSON")->needs(lines);
   command->add_option("--scenario", options->scenario,
                       "Also write the recorded loads and settings to this folder, for nemuri sim");
   CLI::Option* what_if =

@@ -41,6 +41,8 @@ struct TailOptions {
   std::int64_t since_ms = 0;
 };
 int tail(const TailOptions& options);
+/// Prints one JSON line of the tail as the options ask, or not at all.
+void print_line(const TailOptions& options, const std::string& text);
 
 struct StatusOptions {
   std::string socket, name;
@@ -114,6 +116,8 @@ int wake_them(const WakeOptions& options);
 struct ReplayOptions {
   std::string config = kConfigFile, state_dir, file, save, scenario, policy;
   std::vector<std::string> set;
+  bool tail = false;
+  TailOptions lines;  ///< which lines --tail prints, and how
   bool what_if = false;
   bool from_snapshot = false;
   bool all_runs = false;

@@ -74,6 +74,13 @@ int report(const actors::Difference& different) {
   return kFailed;
 }
 
+int print_tail(const std::vector<JournalEntry>& entries, const TailOptions& options) {
+  for (const JournalEntry& entry : entries)
+    for (const actors::Change& change : entry.changes)
+      print_line(options, tail_line(entry, change));
+  return 0;
+}
+
 int make_scenario(const RecordedLoads& loads, std::int64_t migrations, const std::string& folder) {
   const auto written = loads.write(folder);
   if (!written.ok()) return fail("replay", written.error().detail);
@@ -147,8 +154,9 @@ int replay(const ReplayOptions& options) {
     const auto saved = save(*source, options.save);
     return saved.ok() ? 0 : fail("replay", saved.error().detail);
   }
-  auto entries = read_runs(*source, options.all_runs);
+  auto entries = read_runs(*source, options.all_runs || options.tail);
   if (!entries.ok()) return fail("replay", entries.error().detail);
+  if (options.tail) return print_tail(entries.value(), options.lines);
   std::vector<JournalEntry> chosen = std::move(entries).value();
   if (options.from_snapshot) keep_from_snapshot(chosen);
   return run(*source, std::move(chosen), options, config->drivers.energy);

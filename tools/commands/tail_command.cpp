@@ -16,7 +16,19 @@ using actors::Json;
 
 namespace {
 
-void print(const TailOptions& options, const std::string& text, bool colour) {
+// Without this warning, a reader could conclude that nothing happened to his VM.
+void warn_of_short_history(const TailOptions& options) {
+  const auto history = ask(options.socket, {{"op", "history"}});
+  const auto reaches = history.ok() ? history.value().value("reaches_ms", INT64_MAX) : INT64_MAX;
+  if (reaches < options.since_ms)
+    fail("tail", "the controller has only the lines of the last " + age_text(reaches) +
+                     "; `nemuri replay --tail` also prints older ones");
+}
+
+}  // namespace
+
+void print_line(const TailOptions& options, const std::string& text) {
+  static const bool colour = isatty(STDOUT_FILENO) != 0;
   const Json line = actors::parse_json(text);
   if (line.is_discarded()) return;
   if (line.value("type", "") == "change" && !is_about(line, options.vm, options.host)) return;
@@ -24,18 +36,16 @@ void print(const TailOptions& options, const std::string& text, bool colour) {
   std::fflush(stdout);
 }
 
-}  // namespace
-
 int tail(const TailOptions& options) {
+  if (options.since_ms > 0) warn_of_short_history(options);
   auto client = open_tail(options.socket, options.since_ms);
   if (!client.ok()) return fail("tail", client.error().detail);
   SocketClient socket = std::move(client).value();
-  const bool colour = isatty(STDOUT_FILENO) != 0;
   for (;;) {
     const auto line = socket.read_line();
     if (!line.ok()) return fail("tail", line.error().detail);
     if (!line.value()) return fail("tail", "the controller has ended");
-    print(options, *line.value(), colour);
+    print_line(options, *line.value());
   }
 }
 
