@@ -9,6 +9,7 @@
 
 #include "actors/ports/text.h"
 #include "drivers/libvirt/mapping.h"
+#include "drivers/libvirt/reach.h"
 
 namespace drivers::libvirt {
 
@@ -82,6 +83,12 @@ virConnectDomainEventGenericCallback generic(Callback callback) {
 
 void be_quiet(void*, virErrorPtr) {}
 
+// Otherwise ssh would show a host's questions on our terminal, and send it what the operator types.
+std::string without_prompts(const std::string& uri) {
+  if (!is_ssh(uri)) return uri;
+  return uri + (uri.find('?') == std::string::npos ? "?" : "&") + "no_tty=1";
+}
+
 // libvirt closes the connection one interval after the last ping, so after 6 s. Drivers without a
 // socket (test:///) have no keepalives.
 bool keep_alive(virConnectPtr conn) {
@@ -133,7 +140,7 @@ Result<Conn> connect(const std::string& uri, Owner owner) {
     return failed(Errc::unreachable, "connecting to " + uri, last_fault(),
                   "is the host up, and does its libvirtd listen there?");
   };
-  Conn conn{virConnectOpen(uri.c_str())};
+  Conn conn{virConnectOpen(without_prompts(uri).c_str())};
   if (conn.get() == nullptr) return error();
   if (!keep_alive(conn.get())) return error();
   return conn;

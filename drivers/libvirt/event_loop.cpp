@@ -9,6 +9,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <memory>
 #include <mutex>
 #include <utility>
@@ -27,6 +28,7 @@ std::mutex mutex;  // protects `current`, its members "Under the mutex", and `co
 std::map<Owner, std::vector<Address>> connecting;  // the addresses that each owner connects to
 EventLoop* current = nullptr;                      // see event_loop.h
 thread_local Owner owner_here;                     // see OwnSockets
+thread_local bool ssh_here;                        // this thread connects by ssh
 
 // Asks libuv for hang-ups only if libvirt wants them. Otherwise libvirt reads until end of file.
 int to_uv(int events) {
@@ -79,6 +81,15 @@ Address peer_of(int fd) {
   return getpeername(fd, address, &size) == 0 ? address_of(address, size) : Address{};
 }
 
+/// The process that this thread started last. 0: there is none.
+pid_t newest_child() {
+  std::ifstream children{"/proc/thread-self/children"};
+  pid_t newest = 0;
+  for (pid_t child = 0; children >> child;)
+    newest = child;
+  return newest;
+}
+
 }  // namespace
 
 OwnSockets::OwnSockets(Owner owner, const std::string& uri) {
@@ -86,11 +97,13 @@ OwnSockets::OwnSockets(Owner owner, const std::string& uri) {
   const std::lock_guard lock{mutex};
   connecting[owner] = std::move(to);
   owner_here = owner;
+  ssh_here = is_ssh(uri);
 }
 OwnSockets::~OwnSockets() {
   const std::lock_guard lock{mutex};
   connecting.erase(owner_here);
   owner_here = 0;
+  ssh_here = false;
 }
 
 bool OwnSockets::allowed() const {
@@ -172,8 +185,9 @@ int EventLoop::add_watch(int fd, int events, virEventHandleCallback call, Freed 
   const int own = fcntl(fd, F_DUPFD_CLOEXEC, 0);
   if (own < 0) return -1;
   const int id = next_id_++;
-  watches_.emplace(id, Watch{fd, own, events, call, opaque, owner_here});
-  if (cutting_all_ && owner_here != 0) shutdown(own, SHUT_RDWR);
+  const Watch watch{fd, own, events, call, opaque, owner_here, ssh_here ? newest_child() : 0};
+  watches_.emplace(id, watch);
+  if (cutting_all_ && owner_here != 0) watch.cut();
   request({.what = Request::What::watch, .id = id, .freed = {}});
   return id;
 }
@@ -339,10 +353,17 @@ void EventLoop::catch_up() {
     due(id);
 }
 
+// When the socket ends, libvirt reads ssh's error text until ssh has ended, and holds a lock that
+// the loop needs. libvirt reaps ssh only after it has removed the watch, so the PID is still ssh's.
+void EventLoop::Watch::cut() const {
+  if (ssh > 0) kill(ssh, SIGKILL);
+  shutdown(own, SHUT_RDWR);
+}
+
 void EventLoop::cut(Owner owner) {
   const std::lock_guard lock{mutex};
   for (const auto& [id, watch] : watches_)
-    if (watch.owner == owner) shutdown(watch.own, SHUT_RDWR);
+    if (watch.owner == owner) watch.cut();
   cut_handshakes(owner);
 }
 
@@ -372,7 +393,7 @@ bool EventLoop::cut_all() {
   const std::lock_guard lock{mutex};
   cutting_all_ = true;
   for (const auto& [id, watch] : watches_)
-    if (watch.owner != 0) shutdown(watch.own, SHUT_RDWR);
+    if (watch.owner != 0) watch.cut();
   for (const auto& [owner, addresses] : connecting)
     cut_handshakes(owner);
   return connecting.empty();

@@ -51,8 +51,8 @@ class EventLoop {
   /// only on the loop's thread.
   void catch_up();
 
-  /// Shuts down the sockets of `owner`. Every call that waits for one of them then ends with an
-  /// error at once. Any thread may call this.
+  /// Shuts down the sockets of `owner`, and kills its ssh. Every call that waits for one of them
+  /// then ends with an error at once. Any thread may call this.
   void cut(Owner owner);
   /// Calls cut() if `owner` is still connecting. libvirt has no time limit for that.
   void cut_if_connecting(Owner owner);
@@ -76,6 +76,8 @@ class EventLoop {
     virEventHandleCallback call = nullptr;
     Freed opaque;
     Owner owner = 0;
+    pid_t ssh = 0;  ///< the process at the other end of the socket; 0: the transport is not ssh
+    void cut() const;
   };
   struct Timeout {
     int every_ms = -1;  ///< -1: off; 0: at once, again and again until libvirt changes it

@@ -25,6 +25,10 @@ Endpoint split(const std::string& authority, const std::string& usual_port) {
 
 }  // namespace
 
+bool is_ssh(const std::string& uri) {
+  return uri.substr(0, uri.find(':')).ends_with("+ssh");
+}
+
 std::optional<Endpoint> endpoint_of(const std::string& uri) {
   const auto mark = uri.find("://");
   if (mark == std::string::npos) return std::nullopt;

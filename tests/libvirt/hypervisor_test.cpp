@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <deque>
+#include <fstream>
 
 #include "tests/libvirt/world.h"
 #include "tests/running_loop.h"
@@ -392,6 +393,23 @@ TEST_CASE(
     hypervisor->open(host(i), mute.uri("tls") + "?no_verify=1&pkipath=" + keys);
   hypervisor->open(HostId{"well"}, kTest);
   CHECK(world.until([&] { return heard.up.contains(HostId{"well"}); }));
+  const Stopwatch watch;
+  hypervisor.reset();
+  CHECK(watch.had() < 1s);
+}
+
+TEST_CASE("hypervisor: ssh may ask no questions, and one that hangs does not delay the end") {
+  const TempFolder folder;
+  const std::string ssh = folder.file("ssh"), words = folder.file("words");
+  std::ofstream{ssh} << "#!/bin/sh\necho \"$*\" >" << words << "\nexec sleep 10\n";
+  std::filesystem::permissions(ssh, std::filesystem::perms::owner_all);
+  World world;
+  Heard heard;
+  auto hypervisor = std::make_unique<Hypervisor>(world.loop, LibvirtSettings{}, heard);
+  hypervisor->open(kHost, "qemu+ssh://h1/system?command=" + ssh);
+  std::string said;
+  REQUIRE(world.until([&] { return !std::getline(std::ifstream{words}, said).fail(); }));
+  CHECK(said.find("BatchMode=yes") != std::string::npos);
   const Stopwatch watch;
   hypervisor.reset();
   CHECK(watch.had() < 1s);
