@@ -1,5 +1,6 @@
 #include "drivers/libvirt/reach.h"
 
+#include <cctype>
 #include <memory>
 #include <utility>
 
@@ -23,20 +24,27 @@ Endpoint split(const std::string& authority, const std::string& usual_port) {
   return {host, colon == std::string::npos ? usual_port : place.substr(colon + 1)};
 }
 
+// The word after the plus of "qemu+tcp://". libvirt ignores its case.
+std::string transport_of(const std::string& uri) {
+  std::string scheme = uri.substr(0, uri.find(':'));
+  for (char& c : scheme)
+    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  const auto plus = scheme.find('+');
+  return plus == std::string::npos ? "tls" : scheme.substr(plus + 1);
+}
+
 }  // namespace
 
 bool is_ssh(const std::string& uri) {
-  return uri.substr(0, uri.find(':')).ends_with("+ssh");
+  return transport_of(uri) == "ssh";
 }
 
 std::optional<Endpoint> endpoint_of(const std::string& uri) {
   const auto mark = uri.find("://");
   if (mark == std::string::npos) return std::nullopt;
-  const std::string scheme = uri.substr(0, mark);
   const std::string rest = uri.substr(mark + 3);
   const std::string authority = rest.substr(0, rest.find_first_of("/?"));
-  const auto plus = scheme.find('+');
-  const std::string transport = plus == std::string::npos ? "tls" : scheme.substr(plus + 1);
+  const std::string transport = transport_of(uri);
   if (authority.empty() || (transport != "tcp" && transport != "tls")) return std::nullopt;
   return split(authority, transport == "tcp" ? kTcpPort : kTlsPort);
 }

@@ -28,6 +28,8 @@ TEST_CASE("reach: a URI: host and port where libvirt connects by TCP") {
   CHECK(leads_to("qemu+tcp://[fd00::1]/system", "fd00::1", "16509"));
   CHECK_FALSE(endpoint_of("qemu:///system"));
   CHECK_FALSE(endpoint_of("qemu+ssh://root@wh1/system"));
+  CHECK(drivers::libvirt::is_ssh("qemu+SSH://root@wh1/system"));
+  CHECK_FALSE(drivers::libvirt::is_ssh("qemu+libssh://wh1/system?x=+ssh:"));
   CHECK_FALSE(endpoint_of("qemu+unix:///system?socket=/run/x"));
   CHECK_FALSE(endpoint_of("test:///default"));
   CHECK_FALSE(endpoint_of("nonsense"));
