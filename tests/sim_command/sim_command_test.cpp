@@ -163,6 +163,20 @@ TEST_CASE("replay: a difference is shown with its surroundings, and without cont
   CHECK(ended.out.find("\u009b") == std::string::npos);
 }
 
+TEST_CASE("replay: --tail --vm UUID does not show a VM that has this UUID as its name") {
+  const Desk desk;
+  desk.write("small.yaml", kSmall);
+  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
+  const std::string uuid = "6695eb01-f6a4-8304-79aa-97f2502e193f";
+  std::string journal = desk.read("result/journal.ndjson");
+  for (auto at = journal.find("calm"); at != std::string::npos; at = journal.find("calm", at))
+    journal.replace(at, 4, uuid);
+  desk.write("changed.ndjson", journal);
+  const std::string tail = "replay --file changed.ndjson --tail --vm ";
+  CHECK(desk.run(tail + "busy").out.find("found on wh") != std::string::npos);
+  CHECK(desk.run(tail + uuid).out.empty());
+}
+
 TEST_CASE("replay: a VM without CPUs can be simulated") {
   const Desk desk;
   desk.write("small.yaml", kSmall);

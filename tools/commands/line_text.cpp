@@ -72,7 +72,7 @@ std::string to_terminal(const Json& line, bool colour) {
 bool is_about(const Json& line, const std::string& vm, const std::string& host) {
   const std::string actor = text(line, "actor");
   const bool of_vm = vm.empty() || text(line, "vm") == vm || text(line, "id") == vm ||
-                     (actor != "host" && text(line, "name") == vm);
+                     (actor != "host" && text(line, "name") == vm && !actors::VmId::parse(vm));
   const bool of_host =
       host.empty() || text(line, "host") == host || (actor == "host" && text(line, "id") == host);
   return of_vm && of_host;
