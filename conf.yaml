@@ -26,7 +26,8 @@ pool: default
 state_dir: /var/lib/nemuri
 
 # true: show all decisions on the tail, but move no VM and put no host to sleep. Use this for the first
-# day of a new pool. `nemuri run --dry-run` does the same. `nemuri start` and `nemuri stop` still act. (restart)
+# day of a new pool. `nemuri run --dry-run` does the same.
+# `nemuri create`, `nemuri start` and `nemuri stop` still act. (restart)
 dry_run: false
 
 # The rules that decide which VM moves. (restart)
