@@ -66,7 +66,7 @@ pkg_check_modules(OPENIPMI REQUIRED IMPORTED_TARGET OpenIPMI)
 # their system headers clash with others.
 set_source_files_properties(
   actors/controller/journal.cpp actors/director/state.cpp drivers/agent/power_keeper.cpp
-  drivers/agent/incoming.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  drivers/agent/incoming.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 
 # Compiles the files of a folder together, in equal groups of at most ten. This halves the build time.
