@@ -1,0 +1,259 @@
+// One row for each reason: its code and its text. reason.h and reason.cpp define ROW and include
+// this list. ReasonText explains the placeholders.
+//
+// A line of the tail reads "host h2 asleep -> waking: TEXT", so the text continues this line. It
+// says what happened, to what, and what a person can do about it.
+
+// Admission desk.
+ROW(ticket_free, "{about} gives it an admission ticket and reserves {0m} and {1k}"),
+ROW(ticket_out, "waits for an admission ticket for {about}: {0n} of {1n} in use"),
+ROW(queue_full, "the admission queue of {about} is full: {0n VM} waiting, limit {1n}"),
+ROW(no_window, "too few samples from {about} to know its load"),
+ROW(cpu_does_not_fit,
+    "not enough CPU on {about}: {0m} in use, {1m} reserved, {2m} needed, limit {3m}"),
+ROW(memory_does_not_fit,
+    "not enough memory on {about}: {0k} given to its VMs, {1k} reserved, {2k} needed, limit "
+    "{3k}"),
+ROW(host_taken, "{about} takes at most {1n VM} and has {0n}"),
+ROW(withdrawn, "no longer needs an admission ticket"),
+ROW(ticket_expired, "its admission ticket for {about} expired after {0d}"),
+ROW(no_ticket, "cannot start: it has no admission ticket for {about}"),
+ROW(migration_started, "its migration starts"),
+ROW(arrived, "arrived; the reservation stays until its load is known"),
+ROW(not_arrived, "did not arrive; the reservation ends"),
+ROW(window_full, "its load is known; the reservation ends"),
+ROW(host_lost_vm, "gets no VM for a while, because one was lost on its way to it"),
+ROW(host_unusable, "{about} cannot take VMs now"),
+
+// Host.
+ROW(host_empty, "has no VMs; waited {0d}"),
+ROW(no_sample, "no samples from its agent for {0d} (limit {1d}); check the host and its agent"),
+ROW(no_libvirt, "libvirt has not answered for {0d} (limit {1d}); check libvirtd on the host"),
+ROW(samples_zero, "its samples are ignored: all figures are zero"),
+ROW(samples_frozen, "its samples are ignored: the figures of the last {0n} are identical"),
+ROW(samples_too_much,
+    "its samples are ignored: they report {0m} of CPU, but the host has {1n core}"),
+ROW(clock_back, "its samples are ignored: its clock stopped or went back by {0d}"),
+ROW(clock_ahead, "its samples are ignored: its clock jumped ahead by {0d}"),
+ROW(entries_deleted, "nemuri deleted what its agent had written into Redis: {detail}"),
+ROW(said_hello, "its agent and libvirt answer, after {0d}"),
+ROW(woke_unasked, "woke without an order from nemuri; it slept for {0d}"),
+ROW(said_down, "its agent last reported that the host goes to sleep"),
+ROW(power_asleep, "no samples, and its power control reports that it is off or asleep"),
+ROW(proven_asleep, "confirmed asleep, {0d} after the order"),
+ROW(suspend_refused, "could not go to sleep ({0n failure}), its agent says: {words}"),
+ROW(suspend_in_use, "stays awake because it is in use, its agent says: {words}"),
+ROW(suspend_not_now, "stays awake because its agent cannot tell whether it is in use: {words}"),
+ROW(suspend_late, "did not fall asleep in time ({0n failure})"),
+ROW(order_lost, "the order to sleep could not be sent: {detail}"),
+ROW(host_needed, "needed by {0n VM}"),
+ROW(host_unknown, "woken so that its agent can report its hardware and VMs"),
+ROW(host_unseen, "stays silent, and its power state is unknown: woken in case it sleeps"),
+ROW(used_by_hand, "stays awake for {0d} after a person used it: {detail}"),
+ROW(wanted_back, "somebody wants to use it"),
+ROW(host_drilled, "sleep test: sleeps for {0d}, then nemuri wakes it"),
+ROW(drill_over, "sleep test: woken after {0d}"),
+ROW(drill_passed, "sleep test passed: awake after {0d}, woken by {detail}"),
+ROW(drill_failed,
+    "sleep test failed: the host did not sleep, woke before nemuri woke it, or booted instead "
+    "of resuming; it stays awake"),
+ROW(drill_impossible, "no sleep test possible now: {detail}"),
+ROW(may_be_on,
+    "{detail}may be on: nemuri tried to wake or suspend it, and it has not answered since; "
+    "type `nemuri wake {about}`"),
+ROW(reserve_wanted,
+    "woken as a reserve (power.reserve_hosts, power.spare); no VM needs it yet"),
+ROW(came_up_anew,
+    "the host booted instead of resuming: it was reset or lost power while asleep, and its "
+    "memory is lost"),
+ROW(same_machine,
+    "left alone: this name leads to the same machine as {about}; check its libvirt_uri in "
+    "conf.yaml, and `host` in its agent.ini; if {about} is an old name of this host, remove "
+    "that name from conf.yaml"),
+ROW(other_machine,
+    "left alone: its agent and the libvirt at {detail} are on different machines; check its "
+    "libvirt_uri in conf.yaml, `host` and `address` in its agent.ini, and that no second agent "
+    "has its name"),
+ROW(has_duties,
+    "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "
+    "may_sleep: true for this host in conf.yaml"),
+ROW(maintenance_begun,
+    "in maintenance: nemuri moves its VMs away and moves no VM to it, and neither wakes it nor "
+    "puts it to sleep; to end this, type nemuri maintenance --end {about}"),
+ROW(maintenance_over, "maintenance has ended; nemuri uses the host as before"),
+ROW(moved_by_command, "leaves, because you typed nemuri migrate"),
+ROW(host_maintained, "{about} is in maintenance, so this VM leaves"),
+ROW(maintained_full,
+    "in maintenance, but VM {detail} stays here, because no other host can take it now"),
+ROW(rule_broken, "may not stay on {about}, by the rule \"{detail}\""),
+ROW(rule_stays_broken, "a rule is broken, but its VM cannot go to another host now: {detail}"),
+ROW(rule_without_vm, "a rule in conf.yaml matches no running VM; check its `vms`: {detail}"),
+ROW(bad_proposal,
+    "the policy {about} names a VM or host that is not in the pool, so nemuri ignores this "
+    "proposal: {detail}"),
+ROW(drain_too_early,
+    "not emptied yet: a VM moved or tried to move recently, and a short sleep saves less "
+    "energy than the migrations use"),
+ROW(wake_failed, "wake by {about} failed: {words}"),
+ROW(wake_late, "did not wake in time ({0n failure}): {detail}"),
+ROW(backoff_over, "the pause after {0n failure} is over"),
+ROW(said_goodbye, "its agent reports that the host goes to sleep"),
+
+// VM.
+ROW(first_seen, "found on {about}"),
+ROW(settled, "uses {0m} on {about}"),
+ROW(host_overloaded,
+    "{about} is overloaded: {0p} for {1d} (limit {2p}); this VM uses {3m} and leaves"),
+ROW(memory_short,
+    "{about} has only {0k} of free memory (limit {1k}); this VM uses {2k} and leaves"),
+ROW(host_drained, "leaves {about}, so that the host can sleep"),
+ROW(load_fell, "no longer has to move: the load of {about} fell to {0p} (limit {1p})"),
+ROW(drain_useless,
+    "no longer has to move: {about} cannot sleep, because {detail} must stay there"),
+ROW(held, "not moved yet: it has just migrated, or nemuri measures its load"),
+ROW(cooling_down, "not moved yet: its migration failed ({0n failure})"),
+ROW(flapping, "not moved yet: it has migrated away and back {0n time} recently"),
+ROW(ping_pong, "migrated away and back {0n time} in {1d}; check its load and the thresholds"),
+ROW(ping_pong_over,
+    "no longer moves too often: it migrated away and back fewer than {0n time} in {1d}"),
+ROW(below_return_threshold, "used {0m} over {1d}, below the return threshold of {2m}"),
+ROW(above_return_threshold, "uses {0m}, no longer below the return threshold of {1m}"),
+ROW(nowhere_to_go, "no host has room for it; tries again every {0d}"),
+ROW(moved_in, "migrated to {about} in {1d}, with {0d} downtime"),
+ROW(migration_failed, "migration failed, so it stays on {about}: {detail}"),
+ROW(moved_by_operator, "you or another program started it on {about}, or migrated it there"),
+ROW(unmovable, "cannot be migrated, its host says: {words}"),
+ROW(no_host_can_take, "no other host can run it: {detail}"),
+ROW(not_in_samples,
+    "libvirt on {about} reports it, but the samples from {about} do not: its load is unknown, "
+    "and nemuri does not move it; check the agent there"),
+ROW(target_cannot_take, "{about} cannot run it: {detail}"),
+ROW(forbidden, "may not run on {about}, by the rule \"{detail}\""),
+ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
+ROW(movable_again, "can be migrated again"),
+ROW(stopped, "stopped on {about}: {detail}"),
+ROW(broken_in_postcopy,
+    "the migration from {about} broke during or after its switch; both hosts may have memory "
+    "of the VM, so do not touch it on either host; nemuri tries to repair it, which can take "
+    "some minutes; {detail}"),
+ROW(lost, "no host has a complete copy of it; {detail}"),
+ROW(may_run_elsewhere,
+    "neither host of its migration has a complete copy, but {about} does not answer and may "
+    "run it: nemuri waits for {about}"),
+ROW(ended_moving,
+    "{about} reports that it ended there ({detail}); nemuri does not start it again"),
+ROW(paused_by_owner, "left alone while it is paused"),
+ROW(owner_at_work, "left alone while you or another program saves, copies or backs it up"),
+ROW(broken_by_owner,
+    "a migration that nemuri did not start broke, so the VM does not run; nemuri does not "
+    "repair it; see \"My postcopy migration breaks\" in docs/by-hand.md"),
+ROW(not_started, "was not started on {about}: {detail}"),
+ROW(start_asked, "will be started on {about}, as you asked"),
+ROW(start_needs_room,
+    "waits until other VMs have left {about}, which has too little free memory"),
+ROW(makes_room, "leaves, so that a VM can start on {about}"),
+ROW(makes_no_room,
+    "a VM cannot start on {about} yet, because {detail} has no place on another host"),
+ROW(start_done, "was started on {about}"),
+ROW(stop_asked, "was told to stop, and is not moved meanwhile"),
+ROW(not_stopped, "may still run on {about}: {detail}"),
+ROW(runs_on_both,
+    "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "
+    "decide which copy is wrong, and type `virsh destroy` with the VM's UUID on its host"),
+ROW(other_end_missing,
+    "{about} has an incomplete copy of it ({detail}), and no host has shown the rest for {0d}; "
+    "nemuri does not touch this copy and keeps {about} awake; ask whoever moved the VM; NEEDS "
+    "OPERATOR"),
+ROW(part_left_over,
+    "{about} still has an incomplete copy of this VM from a broken migration. The VM runs on "
+    "another host. Stop only the incomplete copy, so that {about} can sleep; NEEDS OPERATOR: "
+    "{detail}"),
+ROW(parts_and_copy,
+    "{about} and another host have the two parts of a migration of this VM, and {detail} has a "
+    "second copy. nemuri touches neither copy; decide which one is wrong, and type `virsh "
+    "destroy` with the VM's UUID where it is; NEEDS OPERATOR"),
+ROW(ends_not_named,
+    "an earlier controller was migrating it from {about} to {detail}, but conf.yaml does not "
+    "name both; add them so that nemuri can follow it; NEEDS OPERATOR"),
+ROW(not_ready,
+    "cannot be migrated in its present state; if it has just started, try again in a few "
+    "seconds"),
+ROW(end_in_doubt,
+    "nothing moves from or to {about} until the broken migration of {detail} has ended"),
+ROW(source_away, "no VM can leave {about} until it is awake and answers"),
+
+// Migration.
+ROW(definition_kept, "its definition is saved"),
+ROW(news_heard, "{about} reports: {detail}"),
+ROW(call_ended, "libvirt's migration call has ended; nemuri checks both hosts"),
+ROW(looked, "a check of {about} shows: {detail}"),
+ROW(precopy_too_long, "precopy did not end within {0d} and was stopped"),
+ROW(switched_at_limit, "precopy did not end within {0d}: switched to postcopy"),
+ROW(switch_late,
+    "nemuri has seen no switch to {about} within {0d}; check libvirtd, the network and the "
+    "storage on both hosts"),
+ROW(migration_complete,
+    "to {about} in {1d}, with {0d} downtime; {2k} sent, {3n page request}, {4n dirty page}/s"),
+ROW(in_doubt,
+    "the progress of its migration has been unknown for {0d}; the complete VM is still on "
+    "{about}, so do not touch it there; {detail}"),
+ROW(adopted, "found a running migration from {about} to {detail}"),
+ROW(adopted_kept, "an earlier controller was migrating it from {about} to {detail}"),
+ROW(adopted_arrived, "arrived on {about}; an earlier controller began its migration"),
+ROW(resuming,
+    "both hosts report that the migration failed; nemuri resumes it, attempt {0n} of {1n}"),
+ROW(resume_failed, "attempt {0n} of {1n} to resume the migration failed: {detail}"),
+ROW(resume_stuck,
+    "the migration could not be resumed within {0d}: QEMU hangs, or a host does not answer; "
+    "see docs/failures.md; NEEDS OPERATOR: {detail}"),
+ROW(resume_slow,
+    "resuming the migration takes longer than {0d}, but it continues; consider a higher "
+    "migration.resume_limit"),
+ROW(half_open,
+    "{about} has waited {0d} for data, but its connection to the source is broken; NEEDS "
+    "OPERATOR: {detail}"),
+ROW(half_open_ended,
+    "{about} has waited {0d} for data, but its connection to the source is broken; its agent "
+    "closes it"),
+ROW(not_ended, "the agent of {about} did not close the connection: {words}"),
+ROW(needs_operator,
+    "the migration could not be resumed in {0n attempt}; NEEDS OPERATOR: {detail}"),
+ROW(waits_for_nothing,
+    "no progress for {0d}: a host or its QEMU does not answer, or only one host reports a "
+    "failure; see docs/failures.md; NEEDS OPERATOR: {detail}"),
+ROW(runs_twice,
+    "ran on two hosts, because libvirt lost the target's last message; nemuri paused the copy "
+    "on the target; if the copy on {about} is the right one, destroy the paused copy; NEEDS "
+    "OPERATOR: {detail}"),
+ROW(lost_started_anew,
+    "neither host has a complete copy: nemuri destroys the remains and starts the VM again; "
+    "{detail}"),
+ROW(started_anew, "started again on {about}; its memory is lost"),
+
+// Pool.
+ROW(no_host_free,
+    "overloaded: {0p} for {1d} (limit {2p}), but no other host has room, or rules forbid it"),
+ROW(held_back_top,
+    "overloaded: {0p} for {1d} (limit {2p}), but none of its busy VMs may leave now"),
+ROW(leading_pool, "this controller leads the pool, epoch {0n}"),
+ROW(blind_pool, "{detail}; nemuri moves no VM and puts no host to sleep"),
+ROW(budget_spent, "the limit of {0n migration} an hour is reached (flapping.moves_per_hour)"),
+ROW(pause_begun,
+    "nemuri moves no VM and puts no host to sleep; to end this, type `nemuri resume`"),
+ROW(pause_over, "no longer paused"),
+ROW(hosts_silent,
+    "{0n} of {1n} hosts do not report (limit {2p}); nemuri moves no more VMs and puts no host "
+    "to sleep"),
+ROW(hosts_speak, "enough hosts report again ({0n} of {1n} do not); nemuri continues"),
+ROW(settings_read, "settings read: {detail}"),
+ROW(started, "started: {detail}"),
+ROW(alert_failed, "alert.command failed, so an alert may not have reached you: {detail}"),
+ROW(alert_works, "alert.command works again"),
+ROW(told_long_enough, "no more alerts about this loss (alert.lost_for), after {0n message}"),
+ROW(no_longer_named, "removed from conf.yaml"),
+ROW(removed_in_use,
+    "removed from conf.yaml, but still has {0n VM}, running or shut off; nemuri will forget "
+    "them, and `nemuri start` could then start an old copy on another host; move them away, or "
+    "add the host again"),
+ROW(dry_run_sleep, "dry run: nemuri would put it to sleep: no VMs for {0d} (limit {1d})"),
+ROW(dry_run_only, "dry run: nemuri would migrate it to {about} by {detail}"),
