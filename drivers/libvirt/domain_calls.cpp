@@ -36,21 +36,29 @@ bool alive(const Conn& conn) {
   return virConnectIsAlive(conn.get()) == 1;
 }
 
-/// Owns named values that libvirt allocated.
-struct TypedParams {
-  TypedParams() = default;
-  TypedParams(const TypedParams&) = delete;
-  TypedParams& operator=(const TypedParams&) = delete;
-  ~TypedParams() { virTypedParamsFree(list, count); }
+/// Asks libvirt for the statistics of the domain's running job, and owns them.
+struct JobStats {
+  explicit JobStats(virDomainPtr domain) {
+    answered = virDomainGetJobStats(domain, &type, &list, &count, 0) == 0;
+  }
+  JobStats(const JobStats&) = delete;
+  JobStats& operator=(const JobStats&) = delete;
+  ~JobStats() { virTypedParamsFree(list, count); }
+  int type = VIR_DOMAIN_JOB_NONE;
   virTypedParameterPtr list = nullptr;
   int count = 0;
+  bool answered = false;
 };
 
+bool is_all_sent(virDomainPtr domain) {
+  const JobStats stats{domain};
+  return has_sent_all(stats.list, stats.count);
+}
+
 Job reported_job(virDomainPtr domain) {
-  int type = VIR_DOMAIN_JOB_NONE;
-  TypedParams stats;
-  if (virDomainGetJobStats(domain, &type, &stats.list, &stats.count, 0) == 0)
-    return type == VIR_DOMAIN_JOB_NONE ? Job::none : to_job(stats.list, stats.count);
+  const JobStats stats{domain};
+  if (stats.answered)
+    return stats.type == VIR_DOMAIN_JOB_NONE ? Job::none : to_job(stats.list, stats.count);
   // On the target of a migration, libvirt answers that only the source has migration statistics.
   const bool incoming = last_fault().text.find("migration statistics") != std::string::npos;
   return incoming ? Job::migration : Job::none;
@@ -248,6 +256,8 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   if (domain == nullptr) return {};
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
+  if (act == DomainAct::pause_postcopy && is_all_sent(domain))
+    return "QEMU has sent all memory, so it could not resume";  // libvirt.md §2 C10
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
   if (act != DomainAct::destroy && !stops(act)) return {};

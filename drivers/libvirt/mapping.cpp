@@ -166,6 +166,12 @@ actors::ports::Job to_job(const virTypedParameter* params, int count) {
   }
 }
 
+// If libvirt has not asked QEMU, all figures are 0.
+bool has_sent_all(const virTypedParameter* params, int count) {
+  return find(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED) > 0 &&
+         find(params, count, VIR_DOMAIN_JOB_DATA_REMAINING) == 0;
+}
+
 std::optional<MigrationStats> to_stats(const virTypedParameter* params, int count) {
   if (find(params, count, VIR_DOMAIN_JOB_OPERATION) != VIR_DOMAIN_JOB_OPERATION_MIGRATION_OUT)
     return std::nullopt;

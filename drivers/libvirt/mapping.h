@@ -47,6 +47,10 @@ bool refused_before_start(int error_code);
 /// The kind of a running job, from its statistics.
 actors::ports::Job to_job(const virTypedParameter* params, int count);
 
+/// True if a running migration's statistics say that QEMU has sent all memory. Some of it may still
+/// wait in the source's socket.
+bool has_sent_all(const virTypedParameter* params, int count);
+
 /// Migration statistics of a job-completed event. None: the job was no outgoing migration.
 std::optional<actors::ports::MigrationStats> to_stats(const virTypedParameter* params, int count);
 

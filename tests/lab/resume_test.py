@@ -123,6 +123,28 @@ class Broken(HalfWay):
         self.is_resumed()
 
 
+class NearlyThere(HalfWay):
+    """QEMU has sent all memory, but 12 MB still wait in the source's socket (libvirt.md C10)."""
+    settings = {"migration": {**SETTINGS["migration"], "half_open_after": "20s"}}
+
+    def setUp(self):
+        self.lab("in", "h1", "sysctl", "net.ipv4.tcp_wmem=12000000 12000000 12000000")
+        super().setUp()
+        self.lab("in", "h1", "sysctl", "net.ipv4.tcp_notsent_lowat=12000000")
+
+    def test_the_source_is_not_stopped_when_the_target_libvirtd_restarts(self):
+        until(lambda: self.memory_left() == 0, 90, "QEMU has sent all memory")
+        self.slow_link("h1", SWITCH_MBIT // 2)
+        with fault(self.lab, "libvirtd-killed", "h2"):
+            pass
+        stranded = self.wait(actor="migration", name="vm0", to="stranded", after=self.resumed)
+        time.sleep(3)  # nemuri would stop the source now
+        self.heal()
+        self.wait(actor="migration", name="vm0", to="complete", after=stranded)
+        self.assertEqual(self.tail.find(after=stranded, actor="migration", to="recovering"), [])
+        self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
+
+
 class NobodyCanSave(PoolTest):
     """It breaks before the guest has run on its target."""
     guests = ["vm0"]

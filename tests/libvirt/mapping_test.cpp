@@ -133,6 +133,19 @@ TEST_CASE("libvirt: an error of a migration: refused only if nothing was begun")
   CHECK_FALSE(refused_before_start(VIR_ERR_INTERNAL_ERROR));
 }
 
+TEST_CASE("libvirt: all memory counts as sent only if the statistics come from QEMU") {
+  const auto sent_all = [](unsigned long long processed, unsigned long long remaining) {
+    const std::array<virTypedParameter, 2> params{
+        {{VIR_DOMAIN_JOB_DATA_PROCESSED, VIR_TYPED_PARAM_ULLONG, {.ul = processed}},
+         {VIR_DOMAIN_JOB_DATA_REMAINING, VIR_TYPED_PARAM_ULLONG, {.ul = remaining}}}};
+    return drivers::libvirt::has_sent_all(params.data(), params.size());
+  };
+  CHECK(sent_all(74'000'000, 0));
+  CHECK_FALSE(sent_all(74'000'000, 4'096));
+  CHECK_FALSE(sent_all(0, 0));
+  CHECK_FALSE(drivers::libvirt::has_sent_all(nullptr, 0));
+}
+
 TEST_CASE("libvirt: a completed job: statistics of migrations only, -1 where nothing is told") {
   virTypedParameterPtr params = nullptr;
   int count = 0;
