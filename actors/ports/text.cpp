@@ -90,7 +90,8 @@ std::string as_name(std::string_view name) {
     return is_plain(c) && c != ' ' && c != '"';
   };  // ASCII only, because Unicode has more kinds of spaces
   const bool one_word = !name.empty() && std::ranges::all_of(name, in_word);
-  return one_word ? clean(name) : in_quotes(name);
+  const std::string cut = clean(name, 255);  // a message may have several names, and is cut, too
+  return one_word ? cut : in_quotes(cut);
 }
 
 std::string shell_word(std::string_view text) {
