@@ -69,8 +69,9 @@ Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm)
                   fmt::join(others, " and ")),
       fmt::format(
           "wake these hosts, and check that the VM runs nowhere; keep the definition that "
-          "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on "
-          "each other host, then `virsh start --force-boot {0}` on the host that still defines it",
+          "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on each "
+          "other host (this deletes the VM's backup checkpoints there), then `virsh start "
+          "--force-boot {0}` on the host that still defines it",
           vm.text())};
 }
 

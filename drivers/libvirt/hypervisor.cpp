@@ -135,7 +135,7 @@ void Hypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Uni
 void Hypervisor::start(const HostId& host, const std::string& xml,
                        actors::ports::Definition definition, Done<Unit> done) {
   call<Unit>(
-      host, "starting a VM on " + host.text, Errc::outcome_unknown,
+      host, "starting a VM", Errc::outcome_unknown,
       [xml, adds = definition == actors::ports::Definition::add](const Conn& conn) {
         return adds ? libvirt::create(conn, xml) : libvirt::start(conn, xml);
       },
