@@ -90,7 +90,8 @@ std::string as_name(std::string_view name) {
     return is_plain(c) && c != ' ' && c != '"';
   };  // ASCII only, because Unicode has more kinds of spaces
   const bool one_word = !name.empty() && std::ranges::all_of(name, in_word);
-  const std::string cut = clean(name, 255);  // a message may have several names, and is cut, too
+  // Short enough that a message with several names is not cut between two quotes.
+  const std::string cut = clean(name, 255);
   return one_word ? cut : in_quotes(cut);
 }
 

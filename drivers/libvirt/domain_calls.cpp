@@ -50,9 +50,9 @@ struct JobStats {
   bool answered = false;
 };
 
-bool is_all_sent(virDomainPtr domain) {
+bool job_is_about_to_end(virDomainPtr domain) {
   const JobStats stats{domain};
-  return has_sent_all(stats.list, stats.count);
+  return is_about_to_end(stats.list, stats.count);
 }
 
 Job reported_job(virDomainPtr domain) {
@@ -256,8 +256,8 @@ std::string why_not(virDomainPtr domain, DomainAct act) {
   if (domain == nullptr) return {};
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
-  if (act == DomainAct::pause_postcopy && is_all_sent(domain))
-    return "QEMU has sent all memory, so it could not resume";  // libvirt.md §2 C10
+  if (act == DomainAct::pause_postcopy && job_is_about_to_end(domain))
+    return "the migration is about to end, and could not be resumed";
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
   if (act != DomainAct::destroy && !stops(act)) return {};

@@ -167,9 +167,10 @@ actors::ports::Job to_job(const virTypedParameter* params, int count) {
 }
 
 // If libvirt has not asked QEMU, all figures are 0.
-bool has_sent_all(const virTypedParameter* params, int count) {
-  return find(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED) > 0 &&
-         find(params, count, VIR_DOMAIN_JOB_DATA_REMAINING) == 0;
+bool is_about_to_end(const virTypedParameter* params, int count) {
+  const std::int64_t rest = find(params, count, VIR_DOMAIN_JOB_DATA_REMAINING);
+  if (rest < 0 || find(params, count, VIR_DOMAIN_JOB_DATA_PROCESSED) <= 0) return false;
+  return rest == 0 || rest <= find(params, count, VIR_DOMAIN_JOB_MEMORY_BPS);
 }
 
 std::optional<MigrationStats> to_stats(const virTypedParameter* params, int count) {

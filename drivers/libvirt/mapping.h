@@ -47,9 +47,9 @@ bool refused_before_start(int error_code);
 /// The kind of a running job, from its statistics.
 actors::ports::Job to_job(const virTypedParameter* params, int count);
 
-/// True if a running migration's statistics say that QEMU has sent all memory. Some of it may still
-/// wait in the source's socket.
-bool has_sent_all(const virTypedParameter* params, int count);
+/// True if a running migration's statistics say that QEMU needs at most a second to send the rest.
+/// QEMU cannot resume a postcopy that is stopped this late (libvirt.md §2 C10).
+bool is_about_to_end(const virTypedParameter* params, int count);
 
 /// Migration statistics of a job-completed event. None: the job was no outgoing migration.
 std::optional<actors::ports::MigrationStats> to_stats(const virTypedParameter* params, int count);

@@ -133,17 +133,20 @@ TEST_CASE("libvirt: an error of a migration: refused only if nothing was begun")
   CHECK_FALSE(refused_before_start(VIR_ERR_INTERNAL_ERROR));
 }
 
-TEST_CASE("libvirt: all memory counts as sent only if the statistics come from QEMU") {
-  const auto sent_all = [](unsigned long long processed, unsigned long long remaining) {
-    const std::array<virTypedParameter, 2> params{
-        {{VIR_DOMAIN_JOB_DATA_PROCESSED, VIR_TYPED_PARAM_ULLONG, {.ul = processed}},
-         {VIR_DOMAIN_JOB_DATA_REMAINING, VIR_TYPED_PARAM_ULLONG, {.ul = remaining}}}};
-    return drivers::libvirt::has_sent_all(params.data(), params.size());
+TEST_CASE("libvirt: a migration is about to end if QEMU sends the rest within a second") {
+  using Bytes = unsigned long long;
+  const auto ends = [](Bytes sent, Bytes rest, Bytes per_second) {
+    const std::array<virTypedParameter, 3> params{
+        {{VIR_DOMAIN_JOB_DATA_PROCESSED, VIR_TYPED_PARAM_ULLONG, {.ul = sent}},
+         {VIR_DOMAIN_JOB_DATA_REMAINING, VIR_TYPED_PARAM_ULLONG, {.ul = rest}},
+         {VIR_DOMAIN_JOB_MEMORY_BPS, VIR_TYPED_PARAM_ULLONG, {.ul = per_second}}}};
+    return drivers::libvirt::is_about_to_end(params.data(), params.size());
   };
-  CHECK(sent_all(74'000'000, 0));
-  CHECK_FALSE(sent_all(74'000'000, 4'096));
-  CHECK_FALSE(sent_all(0, 0));
-  CHECK_FALSE(drivers::libvirt::has_sent_all(nullptr, 0));
+  CHECK(ends(74'000'000, 0, 0));
+  CHECK(ends(74'000'000, 2'000'000, 3'000'000));
+  CHECK_FALSE(ends(74'000'000, 4'000'000, 3'000'000));
+  CHECK_FALSE(ends(0, 0, 0));  // libvirt has not asked QEMU
+  CHECK_FALSE(drivers::libvirt::is_about_to_end(nullptr, 0));
 }
 
 TEST_CASE("libvirt: a completed job: statistics of migrations only, -1 where nothing is told") {
