@@ -211,7 +211,7 @@ void Sightings::note_passing(Host& host, const ports::DomainLook& look) {
   }
   Part& part = host.passing[look.vm];
   if (part.run != look.run) part = {.run = look.run};
-  part.state = look.state;
+  part.set_state(look.state);
   part.maybe_twice = false;
   part.migrates = look.job == ports::Job::migration;
   part.name = look.name;
@@ -369,7 +369,7 @@ bool Sightings::record_stays(Host& host, Host& known, const ports::DomainLook& l
   }
   Host& second = moved ? known : host;
   Part& part = second.passing[look.vm];
-  part.state = DomainState::running;
+  part.set_state(DomainState::running);
   part.migrates = false;
   part.run = moved ? vm.run : look.run;
   part.name = moved ? vm.name : look.name;

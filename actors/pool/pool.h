@@ -82,6 +82,12 @@ struct Part {
   bool maybe_twice = false;  ///< the last looks showed the complete VM here and on another host
   bool told = false;         ///< the tail reported that the VM runs twice
   bool rests() const { return ports::runs_here(state) && !migrates; }
+  /// A starting VM looks like an incomplete copy, and may get marked as left over. This removes
+  /// the mark once the copy is complete.
+  void set_state(ports::DomainState now) {
+    state = now;
+    if (ports::runs_here(now)) left_over = false;
+  }
   static void fields(auto& archive, auto& self) {
     archive("state", self.state)("run", self.run)("migrates", self.migrates);
     archive("left_over", self.left_over)("name", self.name)("max_memory_kib", self.max_memory);

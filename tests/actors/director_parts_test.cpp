@@ -42,6 +42,20 @@ TEST_CASE("director: a target reports the address of another host: no printed co
   CHECK(life.tail().find("//s2/") == std::string::npos);
 }
 
+TEST_CASE("director: a second copy that was seen while it started is not called incomplete") {
+  Life life;
+  life.there = {{kSource, running}, {kOther, paused_migrating}};
+  life.meet_all();
+  life.read(std::vector<ports::KeptMove>{});
+  life.run(3s);
+  REQUIRE(left_over_on(life.seen(), kVm) == kOther);
+  life.there[kOther] = running;
+  life.run(60s);
+  CHECK_FALSE(left_over_on(life.seen(), kVm));
+  CHECK(life.tail().find("which can destroy its disk") != std::string::npos);
+  life.check_replays();
+}
+
 TEST_CASE("director: half of a VM that runs elsewhere again: told once, and how to remove it") {
   HostId whole = kTarget, part = kSource;
   DomainState state = paused_postcopy_failed;
