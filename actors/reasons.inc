@@ -174,7 +174,8 @@ ROW(parts_and_copy,
     "destroy` with the VM's UUID where it is; NEEDS OPERATOR"),
 ROW(ends_not_named,
     "an earlier controller was migrating it from {about} to {detail}, but conf.yaml does not "
-    "name both; add them so that nemuri can follow it; NEEDS OPERATOR"),
+    "name both; add the missing host, unless it is broken for good; see docs/failures.md; NEEDS "
+    "OPERATOR"),
 ROW(not_ready,
     "cannot be migrated in its present state; if it has just started, try again in a few "
     "seconds"),

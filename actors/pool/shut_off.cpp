@@ -142,13 +142,14 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
   if (const auto known = pool.vms.find(vm); known != pool.vms.end())
     return known->second.actor.host();
-  const auto kept = pool.kept.find(vm);
-  if (kept != pool.kept.end() && kept->second.told && !is_over(kept->second.move.stage))
-    return kept->second.move.target;
   for (const auto& [id, host] : pool.hosts)
     if (!is_skipped(host, vm, is_new) && (host.passing.contains(vm) || may_run_unseen(host, vm)))
       return id;
-  return std::nullopt;
+  const auto kept = pool.kept.find(vm);
+  if (kept == pool.kept.end() || !kept->second.told || is_over(kept->second.move.stage))
+    return std::nullopt;
+  const ports::KeptMove& move = kept->second.move;  // conf.yaml lacks one of its hosts
+  return pool.hosts.contains(move.source) ? move.target : move.source;
 }
 
 std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name) {
@@ -164,7 +165,8 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   const std::string& name = on.text;
   if (!pool.hosts.contains(on))
     return "it may run on " + name + ", which conf.yaml no longer names; if " + name +
-           " is off, type `virsh start` on another host";
+           " is off, start the VM with virsh, as in \"A host is broken for good\" in "
+           "docs/failures.md";
   const Host& host = pool.hosts.at(on);
   const auto here = host.passing.find(vm);
   if (here != host.passing.end() && host.linked && is_useless(pool, vm, here->second))
@@ -185,7 +187,8 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   if (host.linked) return "it may run on " + name;
   const bool in_doubt = why_may_be_on(host).has_value();
   return fmt::format(
-      "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance {0}`, then try again",
+      "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance --no-wait {0}`, then "
+      "try again",
       name, in_doubt ? "may be on; type `nemuri wake " + name + "`" : "does not answer");
 }
 

@@ -40,6 +40,9 @@ TEST_CASE("director: the source of a kept move has left conf.yaml: status shows 
   REQUIRE(listed.size() == 1);
   CHECK(listed[0].value("state", "") == "incomplete");
   CHECK(listed[0].value("host", "") == kTarget.text);
+  life.there[kTarget] = shut_off;
+  life.run(2s);
+  CHECK(life.status()["shut_off"][0].value("why_not", "").starts_with("it may run on wh1, which"));
 }
 
 TEST_CASE("director: a source has 100 saved definitions: one goes for each new one") {

@@ -21,7 +21,8 @@ TEST_CASE("hands: a VM is shut off: its host is left awake, and status says how 
   world.give(input::Unlinked{{"wh1"}, "gone"});
   world.run(1s);
   CHECK(status(world)["shut_off"][0]["why_not"] ==
-        "it may run on wh1, which does not answer; if wh1 is off, type `nemuri maintenance wh1`, "
+        "it may run on wh1, which does not answer; if wh1 is off, type `nemuri maintenance "
+        "--no-wait wh1`, "
         "then try again");
   world.give(input::MaintenanceAsked{{"wh1"}, true});
   REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 20s));
