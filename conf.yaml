@@ -278,7 +278,7 @@ guard:
   frozen_samples: 10
 
   # If more than this share of the hosts (and at least two) are silent, nemuri starts nothing new, because the cause
-  # is probably the network or Redis. [1%..100%]
+  # is probably the network or Redis. Silent hosts in maintenance do not count. [1%..100%]
   silent_share: 50%
 
 # --------------------------------------------------------------------------------------------------
@@ -465,7 +465,7 @@ web:
 #     password_file, ca_file, pin, limit   as for redfish. Use a limit of at least 20s.
 #
 # A secret is a file with one line, mode 0600 or 0400, owned by the user that runs nemuri. A name without a
-# slash means a systemd credential. nemuri reads it for each request.
+# slash means a systemd credential. nemuri reads a file for each request, but a new credential needs a restart.
 
 hosts:
   - name: warehouse1

@@ -17,9 +17,10 @@ struct Reporting {
   std::int64_t silent = 0, all = 0;
 };
 
-// Hosts that sleep or never reported do not count as silent. A host that was awake by its last
-// report, but sent nothing since our start, counts after `start_patience`.
+// Hosts that sleep, never reported, or are in maintenance do not count as silent. A host that was
+// awake by its last report, but sent nothing since our start, counts after `start_patience`.
 bool should_speak(const Host& host, bool had_time) {
+  if (host.record.in_maintenance()) return false;
   const bool up = host.hello && host.hello->state == ports::AgentState::up;
   return host.actor.heard_once() || (up && had_time);
 }

@@ -73,6 +73,7 @@ void Readiness::take(const input::RecordRead& event) {
     if (seen.in_maintenance()) host->record.maintain(true, seen.maintenance_until());
   }
   find_old_definitions(*host);
+  if (host->record.in_maintenance()) guard_.hosts_changed();
   stage_.touch(*host);
 }
 
@@ -141,6 +142,7 @@ void Readiness::take(const input::MaintenanceAsked& event) {
   host->record.maintain(event.on, event.until);
   stage_.keep_record(event.host);  // the next controller must know of the maintenance
   stage_.touch_use(*host);
+  guard_.hosts_changed();
   stage_.say_of(*host, {.code = event.on ? maintenance_begun : maintenance_over,
                         .about = event.host.text,
                         .clears_at = event.until});
@@ -160,8 +162,21 @@ void Readiness::cancel_drill(const Host& host) {
   stage_.say_of(host, {.code = drill_impossible, .detail = "a person has begun to use the host"});
 }
 
+// Otherwise the operator's command would wait for ever. And a host that sleeps in its drill is not
+// woken during a maintenance, so it would block all other drills.
+void Readiness::drop_impossible_drill(const Host& host) {
+  const HostId& id = host.plan.name;
+  if (drills_.runs(id) ? !host.record.in_maintenance() : !drills_.asked(id)) return;
+  const std::string why = why_awake(pool_, guard_.state(), host);
+  if (why.empty()) return;
+  drills_.forget(id);
+  stage_.say_of(host, {.code = drill_impossible, .detail = why});
+  stage_.touch_all();
+}
+
 // Returns how many VMs need the host, and whether it may sleep, is tested, or is in the reserve.
 Needed Readiness::needs_of(Host& host) {
+  drop_impossible_drill(host);
   if (host.record.in_maintenance()) return {};  // its operator may have switched it off
   const bool act = guard_.may_act() && !pool_.settings.dry_run;
   const bool known = act && host.known && weighed(host);
@@ -172,7 +187,7 @@ Needed Readiness::needs_of(Host& host) {
           .may_suspend = known && drills_.may_sleep(stage_.now, host, pool_.settings.power),
           .stranger = !host.hello && !guard_.why_blind() && !pool_.settings.dry_run,
           .drill = drill,
-          .reserve = host.reserve && !drill};
+          .reserve = host.reserve && !drill && !drills_.asked(host.plan.name)};
 }
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.

@@ -14,8 +14,7 @@ std::string why_awake(const Pool& pool, PoolState state, const Host& host);
 
 class Readiness {
  public:
-  Readiness(Stage& stage, const PoolGuard& guard)
-      : stage_(stage), pool_(stage.pool), guard_(guard) {}
+  Readiness(Stage& stage, PoolGuard& guard) : stage_(stage), pool_(stage.pool), guard_(guard) {}
 
   void take(const input::RecordRead& event);
   void take(const input::DrillAsked& event);
@@ -47,6 +46,7 @@ class Readiness {
  private:
   void find_old_definitions(Host& host);
   void ask_drill(Host& host);
+  void drop_impossible_drill(const Host& host);
   void note_power(Host& host, const HostChanged& change);
   void drill_ended(Host& host, Duration took, bool resumed);
   bool weighed(const Host& host) const;
@@ -54,7 +54,7 @@ class Readiness {
 
   Stage& stage_;
   Pool& pool_;
-  const PoolGuard& guard_;
+  PoolGuard& guard_;
   Drills drills_;
   Reserve reserve_;
   bool reserved_ = false;  ///< the last choice wanted at least one reserve host

@@ -127,6 +127,18 @@ TEST_CASE("director: started where seven hosts sleep, or never said hello: not m
   CHECK(world.count("default", ReasonCode::hosts_silent) == 0);
 }
 
+TEST_CASE("director: hosts that are switched off for maintenance do not hold the pool") {
+  World world = busy_world();
+  silence(world, {"wh2", "s1", "s2"});
+  REQUIRE(world.run_until([&] { return held(world); }, 10s));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.give(input::MaintenanceAsked{{"s2"}, true});
+  CHECK(world.run_until([&] { return !held(world); }, 1s));
+  world.give(input::MaintenanceAsked{{"s2"}, false});
+  CHECK(world.run_until([&] { return held(world); }, 1s));
+  world.check_replays();
+}
+
 TEST_CASE("director: one host silent of one that should speak: its own matter") {
   World world = quiet_world();
   world.fail("wh1", FaultKind::agent_silent);

@@ -128,6 +128,36 @@ TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who 
       5min));
 }
 
+TEST_CASE("drill: an operator can ask for it on the reserve, which is awake again afterwards") {
+  Settings settings = proving(1);
+  settings.power.proof = Proof::off;
+  settings.power.reserve = 1;
+  World world = with_vm(settings);
+  world.run(1min);
+  REQUIRE(world.state("s1") == HostState::awake);
+  world.give(input::DrillAsked{{{"s1"}}});
+  CHECK(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 2min));
+  world.run(1min);
+  CHECK(world.state("s1") == HostState::awake);
+}
+
+TEST_CASE("drill: a maintenance ends it, so that the next host is tested") {
+  World world = with_vm(proving(2));
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  CHECK(world.run_until([&] { return world.count("s2", ReasonCode::drill_passed) == 1; }, 2min));
+  CHECK(world.count("s1", ReasonCode::drill_impossible) == 1);
+}
+
+TEST_CASE("drill: a pause ends the wait for a drill that has not begun") {
+  World world = with_vm(proving(2));
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
+  world.give(input::DrillAsked{{{"s2"}}});
+  world.give(input::PauseAsked{true, {}});
+  world.run(1s);
+  CHECK(world.count("s2", ReasonCode::drill_impossible) == 1);
+}
+
 TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled again at once") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
