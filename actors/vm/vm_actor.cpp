@@ -241,10 +241,11 @@ VmActor::Next VmActor::on_moving(Turn& turn) {
   return {};
 }
 
-// A VM that was paused looks idle until its window is full again. So it gets a hold.
+// A VM that was paused looks idle until its window is full again. So it gets a hold, unless it
+// still has a longer one.
 VmActor::Next VmActor::on_unmanaged(const Turn& turn) {
   if (unmovable_) return {};
-  hold(turn);
+  hold_until_ = std::max(hold_until_, turn.now + terms_.hold);
   return Step{unknown, {.code = movable_again}};
 }
 

@@ -292,6 +292,15 @@ TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") 
   CHECK(life.actor.host() == kOther);
 }
 
+TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
+  Life life = moving_vm(Motive::asked);
+  life.on(CameTo{kOther, kAny, {}});
+  const Instant until = life.now + life.settings.power.after_hand;
+  CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
+  CHECK(to(life.after(1min, Movable{})) == unknown);
+  CHECK(life.actor.free_at() == until);
+}
+
 TEST_CASE("vm: vanished: gone from any state, for good") {
   for (Life life : {Life{}, resting_vm(), asking_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {
     CHECK(to(life.on(Vanished{})) == gone);
