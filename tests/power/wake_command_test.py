@@ -86,6 +86,11 @@ class Wake(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done)  # the request did go out
         self.assertIn("its power state reads off", done.stdout)
 
+    def test_a_host_that_stays_off_gets_the_next_way(self):
+        done = self.run_wake("s1", "--watch", "0s", hosts=self.host("s1", "true", "false", power="echo off"))
+        self.assertIn("1 of 1 requests sent", done.stdout)
+        self.assertEqual(self.log(), ["s1.0", "s1.1"])
+
     def test_a_state_that_cannot_be_read_is_said(self):
         done = self.run_wake("s1", "--watch", "0s", hosts=self.host("s1", "true", power="exit 1"))
         self.assertIn("its power state could not be read: power command sh: exit status 1", done.stdout)

@@ -314,7 +314,7 @@ void add_doctor(CLI::App& app, int& exit_code) {
       "doctor", "Checks which VM can migrate to which host, and says what to do if it cannot");
   command->footer(
       "Example: nemuri doctor --config /etc/nemuri/conf.yaml web1\n"
-      "Works without the controller and changes nothing.\n"
+      "Changes nothing. Without Redis, it checks only hosts that have libvirt_uri.\n"
       "Exit codes: 0 every VM can migrate to every host that answered, 1 a VM cannot, or no host\n"
       "answered, 2 wrong usage or configuration.");
   command->add_option("VM", options->vms, "Names or UUIDs of VMs; default: all");
@@ -336,8 +336,8 @@ void add_wake(CLI::App& app, int& exit_code) {
   command->footer(
       "Examples: nemuri wake server1 server2\n"
       "          nemuri wake --all --config /etc/nemuri/conf.yaml\n"
-      "Tries the `wake` entries of a host in order until one request was sent. Then it reads the\n"
-      "power state, if the BMC or AMT can tell it. If the controller runs, the host then stays\n"
+      "Tries the `wake` entries of a host in order. It tries the next one if a request fails, or\n"
+      "if the power state is not on after --watch. If the controller runs, the host then stays\n"
       "awake for power.after_hand.\n"
       "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
   command->add_option("HOST", options->hosts, "Names of hosts in conf.yaml");

@@ -46,7 +46,7 @@ class Waking {
   bool readable() const;
   void read();
   void state(const Result<Power>& result);
-  void end(bool sent);
+  void end();
   void say(const std::string& text) { said_ += (said_.empty() ? "" : "; ") + text; }
 
   reactor::Loop& loop_;
@@ -56,12 +56,12 @@ class Waking {
   reactor::Duration watch_{};
   Ended ended_;
   std::size_t place_ = 0;
-  reactor::Instant sent_at_;
+  std::optional<reactor::Instant> sent_at_;
   std::string said_;
 };
 
 void Waking::next() {
-  if (place_ == power_.wake.size()) return end(false);
+  if (place_ == power_.wake.size()) return end();
   waker_.wake(host_, static_cast<int>(place_),
               [this](const Result<Unit>& result) { answered(result); });
 }
@@ -75,7 +75,7 @@ void Waking::answered(const Result<Unit>& result) {
   }
   say("request sent by " + kind);
   sent_at_ = loop_.now();
-  if (!readable()) return end(true);
+  if (!readable()) return end();
   read();
 }
 
@@ -90,19 +90,21 @@ void Waking::read() {
 // BMCs report a new state late. So we read again until the state is on, or `watch_` is over.
 void Waking::state(const Result<Power>& result) {
   const bool is_on = result.ok() && result.value() == Power::on;
-  if (!is_on && loop_.now() - sent_at_ < watch_)
+  if (!is_on && loop_.now() - *sent_at_ < watch_)
     return loop_.after(kBetweenReads, [this] { read(); });
   if (result.ok())
     say("its power state reads " + std::string{actors::name_of(result.value())});
   else
     say("its power state could not be read: " + actors::clean(result.error().detail));
-  end(true);
+  const bool still_off = result.ok() && !is_on;
+  if (still_off && place_ < power_.wake.size()) return next();
+  end();
 }
 
-void Waking::end(bool sent) {
+void Waking::end() {
   std::printf("%s: %s\n", host_.text.c_str(), said_.c_str());
   std::fflush(stdout);
-  ended_(sent);
+  ended_(sent_at_.has_value());
 }
 
 /// The hosts that were named. With --all: every host that has `wake` in conf.yaml.
