@@ -86,6 +86,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["booked_kib"] = host.use.memory.count;
   out["vms"] = host.use.residents.size();
   out["needed_by"] = Pool::needed_by(host);
+  out["maintenance"] = host.record.in_maintenance();
   out["uri"] = pool.libvirt_uri(host);
   out["libvirt"] = host.linked ? "linked" : host.link_uri.empty() ? "closed" : "connecting";
   out["power"] = power_status(now, pool, host);

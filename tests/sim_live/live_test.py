@@ -74,6 +74,19 @@ class Live(unittest.TestCase):
         self.end()
         self.assertEqual(glob.glob(self.state + "/redis/*.pid"), [])
 
+    def test_a_maintenance_names_the_pause_that_it_waits_for_and_fails_if_it_is_ended(self):
+        self.start("--simulate", self.long_day(), "--state-dir", self.state)
+        host = self.tail().wait(LIMIT, actor="vm", to="resting")["host"]
+        here = ["--socket", os.path.join(self.state, "nemuri.sock")]
+        subprocess.run([NEMURI, "pause", *here], check=True, capture_output=True)
+        with subprocess.Popen(["timeout", str(LIMIT), NEMURI, "maintenance", *here, host], text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as waits:
+            self.assertTrue(any("the pool is paused" in line for line in waits.stdout))
+            subprocess.run([NEMURI, "maintenance", *here, "--end", host], check=True)
+            self.assertIn(f"the maintenance of {host} has ended", waits.stdout.read())
+        self.assertEqual(waits.returncode, 1)
+        self.end()
+
     def ask(self, *requests):
         """An answer for each request, on one connection."""
         with socket.socket(socket.AF_UNIX) as client:

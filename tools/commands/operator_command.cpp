@@ -37,6 +37,7 @@ std::string reason_if(const Json& host, const char* code) {
 
 /// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
 /// that may not be empty: they are neither awake nor asleep, or may have a part of a VM.
+/// Errors: refused (a maintenance has ended).
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
@@ -48,9 +49,12 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   }
   for (const Json& host : status["hosts"]) {
     const std::string name = host.value("name", ""), state = host.value("state", "");
+    if (std::ranges::count(hosts, name) == 0) continue;
+    if (!host.value("maintenance", true))
+      return Error{Errc::refused, "the maintenance of " + name + " has ended"};
     const bool rests = state == "awake" || state == "asleep";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
-    if (std::ranges::count(hosts, name) > 0 && (!rests || used))
+    if (!rests || used)
       out.push_back(rests ? name + " may still have a part of a VM; see nemuri status"
                           : fmt::format("{} is {}", name, state));
   }
@@ -83,7 +87,9 @@ int wait_until_done(const char* command, const HostOptions& options, const LeftI
     const Left left = left_in(status.value(), options.hosts);
     if (!left.ok()) return fail(command, left.error().detail);
     if (left.value().empty()) return 0;
-    const std::string text = fmt::format("{}", fmt::join(left.value(), "\n  "));
+    std::string text = fmt::format("{}", fmt::join(left.value(), "\n  "));
+    if (const std::string why = status.value().value("why", ""); !why.empty())
+      text += fmt::format("\n  the pool is {}: {}", status.value().value("state", ""), why);
     if (std::exchange(said, text) != text) fmt::print("waits for:\n  {}\n", text);
     std::fflush(stdout);
     std::this_thread::sleep_for(kBetweenLooks);
