@@ -81,6 +81,26 @@ class Usage(unittest.TestCase):
             self.assertIn("is `nemuri run` running?", done.stderr)
 
 
+class Migrate(unittest.TestCase):
+    def exit_code(self, last_state):
+        """Plays the controller, because no real VM ends at just the right moment."""
+        change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
+                  "to": last_state, "reason": {"code": "", "text": ""}}
+        with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
+            server.bind(f"{folder}/s.commands")
+            server.listen()
+            server.settimeout(60)
+            with subprocess.Popen([NEMURI, "migrate", "--socket", f"{folder}/s", "a", "h2"],
+                                  stdout=subprocess.DEVNULL) as command, server.accept()[0] as client:
+                for line in {"type": "migrate", "id": "1", "to": "h2"}, change:
+                    client.sendall(json.dumps(line).encode() + b"\n")
+                return command.wait(60)
+
+    def test_it_fails_if_the_vm_ends_on_its_target(self):
+        self.assertEqual(self.exit_code("resting"), 0)
+        self.assertEqual(self.exit_code("gone"), 1)
+
+
 class Controller(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="nemuri-cli-test.")

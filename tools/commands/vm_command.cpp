@@ -49,7 +49,8 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
 
 std::optional<int> has_moved(const Json& line, const Json& answer) {
   const std::string state = line.value("actor", "") == "vm" ? line.value("to", "") : "";
-  if (state != "resting" && state != "unmanaged" && state != "gone") return std::nullopt;
+  if (state == "gone") return kFailed;
+  if (state != "resting" && state != "unmanaged") return std::nullopt;
   return line.value("host", "") == answer.value("to", "") ? 0 : kFailed;
 }
 
