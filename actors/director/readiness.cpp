@@ -163,10 +163,12 @@ void Readiness::cancel_drill(const Host& host) {
 }
 
 // Otherwise the operator's command would wait for ever. And a host that sleeps in its drill is not
-// woken during a maintenance, so it would block all other drills.
+// woken during a maintenance, so it would block all other drills. While nemuri only looks for a VM
+// on the host (`passing`), the drill keeps waiting.
 void Readiness::drop_impossible_drill(const Host& host) {
   const HostId& id = host.plan.name;
-  if (drills_.runs(id) ? !host.record.in_maintenance() : !drills_.asked(id)) return;
+  const bool may_end = host.record.in_maintenance() || (!drills_.runs(id) && host.passing.empty());
+  if (!may_end || (!drills_.asked(id) && !drills_.runs(id))) return;
   const std::string why = why_awake(pool_, guard_.state(), host);
   if (why.empty()) return;
   drills_.forget(id);

@@ -149,10 +149,18 @@ TEST_CASE("drill: a maintenance ends it, so that the next host is tested") {
   CHECK(world.count("s1", ReasonCode::drill_impossible) == 1);
 }
 
-TEST_CASE("drill: a pause ends the wait for a drill that has not begun") {
+TEST_CASE("drill: a pause ends the wait for it, but a start on another host does not") {
   World world = with_vm(proving(2));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   world.give(input::DrillAsked{{{"s2"}}});
+  world.shut_off("a");
+  world.run(500ms);
+  world.cut_off("s2");  // so that it takes a while to say whether the VM runs there
+  world.give(input::StartAsked{vm_id("a"), {"wh1"}});
+  world.run(500ms);
+  world.cut_off("s2", false);
+  world.run(2s);
+  CHECK(world.count("s2", ReasonCode::drill_impossible) == 0);
   world.give(input::PauseAsked{true, {}});
   world.run(1s);
   CHECK(world.count("s2", ReasonCode::drill_impossible) == 1);
