@@ -133,8 +133,9 @@ void Controller::settings_changed(Settings settings, std::string difference) {
   put(input::NewSettings{std::move(settings), std::move(difference)});
 }
 
-void Controller::command(Input input) {
-  put(std::move(input));
+void Controller::commands(std::vector<Input> inputs) {
+  for (Input& input : inputs)
+    put(std::move(input));
   end_turn();
 }
 

@@ -43,7 +43,9 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   bool end_turn();
   void settings_changed(Settings settings, std::string difference);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.
-  void command(Input input);
+  void command(Input input) { commands({std::move(input)}); }
+  /// Handles several commands in one turn.
+  void commands(std::vector<Input> inputs);
   /// Like command(), but creates a VM with this definition.
   void create(input::CreateAsked vm, std::string xml);
   /// Starts no new migration and no sleep from now on; running migrations continue.

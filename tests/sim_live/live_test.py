@@ -87,6 +87,17 @@ class Live(unittest.TestCase):
         self.assertEqual(waits.returncode, 1)
         self.end()
 
+    def test_the_maintenance_of_several_hosts_begins_before_a_vm_moves(self):
+        self.start("--simulate", self.long_day(), "--state-dir", self.state)
+        tail = self.tail()
+        host = tail.wait(LIMIT, actor="vm", to="resting")["host"]
+        status = next(self.ask({"op": "status"}))
+        hosts = [host] + [other["name"] for other in status["hosts"] if other["name"] != host]
+        next(self.ask({"op": "maintenance", "hosts": hosts}))
+        first, last = (tail.wait(LIMIT, name=name, text="in maintenance:") for name in (hosts[0], hosts[-1]))
+        self.assertEqual(last.index - first.index, len(hosts) - 1)
+        self.end()
+
     def ask(self, *requests):
         """An answer for each request, on one connection."""
         with socket.socket(socket.AF_UNIX) as client:

@@ -118,11 +118,13 @@ Requests::Answer Requests::maintain(const Request& request) {
   const bool on = request.on.value_or(true);
   const auto until = request.time ? std::optional{loop_.now() + *request.time} : std::nullopt;
   Json out{{"type", "maintenance"}, {"longer", Json::array()}};
+  std::vector<actors::Input> all;  // in one turn, so that no VM moves from one of them to the next
   for (const HostId& host : hosts)
     if (on && lasts_longer(director.pool().hosts.at(host).record, until))
       out["longer"].push_back(host.text);
     else
-      controller_.command(input::MaintenanceAsked{host, on, until});
+      all.emplace_back(input::MaintenanceAsked{host, on, until});
+  controller_.commands(std::move(all));
   return out;
 }
 
