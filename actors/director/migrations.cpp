@@ -95,6 +95,15 @@ MigrationSettings settings_for(const Settings& settings) {
   return out;
 }
 
+/// Returns a host other than source and target whose copy of the VM is in a state that `is_so`
+/// accepts.
+std::optional<HostId> third_host(const Pool& pool, const MigrationPlan& plan,
+                                 bool (*is_so)(ports::DomainState)) {
+  for (const HostId& host : hosts_where(pool, plan.vm, is_so))
+    if (host != plan.source && host != plan.target) return host;
+  return std::nullopt;
+}
+
 /// Returns a third host that may have the rest of the incomplete copy at `end`. That copy may then
 /// belong to another migration. Copies that are marked as left over count too, because the mark can
 /// be wrong. A copy in state `paused_migrating` can be on a source or on a target.
@@ -102,9 +111,7 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   using ports::DomainState;
   const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };
   const auto receives = [](DomainState state) { return is_part(state) && !has_switched(state); };
-  for (const HostId& host : hosts_where(pool, plan.vm, end == End::target ? +sends : +receives))
-    if (host != plan.source && host != plan.target) return host;
-  return std::nullopt;
+  return third_host(pool, plan, end == End::target ? +sends : +receives);
 }
 
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
@@ -188,8 +195,9 @@ void Migrations::looked(const Side& side, const ports::DomainLook& look) {
       rebooted_since(at_source ? plan.source_boot : plan.target_boot,
                      pool_.hosts.at(at_source ? plan.source : plan.target), stage_.now);
   const bool job = look.job == ports::Job::migration;
-  tell(side.id, Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted,
-                       completed_by(pool_, plan, side.end)});
+  tell(side.id,
+       Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted,
+              completed_by(pool_, plan, side.end), third_host(pool_, plan, ports::runs_here)});
 }
 
 void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {

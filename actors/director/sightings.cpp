@@ -77,7 +77,7 @@ void Sightings::take(const input::News& event) {
   if (news == ports::News::suspended_migrating) return;
   if (const Migration* migration = pool_.migration_of(vm);
       migration && news == ports::News::started)
-    migrations_.tell(migration->plan().id, StartedElsewhere{});
+    migrations_.tell(migration->plan().id, StartedElsewhere{host});
   const bool other_definitions =
       news == ports::News::changed || news == ports::News::started || news == ports::News::saved;
   if (other_definitions) surveys_.ask(host, vm);

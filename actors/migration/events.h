@@ -65,7 +65,8 @@ struct Looked {
   ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
   std::int64_t run = 0;                           ///< as in ports::DomainLook
   Rebooted rebooted = Rebooted::no;
-  std::optional<HostId> rest_on{};  ///< a third host that may have the other part of this VM
+  std::optional<HostId> rest_on{};   ///< a third host that may have the other part of this VM
+  std::optional<HostId> whole_on{};  ///< a third host that has a complete copy
 };
 /// Result of asking all other hosts for the VM. If no field is set, none of them has the VM.
 struct Searched {
@@ -76,7 +77,9 @@ struct Searched {
   bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
 /// Somebody started the VM on a third host. A search may find no trace of that later.
-struct StartedElsewhere {};
+struct StartedElsewhere {
+  HostId host;
+};
 struct Counted {
   ports::MigrationStats stats;
 };

@@ -27,7 +27,13 @@ void Migration::note_run(const Looked& event) {
   if (event.run != 0) run = event.run;
 }
 
+void Migration::take(const StartedElsewhere& event, Turn&) {
+  may_be_meant_ = true;
+  ran_on_ = event.host;
+}
+
 void Migration::take(const Looked& event, Turn& turn) {
+  if (event.whole_on) ran_on_ = event.whole_on;
   (event.end == End::source ? source_ : target_) = event.state;
   note_run(event);
   (event.end == End::source ? source_job_ : target_job_) = event.job;
@@ -108,6 +114,8 @@ void Migration::judge(Turn& turn) {
   const bool runs = !has_switched(source) || target != DomainState::paused_migrating;
   if (under_way && runs && on_its_way(source, target)) doubt_since_ = turn.now;
   if (call_ended_ && phase_ == copying && source_job_) switch_unwatched(turn);
+  // A third host may have written to the disks, so the memory in this migration may be too old.
+  if (ran_on_ && phase_ == stranded && are_halves(source, target)) return taken(*ran_on_, turn);
   // In an adopted migration, a working copy on the target may belong to another source.
   const BothEnds ends{source, target, source_job_, endings_.target_unheard() && !adopted_};
   if (is_apart(phase_)) take_step(recovery_.looked(turn.now, turn.settings, ends), turn);

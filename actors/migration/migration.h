@@ -121,7 +121,7 @@ class Migration {
     archive("left", self.left_)("source_switched", self.source_switched_)("rests", self.rests_);
     archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
     archive("aborted", self.aborted_)("endings", self.endings_);
-    archive("taken_to", self.taken_to_)("nowhere_else", self.nowhere_else_);
+    archive("taken_to", self.taken_to_)("ran_on", self.ran_on_)("nowhere_else", self.nowhere_else_);
     archive("owner_paused", self.owner_paused_)("target_spoke", self.target_spoke_);
     archive("adopted", self.adopted_)("recovery", self.recovery_)("clearing", self.clearing_);
     archive("switches", self.switches_)("twice_once", self.twice_once_)("twice", self.twice_)(
@@ -149,7 +149,7 @@ class Migration {
   void take(const Heard& event, Turn& turn);
   void take(const Looked& event, Turn& turn);
   void take(const Searched& event, Turn& turn);
-  void take(const StartedElsewhere&, Turn&) { may_be_meant_ = true; }
+  void take(const StartedElsewhere& event, Turn&);
   void take(const Counted& event, Turn& turn);
   void take(const EndUnlinked& event, Turn& turn);
   void take(const reactor::Tick&, Turn& turn);
@@ -234,10 +234,11 @@ class Migration {
   std::int64_t rests_ = 0;  ///< looks in a row with the VM on its source and no job; at most 2
   Endings endings_;
   std::optional<HostId> taken_to_;
-  bool nowhere_else_ = false;  ///< no other host had the VM at the last search
-  bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
-  bool paused_there_ = false;  ///< somebody paused the VM on the target
-  bool target_spoke_ = false;  ///< the target sent an event about the VM
+  std::optional<HostId> ran_on_;  ///< a third host that ran the VM during the migration
+  bool nowhere_else_ = false;     ///< no other host had the VM at the last search
+  bool owner_paused_ = false;     ///< somebody paused the VM after the migration began
+  bool paused_there_ = false;     ///< somebody paused the VM on the target
+  bool target_spoke_ = false;     ///< the target sent an event about the VM
   bool adopted_ = false;
   std::int64_t switches_ = 0;  ///< tries to switch to postcopy while no migration call of ours runs
   Recovery recovery_;

@@ -352,6 +352,29 @@ TEST_CASE("director: our target reports a break, but a third host receives the V
   }
 }
 
+TEST_CASE("director: a postcopy broke, and a third host has run the VM since: it is not resumed") {
+  Life life;
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.record() != nullptr);
+  SUBCASE("it still runs there, but nemuri missed its start") {
+    life.there[kOther] = running;
+    life.turn({input::News{{kOther, kVm, ports::News::changed}}});
+    life.run(10min);
+    CHECK(life.said(ReasonCode::parts_and_copy) > 0);
+  }
+  SUBCASE("it has been destroyed there") {
+    life.turn({input::News{{kOther, kVm, ports::News::started}}});
+    life.run(10min);
+  }
+  CAPTURE(life.tail());
+  CHECK(life.resumes + life.destroyed + life.starts == 0);
+  CHECK(life.alerts[AlertKind::stranded] + life.alerts[AlertKind::twice] > 0);
+  life.check_replays();
+}
+
 TEST_CASE("director: a postcopy broke, and a third host has a part, too: it is not resumed") {
   for (const DomainState third : {absent, running_postcopy_failed}) {
     Life life;
