@@ -226,6 +226,9 @@ ROW(runs_twice,
     "ran on two hosts, because libvirt lost the target's last message; nemuri paused the copy "
     "on the target; if the copy on {about} is the right one, destroy the paused copy; NEEDS "
     "OPERATOR: {detail}"),
+ROW(ran_meanwhile,
+    "{about} has run this VM during the migration and may have changed its disks, so nemuri does "
+    "not resume the migration; see docs/failures.md; NEEDS OPERATOR"),
 ROW(lost_started_anew,
     "neither host has a complete copy: nemuri destroys the remains and starts the VM again; "
     "{detail}"),

@@ -114,11 +114,17 @@ void Migration::judge(Turn& turn) {
   const bool runs = !has_switched(source) || target != DomainState::paused_migrating;
   if (under_way && runs && on_its_way(source, target)) doubt_since_ = turn.now;
   if (call_ended_ && phase_ == copying && source_job_) switch_unwatched(turn);
-  // A third host may have written to the disks, so the memory in this migration may be too old.
-  if (ran_on_ && phase_ == stranded && are_halves(source, target)) return taken(*ran_on_, turn);
+  if (ran_on_ && phase_ == stranded && are_halves(source, target)) return refuse_repair(turn);
   // In an adopted migration, a working copy on the target may belong to another source.
   const BothEnds ends{source, target, source_job_, endings_.target_unheard() && !adopted_};
   if (is_apart(phase_)) take_step(recovery_.looked(turn.now, turn.settings, ends), turn);
+}
+
+// The copy on the third host may have written to the disks. The memory in this migration would then
+// be too old.
+void Migration::refuse_repair(Turn& turn) {
+  const Reason why{.code = Code::ran_meanwhile, .about = ran_on_->text};
+  if (reason_ != why) move_to(stranded, why, turn);
 }
 
 // If a paused VM is saved and restored after it has arrived, libvirt reports it as migrating.

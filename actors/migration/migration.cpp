@@ -218,7 +218,9 @@ void Migration::take(const reactor::Tick&, Turn& turn) {
   keep_to_limit(turn);
   const bool hangs = stopped_at_ && turn.now - *stopped_at_ >= turn.settings.doubt_limit;
   if (phase_ == switched && hangs && !doubt_since_) doubt(turn.now);
-  if (is_apart(phase_) && !twice_) take_step(recovery_.waited(turn.now, turn.settings), turn);
+  const bool left_to_operator = twice_ || reason_.code == Code::ran_meanwhile;
+  if (is_apart(phase_) && !left_to_operator)
+    take_step(recovery_.waited(turn.now, turn.settings), turn);
   if (doubt_since_ && turn.now >= look_at_) look(turn);
 }
 

@@ -157,6 +157,7 @@ class Migration {
   void source_says(ports::News news, Turn& turn);
   void target_says(ports::News news, Turn& turn);
   void judge(Turn& turn);
+  void refuse_repair(Turn& turn);
   void catch_up(ports::DomainState source, ports::DomainState target, Turn& turn);
   void take_step(RecoveryStep step, Turn& turn);
   void take_step(ClearingStep step, Turn& turn);

@@ -362,16 +362,26 @@ TEST_CASE("director: a postcopy broke, and a third host has run the VM since: it
   SUBCASE("it still runs there, but nemuri missed its start") {
     life.there[kOther] = running;
     life.turn({input::News{{kOther, kVm, ports::News::changed}}});
-    life.run(10min);
-    CHECK(life.said(ReasonCode::parts_and_copy) > 0);
   }
   SUBCASE("it has been destroyed there") {
     life.turn({input::News{{kOther, kVm, ports::News::started}}});
-    life.run(10min);
   }
-  CAPTURE(life.tail());
-  CHECK(life.resumes + life.destroyed + life.starts == 0);
-  CHECK(life.alerts[AlertKind::stranded] + life.alerts[AlertKind::twice] > 0);
+  life.run(10min);
+  CHECK(
+      life.tail().ends_with("nemuri does not resume the migration; see docs/failures.md; "
+                            "NEEDS OPERATOR\n"));
+  CHECK(life.record()->phase() == Phase::stranded);
+  CHECK(life.resumes + life.paused + life.destroyed + life.drops == 0);
+
+  for (const HostId& end : {kTarget, kSource}) {  // as the operator is told to
+    life.there[end] = shut_off;
+    life.endings[end] = ports::Ending::destroyed;
+    life.turn({input::News{{end, kVm, ports::News::destroyed}}});
+  }
+  life.run(1min);
+  CHECK(life.record() == nullptr);
+  CHECK(life.seen().vms.contains(kVm) == life.there.contains(kOther));
+  CHECK(life.starts == 0);
   life.check_replays();
 }
 
