@@ -45,6 +45,12 @@ class ByHand(PoolTest):
         except AssertionError:
             return False
 
+    def all_have_answered(self):
+        """vm0 can rest before the other hosts report. Commands refuse while a host that they need is silent."""
+        self.wait(actor="vm", name="vm0", to="resting")
+        for host in self.lab.names:
+            self.wait(actor="host", name=host, to="awake")
+
     def types(self, host, *words):
         """A command of virsh that takes its time; it is over at the end of the test."""
         uri = self.lab("uri", host)
@@ -142,9 +148,7 @@ class Places(ByHand):
 
     def test_two_hosts_define_it(self):
         self.run_pool({"power": {"never_sleep": self.lab.names}})
-        for host in self.lab.names:  # while a host is silent, `start` refuses for that reason
-            self.wait(actor="host", name=host, to="awake")
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.all_have_answered()
         self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.virsh("h1", "destroy", "vm0")
         self.wait(actor="vm", name="vm0", to="gone")
@@ -157,7 +161,7 @@ class Places(ByHand):
 
     def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
         self.run_pool({**OWN, "power": {"never_sleep": self.lab.names}})
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.all_have_answered()
         self.virsh("h1", "destroy", "vm0")
         self.wait(actor="vm", name="vm0", to="gone")
         typed = self.types("h2", "create", self.slow_to_start("vm0"))
@@ -220,7 +224,7 @@ class Places(ByHand):
     def test_somebody_migrates_it_after_ours_failed_unnoticed(self):
         awake = {"power": {"never_sleep": self.lab.names}}
         self.run_pool({**awake, "migration": {"mode": "precopy", "bandwidth": "1MiB/s"}})
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.all_have_answered()
         run(NEMURI, "migrate", "--socket", self.controller.socket, "--no-wait", "vm0", "h2")
         until(self.is_copied, 60, "nemuri's migration copies")
         self.controller.end(signal.SIGKILL)
