@@ -68,6 +68,21 @@ std::string target_of(const xml_node& disk) {
   return as_name(attribute(disk.child("target"), "dev"));
 }
 
+// Each host has its own NBD server at such an address, and it may serve other data.
+bool is_local_nbd(const xml_node& source) {
+  const xml_node server = source.child("host");
+  const std::string name = attribute(server, "name");
+  const bool loopback = name == "localhost" || name == "::1" || name.starts_with("127.");
+  return attribute(source, "protocol") == "nbd" && (loopback || server.attribute("socket"));
+}
+
+// libvirt does not know the disks that a definition passes directly to QEMU.
+bool adds_disk(const xml_node& argument) {
+  std::string option = attribute(argument, "value");
+  if (option.starts_with("--")) option.erase(0, 1);
+  return option == "-drive" || option == "-blockdev" || option.starts_with("-hd");
+}
+
 // Disk files are only collected here. Only the host's agent can tell if they are on shared storage.
 void read_disk(const xml_node& disk, VmNeeds& into) {
   const std::string type = attribute(disk, "type");
@@ -76,8 +91,10 @@ void read_disk(const xml_node& disk, VmNeeds& into) {
     return into.ties.push_back(tie(TieKind::vhost_user, "vhost-user disk " + target_of(disk)));
   if (type == "nvme")
     return into.ties.push_back(tie(TieKind::local_disk, "host NVMe disk " + target_of(disk)));
-  if (type == "network" || source.empty()) return;  // empty: a drive without a medium
   if (disk.child("readonly")) return;
+  if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
+    return into.ties.push_back(tie(TieKind::local_disk, "local NBD disk " + target_of(disk)));
+  if (type == "network" || source.empty()) return;  // empty: a drive without a medium
   if (type == "file") return into.files.push_back(source);
   if (disk.child("shareable")) return;
   into.ties.push_back(tie(TieKind::local_disk, "local disk " + as_name(source) + " (" +
@@ -147,6 +164,8 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
     into.ties.push_back(tie(TieKind::encrypted_memory, "encrypted memory (launchSecurity)"));
   if (attribute(domain.child("cpu"), "migratable") == "off")
     into.ties.push_back(tie(TieKind::cpu_not_migratable, "CPU with migratable='off'"));
+  if (domain.child("qemu:commandline").find_child(adds_disk))
+    into.ties.push_back(tie(TieKind::local_disk, "disk in qemu:commandline"));
   for (const xml_node& device : domain.child("devices").children()) {
     if (device.name() == "disk"sv) read_disk(device, into);
     if (auto one = tie_of(device)) into.ties.push_back(*std::move(one));

@@ -70,6 +70,25 @@ TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
   CHECK(most <= actors::kMostAmount);
 }
 
+TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know, ties the VM") {
+  const auto nbd = [](const std::string& server, const std::string& more = "") {
+    return needs_of("<devices><disk type='network'><source protocol='nbd'><host " + server +
+                    "/></source>" + more + "</disk></devices>")
+        .ties.size();
+  };
+  CHECK(nbd("transport='unix' socket='/run/n.sock'") == 1);
+  CHECK(nbd("name='127.0.0.1'") == 1);
+  CHECK(nbd("name='127.0.0.1'", "<shareable/>") == 0);
+  CHECK(nbd("name='storage'") == 0);
+  const auto option = [](const std::string& word) {
+    return needs_of("<qemu:commandline><qemu:arg value='" + word + "'/></qemu:commandline>")
+        .ties.size();
+  };
+  CHECK(option("-drive") == 1);
+  CHECK(option("--blockdev") == 1);
+  CHECK(option("-fw_cfg") == 0);
+}
+
 TEST_CASE("domain XML: all of its ties, in order, and files apart") {
   const VmNeeds needs = needs_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
