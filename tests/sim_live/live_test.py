@@ -40,8 +40,12 @@ class Live(unittest.TestCase):
 
     def tearDown(self):
         if self.run and self.run.poll() is None:
-            self.run.kill()
-            self.run.wait()
+            self.run.terminate()  # its Redis would outlive a SIGKILL
+            try:
+                self.run.wait(2 * LIMIT)
+            finally:
+                self.run.kill()
+                self.run.wait()
         self.log.close()
         self.folder.cleanup()
 
