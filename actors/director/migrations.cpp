@@ -95,15 +95,6 @@ MigrationSettings settings_for(const Settings& settings) {
   return out;
 }
 
-/// Returns a host other than source and target whose copy of the VM is in a state that `is_so`
-/// accepts.
-std::optional<HostId> third_host(const Pool& pool, const MigrationPlan& plan,
-                                 bool (*is_so)(ports::DomainState)) {
-  for (const HostId& host : hosts_where(pool, plan.vm, is_so))
-    if (host != plan.source && host != plan.target) return host;
-  return std::nullopt;
-}
-
 /// Returns a third host that may have the rest of the incomplete copy at `end`. That copy may then
 /// belong to another migration. Copies that are marked as left over count too, because the mark can
 /// be wrong. A copy in state `paused_migrating` can be on a source or on a target.
@@ -111,7 +102,9 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   using ports::DomainState;
   const auto sends = [](DomainState state) { return is_part(state) && !runs_in_part(state); };
   const auto receives = [](DomainState state) { return is_part(state) && !has_switched(state); };
-  return third_host(pool, plan, end == End::target ? +sends : +receives);
+  for (const HostId& host : hosts_where(pool, plan.vm, end == End::target ? +sends : +receives))
+    if (host != plan.source && host != plan.target) return host;
+  return std::nullopt;
 }
 
 bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
@@ -166,7 +159,8 @@ void Migrations::adopt(const VmId& vm, const Ends& ends, Found found) {
   const bool ended = pool_.hosts.at(target).record.last_end(vm) >= 0;
   const Migration migration = Migration::adopted(plan, found, stage_.now, ended);
   follow(migration);
-  pool_.kept.erase(vm);
+  if (const auto kept = pool_.kept.extract(vm); kept && kept.mapped().move.ran_on)
+    runs_elsewhere(vm, *kept.mapped().move.ran_on);
   const Load need = pool_.need_of(vm);
   vms_.tell(vm, FoundMoving{source, pool_.hosts.at(source).terms.stay, target, migration.reason()});
   vms_.tell_desk(target, FoundComing{vm, need});
@@ -188,6 +182,11 @@ std::optional<Migrations::Side> Migrations::side(const HostId& host, const VmId&
   return std::nullopt;
 }
 
+void Migrations::runs_elsewhere(const VmId& vm, const HostId& host) {
+  if (const Migration* migration = pool_.migration_of(vm))
+    tell(migration->plan().id, StartedElsewhere{host});
+}
+
 void Migrations::looked(const Side& side, const ports::DomainLook& look) {
   const MigrationPlan& plan = pool_.migrations.at(side.id).plan();
   const bool at_source = side.end == End::source;
@@ -195,9 +194,8 @@ void Migrations::looked(const Side& side, const ports::DomainLook& look) {
       rebooted_since(at_source ? plan.source_boot : plan.target_boot,
                      pool_.hosts.at(at_source ? plan.source : plan.target), stage_.now);
   const bool job = look.job == ports::Job::migration;
-  tell(side.id,
-       Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted,
-              completed_by(pool_, plan, side.end), third_host(pool_, plan, ports::runs_here)});
+  tell(side.id, Looked{side.end, look.state, job, likely_ending(look), look.run, rebooted,
+                       completed_by(pool_, plan, side.end)});
 }
 
 void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
@@ -244,6 +242,9 @@ void Migrations::act(const MigrationPlan& plan, MigrationEffect effect) {
       return;
     case MigrationEffect::check_definition:
       stage_.ask(effect::MarkDefinition{plan.id, kept_of(plan, KeptStage::moving)});
+      return;
+    case MigrationEffect::save_third_host:
+      stage_.ask(effect::MarkDefinition{{{}, kept_of(plan, KeptStage::moving)}});
       return;
     case MigrationEffect::call: stage_.ask(effect::Migrate{plan.id, call_of(plan)}); return;
     case MigrationEffect::look_at_source: stage_.ask(effect::LookAt{plan.source, plan.vm}); return;
@@ -308,6 +309,7 @@ ports::MigrateCall Migrations::call_of(const MigrationPlan& plan) const {
 
 ports::KeptMove Migrations::kept_of(const MigrationPlan& plan, KeptStage stage) const {
   const Vm& vm = pool_.vms.at(plan.vm);
+  const Migration* migration = pool_.migration_of(plan.vm);
   const Host& target = pool_.hosts.at(plan.target);
   return {.vm = plan.vm,
           .name = vm.name,
@@ -317,7 +319,8 @@ ports::KeptMove Migrations::kept_of(const MigrationPlan& plan, KeptStage stage) 
           .target = plan.target,
           .stage = stage,
           .target_boot = target.hello ? std::optional{target.hello->boot.text} : std::nullopt,
-          .source_run = vm.run};
+          .source_run = vm.run,
+          .ran_on = migration ? migration->ran_on() : std::nullopt};
 }
 
 void Migrations::conclude(const MigrationId& id) {

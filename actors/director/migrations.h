@@ -22,6 +22,8 @@ class Migrations {
 
   /// Tells a migration what its source or target reported about the VM.
   void looked(const Side& side, const ports::DomainLook& look);
+  /// Tells the VM's migration, if there is one, that this third host runs the VM.
+  void runs_elsewhere(const VmId& vm, const HostId& host);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);
   /// Follows a migration that an earlier controller started, and tells its VM.

@@ -75,9 +75,7 @@ void Sightings::take(const input::News& event) {
     return migrations_.tell(side->id, Heard{side->end, news});
   }
   if (news == ports::News::suspended_migrating) return;
-  if (const Migration* migration = pool_.migration_of(vm);
-      migration && news == ports::News::started)
-    migrations_.tell(migration->plan().id, StartedElsewhere{host});
+  if (news == ports::News::started) migrations_.runs_elsewhere(vm, host);
   const bool other_definitions =
       news == ports::News::changed || news == ports::News::started || news == ports::News::saved;
   if (other_definitions) surveys_.ask(host, vm);
@@ -102,6 +100,7 @@ void Sightings::take(const input::LookDone& event) {
 void Sightings::place(Host& host, ports::DomainLook look) {
   const HostId& here = host.plan.name;
   if (const auto side = migrations_.side(here, look.vm)) return migrations_.looked(*side, look);
+  if (runs_here(look.state)) migrations_.runs_elsewhere(look.vm, here);
   const auto kept = pool_.kept.find(look.vm);
   const bool may_migrate = kept != pool_.kept.end() && !is_over(kept->second.move.stage);
   if (is_restored(look) && !may_migrate) look.state = DomainState::paused;

@@ -65,8 +65,7 @@ struct Looked {
   ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
   std::int64_t run = 0;                           ///< as in ports::DomainLook
   Rebooted rebooted = Rebooted::no;
-  std::optional<HostId> rest_on{};   ///< a third host that may have the other part of this VM
-  std::optional<HostId> whole_on{};  ///< a third host that has a complete copy
+  std::optional<HostId> rest_on{};  ///< a third host that may have the other part of this VM
 };
 /// Result of asking all other hosts for the VM. If no field is set, none of them has the VM.
 struct Searched {
@@ -76,7 +75,7 @@ struct Searched {
   std::optional<HostId> silent;  ///< this host did not answer, so it may run the VM
   bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
-/// Somebody started the VM on a third host. A search may find no trace of that later.
+/// The VM runs, or ran, on a third host. A search may find no trace of that later.
 struct StartedElsewhere {
   HostId host;
 };

@@ -27,13 +27,14 @@ void Migration::note_run(const Looked& event) {
   if (event.run != 0) run = event.run;
 }
 
-void Migration::take(const StartedElsewhere& event, Turn&) {
+void Migration::take(const StartedElsewhere& event, Turn& turn) {
   may_be_meant_ = true;
+  if (ran_on_) return;
   ran_on_ = event.host;
+  turn.out.effects.push_back(MigrationEffect::save_third_host);
 }
 
 void Migration::take(const Looked& event, Turn& turn) {
-  if (event.whole_on) ran_on_ = event.whole_on;
   (event.end == End::source ? source_ : target_) = event.state;
   note_run(event);
   (event.end == End::source ? source_job_ : target_job_) = event.job;
@@ -125,6 +126,7 @@ void Migration::judge(Turn& turn) {
 void Migration::refuse_repair(Turn& turn) {
   const Reason why{.code = Code::ran_meanwhile, .about = ran_on_->text};
   if (reason_ != why) move_to(stranded, why, turn);
+  turn.out.effects.push_back(MigrationEffect::save_third_host);  // Redis may have been away before
 }
 
 // If a paused VM is saved and restored after it has arrived, libvirt reports it as migrating.

@@ -49,6 +49,7 @@ enum class MigrationEffect {
   end_incoming,  ///< the target's agent closes the connection
   resume,
   check_definition,  ///< asks whether Redis still has the VM's definition
+  save_third_host,   ///< tells the next controller that a third host has run the VM
   destroy_at_source,
   destroy_at_target,
   start_at_source,
@@ -97,6 +98,8 @@ class Migration {
   bool started_again() const { return anew_.has_value(); }
   /// The host on which somebody else started the VM, or to or from which they migrated it.
   const std::optional<HostId>& taken_to() const { return taken_to_; }
+  /// The first third host that ran the VM during the migration.
+  const std::optional<HostId>& ran_on() const { return ran_on_; }
   /// libvirt's id of the VM's domain, as last seen on this host. 0: no domain was seen.
   std::int64_t run_at(End end) const { return end == End::source ? source_run_ : target_run_; }
   /// Why the migration ended, or the last news about it.
@@ -149,7 +152,7 @@ class Migration {
   void take(const Heard& event, Turn& turn);
   void take(const Looked& event, Turn& turn);
   void take(const Searched& event, Turn& turn);
-  void take(const StartedElsewhere& event, Turn&);
+  void take(const StartedElsewhere& event, Turn& turn);
   void take(const Counted& event, Turn& turn);
   void take(const EndUnlinked& event, Turn& turn);
   void take(const reactor::Tick&, Turn& turn);
@@ -235,11 +238,11 @@ class Migration {
   std::int64_t rests_ = 0;  ///< looks in a row with the VM on its source and no job; at most 2
   Endings endings_;
   std::optional<HostId> taken_to_;
-  std::optional<HostId> ran_on_;  ///< a third host that ran the VM during the migration
-  bool nowhere_else_ = false;     ///< no other host had the VM at the last search
-  bool owner_paused_ = false;     ///< somebody paused the VM after the migration began
-  bool paused_there_ = false;     ///< somebody paused the VM on the target
-  bool target_spoke_ = false;     ///< the target sent an event about the VM
+  std::optional<HostId> ran_on_;
+  bool nowhere_else_ = false;  ///< no other host had the VM at the last search
+  bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
+  bool paused_there_ = false;  ///< somebody paused the VM on the target
+  bool target_spoke_ = false;  ///< the target sent an event about the VM
   bool adopted_ = false;
   std::int64_t switches_ = 0;  ///< tries to switch to postcopy while no migration call of ours runs
   Recovery recovery_;

@@ -53,6 +53,7 @@ struct KeptMove {
   KeptStage stage = KeptStage::moving;
   std::optional<std::string> target_boot{};  ///< target's boot id at the start; none: unknown
   std::optional<std::int64_t> source_run{};  ///< domain ID on the source; none or 0: not known
+  std::optional<HostId> ran_on{};            ///< a third host that ran the VM during the migration
   /// True if `run` (a domain ID on the source) is surely newer than the domain that migrated.
   bool is_later(std::int64_t run) const {
     return run != 0 && source_run.value_or(0) != 0 && run != source_run;
@@ -62,6 +63,7 @@ struct KeptMove {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("source", self.source)("target", self.target);
     archive("stage", self.stage)("target_boot", self.target_boot)("source_run", self.source_run);
+    archive("ran_on", self.ran_on);
   }
 };
 

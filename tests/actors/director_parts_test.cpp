@@ -385,6 +385,31 @@ TEST_CASE("director: a postcopy broke, and a third host has run the VM since: it
   life.check_replays();
 }
 
+TEST_CASE("director: the next controller knows that a third host has run a migrating VM") {
+  Life first;
+  first.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
+  first.read(KeptStage::moving);
+  first.meet_all();
+  first.run(1s);
+  first.turn({input::News{{kOther, kVm, ports::News::started}}});
+  SUBCASE("the first one ends at once") {}
+  SUBCASE("Redis was away at first") {
+    first.marked.clear();
+    first.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+    first.turn({input::News{{kSource, kVm, ports::News::postcopy_failed_source}}});
+    first.run(3min);
+  }
+
+  Life next;
+  next.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+  next.read(first.marked);
+  next.meet_all();
+  next.run(10min);
+  CHECK(next.resumes + next.paused + next.destroyed + next.drops == 0);
+  CHECK(next.tail().find("s2 has run this VM during the migration") != std::string::npos);
+  next.check_replays();
+}
+
 TEST_CASE("director: a postcopy broke, and a third host has a part, too: it is not resumed") {
   for (const DomainState third : {absent, running_postcopy_failed}) {
     Life life;

@@ -115,6 +115,7 @@ class Life {
   ports::Job busy_with = ports::Job::other;
   bool jobs = true;  ///< of incomplete copies
   std::vector<KeptStage> marks;
+  std::vector<ports::KeptMove> marked;  ///< what the last mark saved
   std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
   int resumes = 0;
@@ -129,6 +130,7 @@ class Life {
   void carry(const effect::DropDefinition&) { ++drops; }
   void carry(const effect::MarkDefinition& effect) {
     marks.push_back(effect.move.stage);
+    marked = {effect.move};
     answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
   }
   void carry(const effect::KeepDefinition& effect) {

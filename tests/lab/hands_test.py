@@ -587,6 +587,25 @@ class LeftOver(ByHand):
         self.stays("vm0", {"h1": "paused", "h2": "running"}, 5)
         self.lab("verify", "vm0")
 
+    def test_a_third_host_ran_it_and_the_controller_restarts(self):
+        settings = {"power": {"never_sleep": self.lab.names}, "migration": {"doubt_limit": "3s"}}
+        self.run_pool(settings)
+        self.all_have_answered()
+        self.slow_link("h1", 24)
+        mark = self.tail.mark()
+        run(NEMURI, "migrate", "--socket", self.controller.socket, "--no-wait", "vm0", "h2")
+        self.wait(actor="migration", to="resumed", after=mark)
+        self.virsh("h3", "create", "--paused", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
+        self.virsh("h3", "destroy", "vm0")
+        self.virsh("h1", "domjobabort", "--postcopy", "vm0")
+        for host in ("h1", "h2"):
+            self.addCleanup(self.virsh, host, "destroy", "vm0", check=False)
+        self.wait(actor="migration", text="h3 has run this VM", after=mark)
+        self.controller.end(signal.SIGKILL)
+        self.tail = self.start(settings).follow()
+        self.wait(actor="migration", text="h3 has run this VM")
+        self.assertEqual(self.tail.find(to="recovering"), [])
+
 
 class Figures(ByHand):
     """nemuri decides on what it knows now."""
