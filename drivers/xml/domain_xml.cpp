@@ -91,10 +91,11 @@ void read_disk(const xml_node& disk, VmNeeds& into) {
     return into.ties.push_back(tie(TieKind::vhost_user, "vhost-user disk " + target_of(disk)));
   if (type == "nvme")
     return into.ties.push_back(tie(TieKind::local_disk, "host NVMe disk " + target_of(disk)));
-  if (disk.child("readonly")) return;
   if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
     return into.ties.push_back(tie(TieKind::local_disk, "local NBD disk " + target_of(disk)));
   if (type == "network" || source.empty()) return;  // empty: a drive without a medium
+  // A read-only image may be a copy on each host. But /dev/sdb is another disk on each host.
+  if (disk.child("readonly") && type != "block") return;
   if (type == "file") return into.files.push_back(source);
   if (disk.child("shareable")) return;
   into.ties.push_back(tie(TieKind::local_disk, "local disk " + as_name(source) + " (" +
@@ -110,6 +111,14 @@ std::optional<Tie> tie_of_interface(const xml_node& interface) {
   return std::nullopt;
 }
 
+// QEMU migrates such a VM without complaint, and then uses the target's device of the same name.
+bool opens_host_device(const xml_node& device) {
+  const std::string type = attribute(device, "type");
+  const bool tpm = attribute(device.child("backend"), "type") == "passthrough";
+  const bool smartcard = attribute(device, "mode").starts_with("host");
+  return type == "dev" || type == "evdev" || type == "passthrough" || tpm || smartcard;
+}
+
 std::optional<Tie> tie_of(const xml_node& device) {
   const std::string_view name = device.name();
   if (name == "interface") return tie_of_interface(device);
@@ -121,8 +130,8 @@ std::optional<Tie> tie_of(const xml_node& device) {
                "memory shared with the host (shmem " + as_name(attribute(device, "name")) + ")");
   if (name == "memory" && device.attribute("model").as_string() != "dimm"sv)
     return tie(TieKind::shared_memory, "memory device " + as_name(attribute(device, "model")));
-  if (name == "tpm" && attribute(device.child("backend"), "type") == "passthrough")
-    return tie(TieKind::host_device, "host device (TPM)");
+  if (opens_host_device(device))
+    return tie(TieKind::host_device, "host device (" + as_name(name) + ")");
   return std::nullopt;
 }
 

@@ -52,7 +52,7 @@ constexpr Row kTable[] = {
     {"NVDIMM", "<devices><memory model='nvdimm'/></devices>", "memory device nvdimm"},
     {"plugged memory", "<devices><memory model='dimm'/></devices>", ""},
     {"host's TPM", "<devices><tpm><backend type='passthrough'/></tpm></devices>",
-     "host device (TPM)"},
+     "host device (tpm)"},
     {"emulated TPM", "<devices><tpm><backend type='emulator'/></tpm></devices>", ""},
     {"1 GiB pages",
      "<memoryBacking><hugepages><page size='1048576' unit='KiB'/></hugepages></memoryBacking>",

@@ -89,6 +89,20 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
   CHECK(option("-fw_cfg") == 0);
 }
 
+TEST_CASE("domain XML: a port or a read-only device of the host ties the VM") {
+  const auto ties = [](const std::string& device) {
+    return needs_of("<devices>" + device + "</devices>").ties.size();
+  };
+  CHECK(ties("<serial type='dev'><source path='/dev/ttyS0'/></serial>") == 1);
+  CHECK(ties("<serial type='pty'/><input type='tablet'/>") == 0);
+  CHECK(ties("<input type='evdev'/>") == 1);
+  CHECK(ties("<smartcard mode='host'/>") == 1);
+  CHECK(ties("<smartcard mode='passthrough' type='spicevmc'/>") == 0);
+  CHECK(ties("<disk type='block'><source dev='/dev/sr0'/><readonly/></disk>") == 1);
+  CHECK(ties("<disk type='block'><source dev='/dev/sdb'/><readonly/><shareable/></disk>") == 0);
+  CHECK(ties("<disk type='block' device='cdrom'><readonly/></disk>") == 0);
+}
+
 TEST_CASE("domain XML: all of its ties, in order, and files apart") {
   const VmNeeds needs = needs_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
