@@ -81,24 +81,28 @@ class Usage(unittest.TestCase):
             self.assertIn("is `nemuri run` running?", done.stderr)
 
 
-class Migrate(unittest.TestCase):
-    def exit_code(self, last_state):
-        """Plays the controller, because no real VM ends at just the right moment."""
+class Waiting(unittest.TestCase):
+    def exit_code(self, words, **last):
+        """Plays the controller, because no real VM or host ends at just the right moment."""
         change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
-                  "to": last_state, "reason": {"code": "", "text": ""}}
+                  "reason": {"code": "", "text": "", "detail": ""}, **last}
         with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
             server.bind(f"{folder}/s.commands")
             server.listen()
             server.settimeout(60)
-            with subprocess.Popen([NEMURI, "migrate", "--socket", f"{folder}/s", "a", "h2"],
+            with subprocess.Popen([NEMURI, *words, "--socket", f"{folder}/s"],
                                   stdout=subprocess.DEVNULL) as command, server.accept()[0] as client:
-                for line in {"type": "migrate", "id": "1", "to": "h2"}, change:
+                for line in {"type": words[0], "id": "1", "host": "h1", "to": "h2"}, change:
                     client.sendall(json.dumps(line).encode() + b"\n")
                 return command.wait(60)
 
-    def test_it_fails_if_the_vm_ends_on_its_target(self):
-        self.assertEqual(self.exit_code("resting"), 0)
-        self.assertEqual(self.exit_code("gone"), 1)
+    def test_migrate_fails_if_the_vm_ends_on_its_target(self):
+        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="resting"), 0)
+        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="gone"), 1)
+
+    def test_stop_fails_if_the_host_falls_silent(self):
+        self.assertEqual(self.exit_code(["stop", "a"], host="h1", to="gone"), 0)
+        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="silent"), 1)
 
 
 class Controller(unittest.TestCase):

@@ -22,6 +22,11 @@ namespace {
 /// The exit code of a command, if this line of the tail ends it.
 using Ended = std::optional<int> (*)(const Json& line, const Json& answer);
 
+bool falls_silent(const Json& line, const std::string& host) {
+  return line.value("actor", "") == "host" && line.value("name", "") == host &&
+         line.value("to", "") == "silent";
+}
+
 // Sends the request, then prints the VM's lines of the tail until `ended` gives an exit code.
 int follow(const char* command, const VmOptions& options, Json request, Ended ended) {
   auto tail = open_tail(command_socket(options.socket));
@@ -39,8 +44,8 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
     if (!text.ok() || !text.value())
       return fail(command, "the controller has ended; see nemuri status when it runs again");
     const Json line = actors::parse_json(*text.value());
-    if (line.is_discarded() || line.value("type", "") != "change" || !is_about(line, id, ""))
-      continue;
+    if (line.is_discarded() || line.value("type", "") != "change") continue;
+    if (!is_about(line, id, "") && !falls_silent(line, answer.value().value("host", ""))) continue;
     std::puts(to_terminal(line, false).c_str());
     std::fflush(stdout);
     if (const auto code = ended(line, answer.value())) return *code;
@@ -65,8 +70,10 @@ std::optional<int> has_stopped(const Json& line, const Json& answer) {
   if (line["reason"]["code"] == "not_stopped" || left) return kFailed;
   if (line["reason"]["code"] == "runs_on_both")
     return fail("stop", "the VM now runs twice, and only one copy was told to stop");
-  if (line.value("to", "") != "gone") return std::nullopt;
   const std::string host = answer.value("host", "");  // empty: only a start was cancelled
+  if (falls_silent(line, host))
+    return fail("stop", host + " does not report, so the VM may still run; see nemuri status");
+  if (line.value("to", "") != "gone") return std::nullopt;
   if (host.empty() || line.value("host", "") == host) return 0;
   return fail("stop", "a copy on another host has stopped, but the VM may still run on " + host);
 }
