@@ -13,7 +13,7 @@ std::string no_address(const std::string& text) {
 
 CLI::Validator time_with_unit() {
   const std::map<std::string, std::int64_t> units{
-      {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}};
+      {"ms", 1}, {"s", 1'000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
   const CLI::Validator not_negative{
       [](const std::string& text) { return text.starts_with('-') ? "must not be negative" : ""; },
       ""};
