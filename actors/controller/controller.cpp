@@ -329,8 +329,7 @@ void Controller::carry_out(const effect::ResumePostcopy& effect) {
 // look at the domain shows all other results.
 void Controller::carry_out(const effect::Act& effect) {
   ports_.hypervisor.act(
-      effect.host, effect.vm, effect.act,
-      [this, effect](const Result<Unit>& result) { done(effect, failure_of(result)); });
+      effect, [this, effect](const Result<Unit>& result) { done(effect, failure_of(result)); });
 }
 
 void Controller::done(const effect::Act& effect, std::optional<input::Failure> failure) {
@@ -357,7 +356,7 @@ void Controller::carry_out(const effect::Create& effect) {
   ports_.hypervisor.start(
       effect.host, definitions_[effect.vm], ports::Definition::add,
       [this, effect](const Result<Unit>& result) {
-        done({effect.host, effect.vm, ports::DomainAct::start}, failure_of(result));
+        done({{effect.host, effect.vm, ports::DomainAct::start}}, failure_of(result));
       });
 }
 

@@ -125,14 +125,11 @@ struct ResumePostcopy : OfCall {
   static constexpr bool kConsequences = true;
 };
 
-struct Act {
+struct Act : ports::ActCall {
   static constexpr auto kKind = "act"sv;
   static constexpr bool kConsequences = true;
-  HostId host;
-  VmId vm;
-  ports::DomainAct act = ports::DomainAct::suspend;
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("vm", self.vm)("act", self.act);
+    archive("host", self.host)("vm", self.vm)("act", self.act)("name", self.name);
   }
 };
 

@@ -273,7 +273,7 @@ void Migrations::act(const MigrationPlan& plan, MigrationEffect effect) {
 }
 
 void Migrations::act(const HostId& host, const VmId& vm, DomainAct act) {
-  stage_.ask(effect::Act{host, vm, act});
+  stage_.ask(effect::Act{{host, vm, act}});
 }
 
 // True if the host surely sleeps and runs no VM. Somebody may have woken it while Redis was away,

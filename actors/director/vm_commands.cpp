@@ -70,8 +70,9 @@ void VmCommands::take(const input::StopAsked& event) {
       refuse(host, event.vm, "somebody typed `nemuri stop`");
   if (!pool_.vms.contains(event.vm) || !why_not_stop(pool_, event.vm).empty()) return;
   vms_.tell(event.vm, ToldToStop{});
-  stage_.ask(effect::Act{pool_.vms.at(event.vm).actor.host(), event.vm,
-                         event.at_once ? DomainAct::switch_off : DomainAct::shut_down});
+  const Vm& vm = pool_.vms.at(event.vm);
+  const DomainAct act = event.at_once ? DomainAct::switch_off : DomainAct::shut_down;
+  stage_.ask(effect::Act{{vm.actor.host(), event.vm, act, vm.name}});
 }
 
 void VmCommands::take(const input::CreateAsked& event) {
@@ -177,7 +178,7 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
 void VmCommands::order(const Host& host, const VmId& vm, Start& start) {
   start.step = StartStep::ordered;
   if (start.is_new) return stage_.ask(effect::Create{host.plan.name, vm});
-  stage_.ask(effect::Act{host.plan.name, vm, DomainAct::start});
+  stage_.ask(effect::Act{{host.plan.name, vm, DomainAct::start, start.name}});
 }
 
 void VmCommands::take(const input::ActDone& event) {

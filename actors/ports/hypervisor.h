@@ -62,6 +62,13 @@ constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
 }
 
+struct ActCall {
+  HostId host;
+  VmId vm;
+  DomainAct act = DomainAct::suspend;
+  std::optional<std::string> name{};  ///< if set: refused if the domain has another name by now
+};
+
 /// Whether a start from XML also defines the domain on the host.
 enum class Definition {
   leave,  ///< does not define it
@@ -112,9 +119,9 @@ class Hypervisor {
   /// result and the errors are those of migrate(). `call` is the migration's original call.
   virtual void resume_postcopy(const MigrateCall& call, Done<reactor::Unit> done) = 0;
 
-  /// Performs `act` on one domain. Errors: refused (the domain is not there, or its state does not
+  /// Acts on one domain. Errors: refused (the domain is not there, or its state does not
   /// allow the action), unreachable, outcome_unknown.
-  virtual void act(const HostId& host, const VmId& vm, DomainAct act, Done<reactor::Unit> done) = 0;
+  virtual void act(const ActCall& call, Done<reactor::Unit> done) = 0;
 
   /// Starts a domain from its XML. Errors: refused (it is there already, or can't be
   /// started), unreachable, outcome_unknown.

@@ -91,7 +91,7 @@ std::string as_name(std::string_view name) {
   };  // ASCII only, because Unicode has more kinds of spaces
   const bool one_word = !name.empty() && std::ranges::all_of(name, in_word);
   // Short enough that a message with several names is not cut between two quotes.
-  const std::string cut = clean(name, 255);
+  const std::string cut = clean_name(name);
   return one_word ? cut : in_quotes(cut);
 }
 

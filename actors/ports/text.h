@@ -22,6 +22,12 @@ std::size_t utf8_length(std::string_view text);
 /// bytes. Cleaning a clean text changes nothing.
 std::string clean(std::string_view text, std::size_t most = 1'000);
 
+/// Cleans the name of a VM, which each of its tail lines repeats. Real names are file names, so
+/// they are not cut.
+inline std::string clean_name(std::string_view name) {
+  return clean(name, 255);
+}
+
 /// Quotes a text from outside for use in a message. The text cannot close the quotes.
 std::string in_quotes(std::string_view text);
 
@@ -55,9 +61,8 @@ struct TextCleaner {
   template <class T>
   TextCleaner& operator()(std::string_view key, T& value) {
     if (key != "xml") clean_texts(value);
-    // A VM's name is repeated in each of its tail lines. Real names are file names, so they fit.
     if constexpr (std::same_as<T, std::string>)
-      if (key == "name") value = clean(value, 255);
+      if (key == "name") value = clean_name(value);
     return *this;
   }
 };

@@ -10,6 +10,7 @@
 #include <limits>
 #include <optional>
 
+#include "actors/ports/text.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
 #include "drivers/xml/domain_xml.h"
@@ -17,6 +18,7 @@
 namespace drivers::libvirt {
 
 using actors::VmId;
+using actors::ports::ActCall;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::DomainState;
@@ -251,9 +253,12 @@ int abort_job(virDomainPtr domain, bool paused) {
 }
 
 // Returns why the action must not be done now; empty: it may be done. Somebody may have started,
-// saved or migrated the VM since nemuri decided.
-std::string why_not(virDomainPtr domain, DomainAct act) {
+// saved, renamed or migrated the VM since nemuri decided.
+std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   if (domain == nullptr) return {};
+  const DomainAct act = wanted.act;
+  const std::string name = actors::clean_name(virDomainGetName(domain));
+  if (wanted.name && name != *wanted.name) return "the VM's name is now " + actors::as_name(name);
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
   if (act == DomainAct::pause_postcopy && job_is_about_to_end(domain))
@@ -295,7 +300,9 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
 
 }  // namespace
 
-Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act, const OwnJob* job) {
+Result<Unit> act(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
+  const VmId& vm = wanted.vm;
+  const DomainAct act = wanted.act;
   if (act == DomainAct::switch_over) {
     const auto result = start_postcopy(conn, vm, job);
     if (!result.ok()) return result.error();
@@ -304,7 +311,7 @@ Result<Unit> act(const Conn& conn, const VmId& vm, DomainAct act, const OwnJob* 
   }
   const std::string tried = on(doing(act), vm);
   const Domain domain{conn, vm};
-  if (const std::string why = why_not(domain.get(), act); !why.empty())
+  if (const std::string why = why_not(domain.get(), wanted); !why.empty())
     return Error{Errc::refused, tried + " on this host: not done, because " + why};
   const auto paused = act == DomainAct::abort ? paused_by_somebody(conn, vm) : false;
   if (act == DomainAct::abort && job && !job->may_run) return not_ours(tried);

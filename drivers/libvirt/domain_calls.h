@@ -47,8 +47,8 @@ struct OwnJob {
 
 /// See ports::Hypervisor. `job` is null if this controller has no recent migrate call for the VM.
 /// Errors: refused, unreachable, outcome_unknown.
-reactor::Result<reactor::Unit> act(const Conn& conn, const actors::VmId& vm,
-                                   actors::ports::DomainAct act, const OwnJob* job);
+reactor::Result<reactor::Unit> act(const Conn& conn, const actors::ports::ActCall& wanted,
+                                   const OwnJob* job);
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);
 /// Defines the VM and starts it. If it does not start, the definition is removed again.
 reactor::Result<reactor::Unit> create(const Conn& conn, const std::string& xml);

@@ -118,16 +118,18 @@ void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
 
 // start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
 // paused the VM, perhaps while no controller ran.
-void Hypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> done) {
+void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
+  const auto& [host, vm, act, name] = wanted;
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
   // look can show who destroyed it, so wait for the answer.
   const auto late = act == DomainAct::destroy ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
       host, std::string{doing(act)} + " VM " + vm.text(), late,
-      [vm, act, job](const Conn& conn) { return libvirt::act(conn, vm, act, job.get()); },
-      [=, this, done = std::move(done)](const Result<Unit>& result) {
-        if (act == DomainAct::switch_over && !result.ok()) ask_who_paused(host, vm);
+      [wanted, job](const Conn& conn) { return libvirt::act(conn, wanted, job.get()); },
+      [wanted, this, done = std::move(done)](const Result<Unit>& result) {
+        if (wanted.act == DomainAct::switch_over && !result.ok())
+          ask_who_paused(wanted.host, wanted.vm);
         done(result);
       });
 }

@@ -47,8 +47,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
                actors::ports::Done<reactor::Unit> done) override;
   void resume_postcopy(const actors::ports::MigrateCall& call,
                        actors::ports::Done<reactor::Unit> done) override;
-  void act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act,
-           actors::ports::Done<reactor::Unit> done) override;
+  void act(const actors::ports::ActCall& wanted, actors::ports::Done<reactor::Unit> done) override;
   void start(const actors::HostId& host, const std::string& xml,
              actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;

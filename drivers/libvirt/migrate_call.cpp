@@ -101,7 +101,7 @@ void keep_paused(const Conn& conn, const actors::VmId& vm, const Fault& fault) {
   if (fault.text.find("paused migration") == std::string::npos) return;
   const auto look = look_up(conn, vm);
   if (look.ok() && look.value().state == DomainState::running_canceled)
-    static_cast<void>(act(conn, vm, actors::ports::DomainAct::suspend, nullptr));
+    static_cast<void>(act(conn, {{}, vm, actors::ports::DomainAct::suspend}, nullptr));
 }
 
 // True if the target answered but its copy was gone, or its QEMU got SIGTERM (`virsh destroy`).

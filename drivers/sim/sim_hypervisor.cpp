@@ -297,10 +297,10 @@ void SimHypervisor::resume_now(const MigrateCall& call, const Done<Unit>& done) 
   migrator_.resume(*vm, done);
 }
 
-void SimHypervisor::act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> done) {
-  ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) -> Result<Unit> {
-    const auto known = world_.find(vm);
-    return known ? do_act(place, *known, act) : not_found(vm);
+void SimHypervisor::act(const actors::ports::ActCall& call, Done<Unit> done) {
+  ask(call.host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) -> Result<Unit> {
+    const auto known = world_.find(call.vm);
+    return known ? do_act(place, *known, call.act) : not_found(call.vm);
   });
 }
 

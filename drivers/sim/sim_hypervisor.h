@@ -40,8 +40,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
                actors::ports::Done<reactor::Unit> done) override;
   void resume_postcopy(const actors::ports::MigrateCall& call,
                        actors::ports::Done<reactor::Unit> done) override;
-  void act(const HostId& host, const VmId& vm, actors::ports::DomainAct act,
-           actors::ports::Done<reactor::Unit> done) override;
+  void act(const actors::ports::ActCall& call, actors::ports::Done<reactor::Unit> done) override;
   void start(const HostId& host, const std::string& xml, actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 

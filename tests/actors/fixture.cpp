@@ -46,17 +46,17 @@ struct World::Run final : drivers::sim::AgentOutlet {
         answer(found);
       });
     }
-    void act(const HostId& host, const VmId& vm, DomainAct act, Done<Unit> answer) override {
-      if (stops(act)) return answer(Unit{});  // no guest reacts
-      if (act != DomainAct::start) return PortsOfOneStart::act(host, vm, act, answer);
-      const Duration takes = run.hosts[host].start_takes;
+    void act(const actors::ports::ActCall& call, Done<Unit> answer) override {
+      if (stops(call.act)) return answer(Unit{});  // no guest reacts
+      if (call.act != DomainAct::start) return PortsOfOneStart::act(call, answer);
+      const Duration takes = run.hosts[call.host].start_takes;
       if (takes > 10s)
         run.loop.after(10s, [late = std::exchange(answer, [](const auto&) {})] {
           late(Error{Errc::outcome_unknown, "no answer"});
         });
       run.loop.after(takes, [=, &to = *run.models] {
-        to.world().wish(*to.world().find(vm), Wish::runs);
-        to.hypervisor().act(host, vm, act, answer);
+        to.world().wish(*to.world().find(call.vm), Wish::runs);
+        to.hypervisor().act(call, answer);
       });
     }
     void read(const HostId& host, Done<Power> answer) override {

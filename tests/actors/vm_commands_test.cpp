@@ -106,6 +106,15 @@ TEST_CASE("stop: `nemuri migrate` is refused meanwhile, because a loss would sta
   CHECK_FALSE(may_move());
 }
 
+TEST_CASE("start and stop: libvirt gets the VM's name, because a rename may have gone unnoticed") {
+  World world = small_hosts(2);
+  world.give(input::StopAsked{vm_id("a")});
+  CHECK(world.effects<effect::Act>().back().name == "a");
+  start_third_on_h1(world);
+  world.run(10min);
+  CHECK(world.effects<effect::Act>().back().name == "c");
+}
+
 TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   World world = small_hosts(2);
   world.give(input::StopAsked{vm_id("a")});

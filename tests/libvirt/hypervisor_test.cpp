@@ -256,13 +256,30 @@ TEST_CASE_FIXTURE(Linked,
   CHECK(none->error().detail.find(kNobody.text()) != std::string::npos);
 }
 
+TEST_CASE_FIXTURE(Linked, "hypervisor: a VM is stopped or started only under its present name") {
+  using actors::ports::DomainAct;
+  const auto ask = [&](DomainAct act, const char* name) {
+    return *world.answer<Unit>([&](auto done) {
+      hypervisor.act({kHost, kTestVm, act, name}, done);
+    });
+  };
+  const auto state = [&] { return look_up(world, hypervisor, kHost, kTestVm).value().state; };
+  CHECK(ask(DomainAct::switch_off, "old").error().detail.ends_with("name is now test"));
+  CHECK(runs_here(state()));
+  CHECK(ask(DomainAct::switch_off, "test").ok());
+  CHECK(state() == DomainState::shut_off);
+  CHECK(ask(DomainAct::start, "old").error().detail.ends_with("name is now test"));
+  Operator{}.on_vm(virDomainCreate);
+}
+
 TEST_CASE("hypervisor: any call to a host without a link: unreachable") {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
   CHECK(look_up(world, hypervisor, kHost, kTestVm).error().code == Errc::unreachable);
-  const auto aborted = world.answer<Unit>(
-      [&](auto done) { hypervisor.act(kHost, kTestVm, actors::ports::DomainAct::abort, done); });
+  const auto aborted = world.answer<Unit>([&](auto done) {
+    hypervisor.act({kHost, kTestVm, actors::ports::DomainAct::abort}, done);
+  });
   REQUIRE(aborted);
   CHECK(aborted->error().code == Errc::unreachable);
   const auto migrated = world.answer<Unit>([&](auto done) {

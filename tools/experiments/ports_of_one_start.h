@@ -44,10 +44,9 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
                        actors::ports::Done<reactor::Unit> done) override {
     to_.hypervisor.resume_postcopy(call, guard(std::move(done)));
   }
-  void act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act,
-           actors::ports::Done<reactor::Unit> done) override {
-    referee_.check_act(host, vm, act);
-    to_.hypervisor.act(host, vm, act, guard(std::move(done)));
+  void act(const actors::ports::ActCall& call, actors::ports::Done<reactor::Unit> done) override {
+    referee_.check_act(call.host, call.vm, call.act);
+    to_.hypervisor.act(call, guard(std::move(done)));
   }
   void start(const actors::HostId& host, const std::string& xml,
              actors::ports::Definition definition,
