@@ -184,7 +184,12 @@ std::optional<Migrations::Side> Migrations::side(const HostId& host, const VmId&
 
 void Migrations::runs_elsewhere(const VmId& vm, const HostId& host) {
   if (const Migration* migration = pool_.migration_of(vm))
-    tell(migration->plan().id, StartedElsewhere{host});
+    return tell(migration->plan().id, StartedElsewhere{host});
+  if (!pool_.kept.contains(vm)) return;
+  ports::KeptMove& move = pool_.kept.at(vm).move;  // adopt() may take it over later
+  if (is_over(move.stage) || move.ran_on || host == move.source || host == move.target) return;
+  move.ran_on = host;
+  if (!pool_.settings.dry_run) stage_.ask(effect::MarkDefinition{{{}, move}});
 }
 
 void Migrations::looked(const Side& side, const ports::DomainLook& look) {

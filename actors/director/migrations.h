@@ -22,7 +22,8 @@ class Migrations {
 
   /// Tells a migration what its source or target reported about the VM.
   void looked(const Side& side, const ports::DomainLook& look);
-  /// Tells the VM's migration, if there is one, that this third host runs the VM.
+  /// Notes in the VM's running or saved migration that this host runs the VM, if it is a third
+  /// host.
   void runs_elsewhere(const VmId& vm, const HostId& host);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);

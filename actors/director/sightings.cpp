@@ -100,10 +100,10 @@ void Sightings::take(const input::LookDone& event) {
 void Sightings::place(Host& host, ports::DomainLook look) {
   const HostId& here = host.plan.name;
   if (const auto side = migrations_.side(here, look.vm)) return migrations_.looked(*side, look);
-  if (runs_here(look.state)) migrations_.runs_elsewhere(look.vm, here);
   const auto kept = pool_.kept.find(look.vm);
   const bool may_migrate = kept != pool_.kept.end() && !is_over(kept->second.move.stage);
   if (is_restored(look) && !may_migrate) look.state = DomainState::paused;
+  if (runs_here(look.state)) migrations_.runs_elsewhere(look.vm, here);
   if (rests(look) && found_twice(host, look)) return;
   note_passing(host, look);
   if (look.state == DomainState::paused_postcopy_failed) note_broken(host, look.vm);

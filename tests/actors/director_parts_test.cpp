@@ -410,6 +410,21 @@ TEST_CASE("director: the next controller knows that a third host has run a migra
   next.check_replays();
 }
 
+TEST_CASE("director: a third host runs a migrating VM when the controller starts: not resumed") {
+  Life life;
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}, {kOther, running}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(5s);
+  life.there.erase(kOther);
+  life.turn({input::News{{kOther, kVm, ports::News::destroyed}}});
+  life.run(5s);
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+  life.run(10min);
+  CHECK(life.resumes == 0);
+  CHECK(life.tail().find("s2 has run this VM during the migration") != std::string::npos);
+}
+
 TEST_CASE("director: a postcopy broke, and a third host has a part, too: it is not resumed") {
   for (const DomainState third : {absent, running_postcopy_failed}) {
     Life life;
