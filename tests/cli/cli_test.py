@@ -82,19 +82,35 @@ class Usage(unittest.TestCase):
 
 
 class Waiting(unittest.TestCase):
-    def exit_code(self, words, **last):
-        """Plays the controller, because no real VM or host ends at just the right moment."""
-        change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
-                  "reason": {"code": "", "text": "", "detail": ""}, **last}
+    """These tests play the controller, because no real VM or host fails at just the right moment."""
+
+    def play(self, words, *connections):
+        """Sends one list of lines on each connection of the command. Returns its exit code and output."""
         with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
             server.bind(f"{folder}/s.commands")
             server.listen()
             server.settimeout(60)
             with subprocess.Popen([NEMURI, *words, "--socket", f"{folder}/s"],
-                                  stdout=subprocess.DEVNULL) as command, server.accept()[0] as client:
-                for line in {"type": words[0], "id": "1", "host": "h1", "to": "h2"}, change:
-                    client.sendall(json.dumps(line).encode() + b"\n")
-                return command.wait(60)
+                                  stdout=subprocess.PIPE, text=True) as command:
+                try:
+                    for lines in connections:
+                        client = self.enterContext(server.accept()[0])
+                        client.sendall("".join(json.dumps(line) + "\n" for line in lines).encode())
+                    return command.wait(60), command.stdout.read()
+                finally:
+                    command.kill()
+
+    def exit_code(self, words, **last):
+        change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
+                  "reason": {"code": "", "text": "", "detail": ""}, **last}
+        return self.play(words, [{"type": words[0], "id": "1", "host": "h1", "to": "h2"}, change])[0]
+
+    def test_maintenance_waits_for_a_host_that_seems_empty_but_cannot_be_asked(self):
+        answers = [[{"type": "status", "vms": [], "hosts": [{"name": "h1", "state": "awake", "libvirt": link}]}]
+                   for link in ("connecting", "linked", "linked")]
+        code, said = self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)
+        self.assertEqual(code, 0)
+        self.assertRegex(said, "libvirt on h1 does not answer\nno VM runs on h1")
 
     def test_migrate_fails_if_the_vm_ends_on_its_target(self):
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="resting"), 0)

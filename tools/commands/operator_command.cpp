@@ -36,8 +36,8 @@ std::string reason_if(const Json& host, const char* code) {
 }
 
 /// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
-/// that may not be empty: they are neither awake nor asleep, or may have a part of a VM.
-/// Errors: refused (a maintenance has ended).
+/// that may not be empty: they are neither awake nor asleep, may have a part of a VM, or cannot be
+/// asked. (Another host may then claim their VMs.) Errors: refused (a maintenance has ended).
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
@@ -54,9 +54,12 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
       return Error{Errc::refused, "the maintenance of " + name + " has ended"};
     const bool rests = state == "awake" || state == "asleep";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
-    if (!rests || used)
-      out.push_back(rests ? name + " may still have a part of a VM; see nemuri status"
-                          : fmt::format("{} is {}", name, state));
+    if (!rests)
+      out.push_back(fmt::format("{} is {}", name, state));
+    else if (used)
+      out.push_back(name + " may still have a part of a VM; see nemuri status");
+    else if (state == "awake" && host.value("libvirt", "") != "linked")
+      out.push_back("libvirt on " + name + " does not answer");
   }
   return out;
 }
