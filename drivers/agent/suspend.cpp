@@ -92,9 +92,9 @@ struct LogindAnswer {
 constexpr const char *kService = "org.freedesktop.login1", *kPath = "/org/freedesktop/login1",
                      *kManager = "org.freedesktop.login1.Manager";
 constexpr std::uint64_t kSecond = 1'000'000, kCallLimit = 5 * kSecond;  // in microseconds
-/// Limit for a whole suspend, without the sleep itself. It includes the delays of other programs
-/// (5 s by default).
-constexpr int kAwakeSeconds = 60;
+/// Limit for a whole suspend, without the sleep itself. It is longer than systemd waits for other
+/// programs (5 s) and for their hooks (90 s). Otherwise the host could get a VM, and then sleep.
+constexpr int kAwakeSeconds = 180;
 
 struct Unref {
   void operator()(sd_bus_message* message) const { sd_bus_message_unref(message); }
