@@ -419,7 +419,8 @@ web:
 #   role           only for `policy: paper2011`. warehouse: for many idle VMs; needs much memory. server: for one busy
 #                  VM. The pool needs at least one of each. (restart)
 #   may_sleep      false: the host never sleeps. Default: it may sleep, unless it serves other machines (Ceph, GlusterFS,
-#                  DRBD, NFS exports, iSCSI targets, Corosync). true: even then. Hosts that may sleep need `wake`.
+#                  DRBD, NFS exports, iSCSI targets, Corosync, nemuri.service). true: even then. Hosts that may sleep
+#                  need `wake`.
 #   labels         words for `rules` and power.never_sleep, for example [rack1, nfs]
 #   libvirt_uri    URI of its libvirtd, if libvirt.uri does not fit
 #   suspend.verify how nemuri checks that the host sleeps:

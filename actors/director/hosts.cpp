@@ -56,6 +56,7 @@ void Hosts::tell(Host& host, const HostEvent& event) {
   for (const HostEffect& effect : outcome.effects)
     act(host, effect);
   readiness_.note_use(host);
+  readiness_.note_duties(host);
   if (!outcome.change) return;
   if (outcome.change->reason.code == used_by_hand) host.said_idle = used_by_hand;
   readiness_.changed(host, *outcome.change, since);

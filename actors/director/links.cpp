@@ -79,7 +79,7 @@ void Links::take(const input::Hello& event) {
   const bool other_facts = host->hello && host->hello->facts != event.hello->facts;
   const std::string duties = duties_of(*host);
   host->hello = event.hello;
-  if (duties_of(*host) != duties) note_duties(*host);
+  if (duties_of(*host) != duties) plan_for_duties(*host);
   stage_.touch_use(*host);
   if (other_facts) surveys_.judge_all();
   surveys_.judge_residents(event.host);
@@ -88,7 +88,7 @@ void Links::take(const input::Hello& event) {
 }
 
 // A host with duties for other machines may sleep only if conf.yaml allows it for this host.
-void Links::note_duties(Host& host) {
+void Links::plan_for_duties(Host& host) {
   const bool slept = host.plan.may_sleep;
   if (host.order) pool_.plan(host);
   if (slept && !host.plan.may_sleep)

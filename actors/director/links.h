@@ -36,7 +36,7 @@ class Links {
   void refuse(Host& host, Host& twin, Duration retry);
   void try_later(Host& host, Duration pause);
   void doubt_hello(Host& host);
-  void note_duties(Host& host);
+  void plan_for_duties(Host& host);
   void note_boot(Host& host, const ports::HostHello& hello);
 
   Stage& stage_;

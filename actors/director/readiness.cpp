@@ -72,6 +72,7 @@ void Readiness::take(const input::RecordRead& event) {
     if (seen.may_be_on()) host->record.may_be_on(true);
     if (seen.in_maintenance()) host->record.maintain(true, seen.maintenance_until());
   }
+  if (host->order) pool_.plan(*host);  // the record may name duties
   find_old_definitions(*host);
   if (host->record.in_maintenance()) guard_.hosts_changed();
   stage_.touch(*host);
@@ -95,6 +96,13 @@ void Readiness::note_use(Host& host) {
   const reactor::Instant until = host.actor.used_until();
   if (!host.record_read || until - host.record.used_until() <= step) return;
   host.record.use(until);
+  stage_.keep_record(host.plan.name);
+}
+
+void Readiness::note_duties(Host& host) {
+  std::string duties = host.plan.sleeps_on_duty ? "" : duties_of(host);
+  if (!host.record_read || duties == host.record.duties()) return;
+  host.record.serve(std::move(duties));
   stage_.keep_record(host.plan.name);
 }
 

@@ -35,6 +35,9 @@ class Readiness {
   void sync_record(const Host& host);
   /// Saves the time at which a person's use of the host ends, for the next controller.
   void note_use(Host& host);
+  /// Saves the host's duties, so that it does not fall asleep while it boots or a service is down.
+  /// `may_sleep: true` in conf.yaml clears them.
+  void note_duties(Host& host);
   /// Cancels a drill that an operator asked for and that has not begun: a person uses the host now.
   void cancel_drill(const Host& host);
   void forget(const HostId& host) { drills_.forget(host); }

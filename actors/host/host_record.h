@@ -109,6 +109,10 @@ class HostRecord {
   /// When the maintenance ends by itself. None: it lasts until an operator ends it.
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
+  /// The host's services that other machines need, as in duties_of().
+  void serve(std::string duties) { duties_ = std::move(duties); }
+  std::string duties() const { return duties_.value_or(std::string{}); }
+
   /// The machine that nemuri last reached under this host's name; empty: not known.
   void link_to(std::string machine) { machine_ = std::move(machine); }
   std::string machine() const { return machine_.value_or(std::string{}); }
@@ -141,7 +145,7 @@ class HostRecord {
     archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
     archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
     archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
-    archive("may_be_on", self.may_be_on_);
+    archive("may_be_on", self.may_be_on_)("duties", self.duties_);
   }
 
  private:
@@ -166,7 +170,7 @@ class HostRecord {
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<Ends> ends_;
   std::optional<std::map<VmId, SavedMemory>> saved_;
-  std::optional<std::string> machine_;
+  std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;
 };
 

@@ -96,10 +96,10 @@ void Pool::order_hosts() {
 
 std::string duties_of(const Host& host) {
   std::string out;
-  if (!host.hello || !host.hello->facts) return out;
-  for (const std::string& duty : host.hello->facts->duties)
-    out += (out.empty() ? "" : ", ") + as_name(duty);
-  return out;
+  if (host.hello && host.hello->facts)
+    for (const std::string& duty : host.hello->facts->duties)
+      out += (out.empty() ? "" : ", ") + as_name(duty);
+  return out.empty() ? host.record.duties() : out;
 }
 
 void Pool::plan(Host& host) const {

@@ -347,6 +347,26 @@ TEST_CASE("a host that other machines need never sleeps, unless conf.yaml says s
   CHECK(world.state("s3") == HostState::asleep);
 }
 
+TEST_CASE("a host stays awake while its storage service is down, until conf.yaml lets it sleep") {
+  Settings settings = pool_of(1, 1);
+  World world = with_vm(settings);
+  world.host("s1").duties = {"ceph-osd"};
+  world.run(60s);
+  world.host("s1").duties.clear();
+  world.run_without_controller(60s);
+  world.run(10min);
+  CHECK(world.state("s1") == HostState::awake);
+  world.check_replays();
+
+  for (const bool allowed : {true, false}) {
+    settings.hosts[1].sleeps_on_duty = allowed;
+    world.set(settings);
+    world.run(60s);
+  }
+  CHECK(world.state("s1") == HostState::asleep);
+  CHECK(world.pool().hosts.at({"s1"}).plan.may_sleep);
+}
+
 TEST_CASE(
     "wake: whom to wake: one that often failed comes last; with rotate, who slept least first") {
   Settings settings = pool_of(1, 2);

@@ -59,6 +59,8 @@ TEST_CASE("duties: services and kernel modules that other machines need; clients
   kernel.write("etab", "/srv *(rw)\n");
   kernel.write("block/drbd0/size", "1\n");
   kernel.write("kernel/config/target/iscsi/iqn.2026-12.org.example:a/enable", "1\n");
-  const std::vector<std::string> all{"ceph-osd", "drbd", "iscsi target", "nfs exports"};
+  kernel.write("fs/cgroup/system.slice/nemuri.service/cgroup.procs", "7\n");
+  const std::vector<std::string> all{"ceph-osd", "drbd", "iscsi target", "nemuri controller",
+                                     "nfs exports"};
   CHECK(other_duties(settings) == all);
 }

@@ -187,7 +187,8 @@ check "quick start: start the agents" quick_start 4
 check "the agents know that they are in containers" adapt_agents
 check "a second join keeps these settings" on srv1 'nemuri join srv1 10.0.0.1 | sh; grep suspend-command /etc/nemuri/agent.ini'
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
-check "and the VM" soon shows '^vm1 +srv2 '
+check "srv1's agent has found the controller" soon on srv1 'nemuri status --power | grep "^srv1 .*nemuri controller"'
+check "the controller shows the VM" soon shows '^vm1 +srv2 '
 stand_in_for_sleep
 check "quick start: let nemuri act" quick_start 6
 check "the VM moves to srv1" soon shows '^vm1 +srv1 '
