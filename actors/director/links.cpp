@@ -77,9 +77,8 @@ void Links::take(const input::Hello& event) {
   host->read_hello_again = stage_.now + pause_after(*event.hello);
   note_boot(*host, *event.hello);
   const bool other_facts = host->hello && host->hello->facts != event.hello->facts;
-  const std::string duties = duties_of(*host);
   host->hello = event.hello;
-  if (duties_of(*host) != duties) plan_for_duties(*host);
+  plan_for_duties(*host);
   stage_.touch_use(*host);
   if (other_facts) surveys_.judge_all();
   surveys_.judge_residents(event.host);

@@ -129,6 +129,20 @@ TEST_CASE(
   CHECK_FALSE(names.pool().hosts.contains({"s1"}));
 }
 
+TEST_CASE("director: a host that other machines need gets another name: it still may not sleep") {
+  Names names;
+  HostRecord record;
+  record.serve("ceph-osd");
+  names.turn({input::RecordRead{{"s1"}, record, {}}});
+  names.meet({"s1"}, "pc1", {vm_id("a")});
+  Settings settings = pool_of(1, 1);
+  settings.hosts.back().name = {"s9"};
+  names.turn({input::NewSettings{settings, ""}});
+  names.meet({"s9"}, "pc1", {vm_id("a")});
+  names.meet({"s9"}, "pc1", {vm_id("a")});
+  CHECK_FALSE(names.pool().hosts.at({"s9"}).plan.may_sleep);
+}
+
 // Somebody has copied agent.ini.
 TEST_CASE("director: an agent with the name of another host, on a host that slept: no VM is gone") {
   Names names;
