@@ -225,7 +225,8 @@ power:
   suspend_deadline: 30s
 
   # If a host does not wake within wake_each, nemuri tries the next entry of its `wake` list. After wake_deadline the
-  # host is `faulty`, and nemuri wakes another host. So make wake_deadline long enough for all entries. [1s..1h]
+  # host is `faulty`, and nemuri wakes another host. Set wake_deadline to at least wake_each times the number of entries.
+  # [1s..1h]
   wake_each: 60s
   wake_deadline: 3m
 

@@ -76,7 +76,7 @@ ROW(other_machine,
     "has its name"),
 ROW(has_duties,
     "stays awake, because other machines need it: {detail}; to let it sleep anyway, write "
-    "may_sleep: true for this host in conf.yaml"),
+    "may_sleep: true for this host in conf.yaml, unless it runs the controller"),
 ROW(maintenance_begun,
     "in maintenance: nemuri moves its VMs away and moves no VM to it, and neither wakes it nor "
     "puts it to sleep; to end this, type nemuri maintenance --end {about}"),

@@ -22,8 +22,8 @@ class Migrations {
 
   /// Tells a migration what its source or target reported about the VM.
   void looked(const Side& side, const ports::DomainLook& look);
-  /// Notes in the VM's running or saved migration that this host runs the VM, if it is a third
-  /// host.
+  /// Call this when `host` runs the VM. If `host` is neither source nor target, records it in the
+  /// VM's migration (active, or saved in Redis).
   void runs_elsewhere(const VmId& vm, const HostId& host);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);

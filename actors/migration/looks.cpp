@@ -126,7 +126,8 @@ void Migration::judge(Turn& turn) {
 void Migration::refuse_repair(Turn& turn) {
   const Reason why{.code = Code::ran_meanwhile, .about = ran_on_->text};
   if (reason_ != why) move_to(stranded, why, turn);
-  turn.out.effects.push_back(MigrationEffect::save_third_host);  // Redis may have been away before
+  // Save again, in case Redis was unreachable the first time.
+  turn.out.effects.push_back(MigrationEffect::save_third_host);
 }
 
 // If a paused VM is saved and restored after it has arrived, libvirt reports it as migrating.

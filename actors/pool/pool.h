@@ -190,7 +190,7 @@ struct Host {
 };
 
 /// Services on the host that other machines need: "ceph-osd, corosync". If none runs now, returns
-/// those that ran last. Empty: there never was one.
+/// the saved ones. Empty: none runs, and none is saved.
 std::string duties_of(const Host& host);
 
 /// Converts a finding of the preflight into the reason why a VM cannot move to `target`.

@@ -22,8 +22,8 @@ std::size_t utf8_length(std::string_view text);
 /// bytes. Cleaning a clean text changes nothing.
 std::string clean(std::string_view text, std::size_t most = 1'000);
 
-/// Cleans the name of a VM, which each of its tail lines repeats. Real names are file names, so
-/// they are not cut.
+/// Cleans a VM's name and cuts it after 255 bytes, because each tail line repeats it. A real name
+/// is also a file name, so it always fits.
 inline std::string clean_name(std::string_view name) {
   return clean(name, 255);
 }

@@ -93,7 +93,8 @@ constexpr const char *kService = "org.freedesktop.login1", *kPath = "/org/freede
                      *kManager = "org.freedesktop.login1.Manager";
 constexpr std::uint64_t kSecond = 1'000'000, kCallLimit = 5 * kSecond;  // in microseconds
 /// Limit for a whole suspend, without the sleep itself. It is longer than systemd waits for other
-/// programs (5 s) and for their hooks (90 s). Otherwise the host could get a VM, and then sleep.
+/// programs (5 s) and for their hooks (90 s). With a shorter limit, the agent could report a
+/// failure while the suspend continues. The host could then get a VM and fall asleep with it.
 constexpr int kAwakeSeconds = 180;
 
 struct Unref {

@@ -94,7 +94,7 @@ void read_disk(const xml_node& disk, VmNeeds& into) {
   if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
     return into.ties.push_back(tie(TieKind::local_disk, "local NBD disk " + target_of(disk)));
   if (type == "network" || source.empty()) return;  // empty: a drive without a medium
-  // A read-only image may be a copy on each host. But /dev/sdb is another disk on each host.
+  // A read-only image may be a copy on each host. But /dev/sdb is a different disk on each host.
   if (disk.child("readonly") && type != "block") return;
   if (type == "file") return into.files.push_back(source);
   if (disk.child("shareable")) return;
@@ -111,7 +111,8 @@ std::optional<Tie> tie_of_interface(const xml_node& interface) {
   return std::nullopt;
 }
 
-// QEMU migrates such a VM without complaint, and then uses the target's device of the same name.
+// True if the device uses hardware of the host. QEMU would migrate the VM without an error, and
+// then use the target's device of the same name.
 bool opens_host_device(const xml_node& device) {
   const std::string type = attribute(device, "type");
   const bool tpm = attribute(device.child("backend"), "type") == "passthrough";

@@ -36,8 +36,9 @@ std::string reason_if(const Json& host, const char* code) {
 }
 
 /// Lists the VMs that are still on these hosts, each with what it waits for. Also lists the hosts
-/// that may not be empty: they are neither awake nor asleep, may have a part of a VM, or cannot be
-/// asked. (Another host may then claim their VMs.) Errors: refused (a maintenance has ended).
+/// that may not be empty: they are neither awake nor asleep, may have a part of a VM, or their
+/// libvirt does not answer. In the last case, the status may list their VMs under another host that
+/// has a copy. Errors: refused (a maintenance has ended).
 Left left_on(const Json& status, const std::vector<std::string>& hosts) {
   std::vector<std::string> out;
   for (const Json& vm : status["vms"]) {
