@@ -13,12 +13,17 @@ using enum ReasonCode;
 
 namespace {
 
-constexpr Duration kAnswerLimit{15'000};
+constexpr Duration kAnswerLimit{15'000}, kAgainAfter{30'000};
 constexpr std::size_t kBytesPerMs = 256;  // of one host's answers, as the journal stores them
 
 ports::SurveyCall& next_survey(Host& host) {
   if (!host.next_survey) host.next_survey = {host.plan.name, {}, {}};
   return *host.next_survey;
+}
+
+void add_to_survey(Host& host, const VmId& vm) {
+  auto& vms = next_survey(host).vms;
+  if (std::ranges::find(vms, vm) == vms.end()) vms.push_back(vm);
 }
 
 bool is_excluded(const Settings& settings, const VmId& id, const Vm& vm) {
@@ -79,8 +84,7 @@ void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
 void Surveys::ask(const HostId& id, const VmId& vm) {
   Host* host = pool_.find(id);
   if (!host) return;
-  auto& vms = next_survey(*host).vms;
-  if (std::ranges::find(vms, vm) == vms.end()) vms.push_back(vm);
+  add_to_survey(*host, vm);
   send(*host);
 }
 
@@ -97,16 +101,23 @@ void Surveys::send(Host& host) {
 // off; libvirt also lists one for a moment when a VM leaves. libvirt sends no event when these go
 // away.
 void Surveys::ask_again(Host& host) {
-  constexpr Duration kEvery{30'000};
   send(host);
   const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
   if (!host.linked || !host.offers || std::ranges::none_of(host.offers->defined, blocks)) return;
   if (stage_.now >= host.survey_again) {
-    host.survey_again = stage_.now + kEvery;
+    host.survey_again = stage_.now + kAgainAfter;
     next_survey(host);
     send(host);
   }
   stage_.agenda.look_again(host, host.survey_again);
+}
+
+void Surveys::ask_for_unread(Host& host) {
+  if (stage_.now < host.survey_again) return;
+  host.survey_again = stage_.now + kAgainAfter;
+  for (const VmId& vm : host.use.residents)
+    if (!pool_.vms.at(vm).needs) add_to_survey(host, vm);
+  send(host);
 }
 
 // The pause also counts the changes that the answer caused. A short answer can change all VMs.

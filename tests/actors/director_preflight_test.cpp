@@ -153,6 +153,24 @@ TEST_CASE("preflight: a host that does not answer: the move waits, and not for l
   world.check_replays();
 }
 
+TEST_CASE("preflight: a VM does not move before its labels are known") {
+  World world{pool_of(1, 1)};
+  world.host("s1").answers_surveys = false;
+  world.add("a", "s1", 50);
+  bool labelled = false;
+  SUBCASE("it has none") {}
+  SUBCASE("manage=no") {
+    labelled = true;
+  }
+  if (labelled) world.vm("a").labels = {"manage=no"};
+  world.run(5min);
+  CHECK(world.migrations().empty());
+  world.host("s1").answers_surveys = true;
+  world.run(5min);
+  CHECK(world.place("a") == (labelled ? "s1" : "wh1"));
+  world.check_replays();
+}
+
 TEST_CASE("preflight: the way back: a warehouse that can't take the VM is not asked") {
   World world{pool_of(2, 1)};
   world.add("a", "wh2", 100);
