@@ -59,7 +59,8 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
     for (const VmId& vm : host->use.residents) {
       const VmActor& actor = pool.vms.at(vm).actor;
       const bool stays = actor.state() == VmState::unmanaged && !host->record.in_maintenance();
-      if (!stays && (actor.state() != VmState::resting || actor.fixed(now))) continue;
+      const bool has_target = !actor.target().text.empty();
+      if (!stays && (has_target || actor.fixed(now))) continue;
       auto need = why_leave(pool, rooms, *host, vm);
       if (!need) continue;
       const Host* to = stays ? nullptr : rooms.place(vm, need->partners);

@@ -257,6 +257,17 @@ TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs
   world.check_replays();
 }
 
+TEST_CASE("maintenance: an idle VM that no warehouse node may take moves to another server node") {
+  Settings settings = pool_of(1, 2);
+  settings.rules = {{.vms = {"a"}, .hosts = {"s1", "s2"}}};
+  World world{settings};
+  world.add("a", "s1", 50);
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::asking; }));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  CHECK(world.run_until([&] { return world.place("a") == "s2"; }, 2min));
+  world.check_replays();
+}
+
 TEST_CASE("maintenance: a host that did not wake for its operator is not woken during its repair") {
   World world{pool_of(1, 2)};
   REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
