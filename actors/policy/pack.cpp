@@ -67,6 +67,7 @@ class Packer {
 
  private:
   using Cost = std::array<std::int64_t, 3>;
+  static constexpr Cost kPinned{2, 0, 0};  // the highest, so that other VMs get the few tries
 
   // Moves one VM in each turn, with those that a rule keeps together with it, until the host is no
   // longer full.
@@ -130,12 +131,20 @@ class Packer {
       };
       if (std::ssize(group) >= room.vms || std::ranges::any_of(group, fixed)) continue;
       const Load need = rooms_.need(group);
-      if (helps(room, need)) by_cost.emplace(cost_of_leaving(room, need), vm);
+      if (!helps(room, need)) continue;
+      by_cost.emplace(is_pinned(vm, *room.host) ? kPinned : cost_of_leaving(room, need), vm);
     }
     std::vector<VmId> out;
     for (const auto& [cost, vm] : by_cost)
       if (out.size() < kMostTries) out.push_back(vm);
     return out;
+  }
+
+  // True if the rules forbid all other hosts.
+  bool is_pinned(const VmId& vm, const Host& here) const {
+    return !pool_.rules.all().empty() && std::ranges::all_of(pool_.in_order(), [&](const Host* to) {
+      return to == &here || rule_against(pool_, vm, *to, Partners::follow, rooms_.planned());
+    });
   }
 
   // An idle VM takes no CPU from the others, so nothing is gained if it leaves.

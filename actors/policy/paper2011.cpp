@@ -47,13 +47,17 @@ class Planner {
       return;
     if (auto doubt = why_in_doubt(pool_, warehouse.plan.name))
       return say(warehouse, *std::move(doubt));
-    const auto top = greediest(warehouse);
-    if (!top) return say(warehouse, overload(ReasonCode::held_back_top, warehouse, {}));
-    const Host* target = free_server_node(*top);
-    if (!target) return say(warehouse, overload(ReasonCode::no_host_free, warehouse, {}));
-    taken_.insert(target->plan.name);
-    proposals_.emplace_back(Move{*top, target->plan.name, Motive::overload,
-                                 overload(ReasonCode::host_overloaded, warehouse, top)});
+    const std::vector<VmId> vms = greediest_first(warehouse);
+    for (const VmId& vm : vms) {
+      const Host* target = free_server_node(vm);
+      if (!target) continue;
+      taken_.insert(target->plan.name);
+      proposals_.emplace_back(Move{vm, target->plan.name, Motive::overload,
+                                   overload(ReasonCode::host_overloaded, warehouse, vm)});
+      return;
+    }
+    const auto code = vms.empty() ? ReasonCode::held_back_top : ReasonCode::no_host_free;
+    say(warehouse, overload(code, warehouse, {}));
   }
 
   void say(const Host& host, Reason why) {
@@ -70,7 +74,7 @@ class Planner {
 
   // The VM that uses the most CPU probably wants even more (paper §III-C). If it cannot move, the
   // next one moves only if that frees enough CPU.
-  std::optional<VmId> greediest(const Host& warehouse) const {
+  std::vector<VmId> greediest_first(const Host& warehouse) const {
     std::vector<std::pair<std::int64_t, VmId>> by_use;
     for (const VmId& vm : warehouse.use.residents)
       if (const auto average = warehouse.load.average(vm, pool_.settings))
@@ -78,12 +82,13 @@ class Planner {
     std::ranges::sort(by_use);
     const std::int64_t relief =
         pool_.capacity(warehouse).count * pool_.settings.distribution_min_relief_pct / 100;
+    std::vector<VmId> out;
     for (std::size_t i = 0; i < by_use.size(); ++i) {
       const auto& [use, vm] = by_use[i];
       if (i > 0 && -use < relief) break;
-      if (!pool_.vms.at(vm).actor.fixed(now_)) return vm;
+      if (!pool_.vms.at(vm).actor.fixed(now_)) out.push_back(vm);
     }
-    return std::nullopt;
+    return out;
   }
 
   const Host* free_server_node(const VmId& vm) const {

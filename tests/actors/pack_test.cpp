@@ -95,6 +95,11 @@ TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
   SUBCASE("itself") {
     bench.rule({.vms = {"a"}, .hosts = {"h1"}});
   }
+  SUBCASE("and many others") {
+    for (int n = 1; n <= 8; ++n)
+      bench.vm("a" + std::to_string(n), kFirst, 360);
+    bench.rule({.vms = {"a*"}, .hosts = {"h1"}});
+  }
   SUBCASE("by its partner") {
     bench.rule({.vms = {"a", "idle"}, .together = true});
     bench.rule({.vms = {"idle"}, .hosts = {"h1"}});

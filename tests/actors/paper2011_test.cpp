@@ -35,6 +35,13 @@ TEST_CASE("paper2011: overloaded: the VM that uses most goes to a server node, w
   CHECK(intent.why.values == std::vector<std::int64_t>{95, 10'000, 90, 600});
 }
 
+TEST_CASE("paper2011: overloaded: if a rule binds the VM that uses most, the next one leaves") {
+  Bench bench = overloaded();
+  bench.add(kServer, Role::server);
+  bench.rule({.vms = {"a"}, .hosts = {"wh1"}});
+  CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
+}
+
 TEST_CASE("paper2011: a server node that the VM failed to reach is the last choice") {
   Bench bench = overloaded();
   bench.add(kServer, Role::server);
