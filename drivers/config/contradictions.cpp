@@ -187,7 +187,11 @@ void check_together(Reader& reader, Loaded& loaded) {
     return reader.fault(reader.place("hosts"), "hosts",
                         "there are no hosts; expected `- name: ...` for each");
   choose_policy(reader, loaded.settings);
-  if (loaded.settings.policy == "paper2011") check_roles(reader, loaded.settings.hosts);
+  if (loaded.settings.policy != "paper2011") return;
+  check_roles(reader, loaded.settings.hosts);
+  if (loaded.settings.memory_overcommit_pct > 100)
+    reader.fault(reader.place("memory.overcommit"), "memory.overcommit",
+                 "needs `policy: pack`, because paper2011 moves no VM when memory runs short");
 }
 
 }  // namespace drivers::config

@@ -279,6 +279,8 @@ TEST_CASE("config: hosts without roles are alike; with roles, the paper's rules 
   CHECK(policy_of("policy: pack\n" + kHosts) == "pack");
   check({"", "", "2:6: hosts.h1.role: is missing"},
         "hosts:\n  - {name: h1, may_sleep: false}\npolicy: paper2011\n");
+  check({"", "", "1:10: memory.overcommit: needs `policy: pack`"},
+        "memory: {overcommit: 150%}\n" + kHosts);
 }
 
 TEST_CASE("config: several faults: all are told, by line") {
