@@ -72,7 +72,8 @@ std::string target_of(const xml_node& disk) {
 bool is_local_nbd(const xml_node& source) {
   const xml_node server = source.child("host");
   const std::string name = attribute(server, "name");
-  const bool loopback = name == "localhost" || name == "::1" || name.starts_with("127.");
+  const bool loopback = name == "localhost" || name == "::1" || name == "::" ||
+                        name.starts_with("127.") || name == "0.0.0.0";
   return attribute(source, "protocol") == "nbd" && (loopback || server.attribute("socket"));
 }
 

@@ -79,6 +79,7 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
   CHECK(nbd("transport='unix' socket='/run/n.sock'") == 1);
   CHECK(nbd("name='127.0.0.1'") == 1);
   CHECK(nbd("name='127.0.0.1'", "<shareable/>") == 0);
+  CHECK(nbd("name='0.0.0.0'") == 1);
   CHECK(nbd("name='storage'") == 0);
   const auto option = [](const std::string& word) {
     return needs_of("<qemu:commandline><qemu:arg value='" + word + "'/></qemu:commandline>")
