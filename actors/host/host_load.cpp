@@ -99,6 +99,13 @@ Mcores HostLoad::latest(const VmId& vm) const {
   return load ? load->latest : Mcores{};
 }
 
+Kib HostLoad::memory_of_vms() const {
+  Kib sum;
+  for (const VmLoad& load : vms_)
+    sum = sum + load.memory;
+  return sum;
+}
+
 Kib HostLoad::memory(const VmId& vm) const {
   const VmLoad* load = find(vm);
   return load ? load->memory : Kib{};

@@ -51,6 +51,7 @@ class HostLoad {
   /// Memory in use in the last sample, by the whole host or by one VM.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
+  Kib memory_of_vms() const;
   /// Whether the last sample names a VM.
   bool names(const VmId& vm) const { return find(vm) != nullptr; }
 

@@ -53,6 +53,14 @@ preflight::HostSide side_of(const Host& host, const Domains* running) {
           .clock_ahead = {}};
 }
 
+// The memory of the host's VMs. If other programs use more than the reserve, the measured memory
+// counts if it is higher. Otherwise Linux would kill a VM when the next one arrives.
+Kib booked_or_taken(const Host& host, const Settings& settings) {
+  const Kib measured{host.load.memory().count - settings.memory_reserve.count};
+  const bool taken = measured > host.use.memory && measured > host.load.memory_of_vms();
+  return taken ? measured : host.use.memory;
+}
+
 const char* words_for_copy(ports::DomainState there) {
   if (ports::runs_here(there)) return "it runs there, too";
   return ports::is_part(there) ? "the host has an incomplete copy of it"
@@ -161,7 +169,7 @@ Kib Pool::memory_of(const Host& host) const {
   for (const auto& [vm, part] : host.passing)
     if (!host.use.residents.contains(vm) && !host.to_start.contains(vm) && !migration_of(vm))
       others = others + least_memory(part.max_memory);
-  if (settings.memory_overcommit_pct == 100) return others + host.use.memory;
+  if (settings.memory_overcommit_pct == 100) return others + booked_or_taken(host, settings);
   for (const VmId& vm : host.use.residents)
     running = running + memory_of(vm);
   return others + std::max(running, host.load.memory());

@@ -125,6 +125,15 @@ struct Bench {
     measure(id);
   }
 
+  /// What other programs on the host use, in MiB.
+  void programs_use(const HostId& id, std::int64_t mib) {
+    ports::HostSample more = sample(id, 10s);
+    more.use.memory = more.use.memory + Kib{mib << 10};
+    Host& host = pool.hosts.at(id);
+    host.load = {};
+    host.load.take(kNow, more, pool.settings);
+  }
+
   /// It uses nothing in the next window.
   void goes_idle(const std::string& name) {
     const HostId id = pool.vms.at(vm_id(name)).actor.host();

@@ -319,6 +319,16 @@ TEST_CASE(
   CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
 }
 
+TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.vm("c", kSecond, 100);  // it has 2 GiB, like all VMs; the host has 16
+  bench.programs_use(kSecond, 14 * 1'024);
+  CHECK(only<Move>(bench.plan()).to == kSecond);
+  bench.programs_use(kSecond, 14 * 1'024 + 1);
+  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+}
+
 TEST_CASE("pack: many VMs do not follow one that has just left them; it returns after its hold") {
   Bench bench{std::make_unique<Pack>()};
   bench.add(kFirst);
