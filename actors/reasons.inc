@@ -12,7 +12,7 @@ ROW(no_window, "too few samples from {about} to know its load"),
 ROW(cpu_does_not_fit,
     "not enough CPU on {about}: {0m} in use, {1m} reserved, {2m} needed, limit {3m}"),
 ROW(memory_does_not_fit,
-    "not enough memory on {about}: {0k} given to its VMs, {1k} reserved, {2k} needed, limit "
+    "not enough memory on {about}: {0k} in use or given to its VMs, {1k} reserved, {2k} needed, limit "
     "{3k}"),
 ROW(host_taken, "{about} takes at most {1n VM} and has {0n}"),
 ROW(withdrawn, "no longer needs an admission ticket"),

@@ -168,10 +168,11 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
   const bool first = std::exchange(start.step, StartStep::no_room) != StartStep::no_room;
   if (first || any_leaves(pool_, host))
     start.until = stage_.now + host.terms.stay.hold + kLeavesWithin;
-  if (stage_.now >= start.until || pool_.least_memory(start.memory) > host.terms.desk.most.memory)
+  const Kib if_alone = pool_.least_memory(start.memory) + pool_.beyond_reserve(host);
+  if (stage_.now >= start.until || if_alone > host.terms.desk.most.memory)
     return refuse(host, vm,
                   "the host has too little free memory, and nemuri cannot make room; stop another "
-                  "VM there");
+                  "VM or program there");
   if (first) say(host, vm, {.code = ReasonCode::start_needs_room});
 }
 

@@ -32,6 +32,7 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
     window_.restart();  // samples from before the gap are outdated
     vms_.clear();
   }
+  const auto rest_before = offset_ ? std::optional{memory_without_vms()} : std::nullopt;
   const Duration delay = now.time_since_epoch() - sample.t;
   offset_ = offset_ ? std::min(*offset_ + drift(t_, sample.t), delay) : delay;
   t_ = sample.t;
@@ -40,6 +41,8 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   memory_ = sample.use.memory;
   window_.add(sample.t, sample.dt, sample.use.cpu, settings.window);
   take_vms(sample, settings, capacity);
+  const Kib rest = memory_without_vms();
+  programs_ = std::min(rest, rest_before.value_or(rest));
   return true;
 }
 
@@ -99,11 +102,11 @@ Mcores HostLoad::latest(const VmId& vm) const {
   return load ? load->latest : Mcores{};
 }
 
-Kib HostLoad::memory_of_vms() const {
-  Kib sum;
+Kib HostLoad::memory_without_vms() const {
+  std::int64_t rest = memory_.count;
   for (const VmLoad& load : vms_)
-    sum = sum + load.memory;
-  return sum;
+    rest -= load.memory.count;
+  return {std::max<std::int64_t>(rest, 0)};
 }
 
 Kib HostLoad::memory(const VmId& vm) const {

@@ -51,7 +51,9 @@ class HostLoad {
   /// Memory in use in the last sample, by the whole host or by one VM.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
-  Kib memory_of_vms() const;
+  /// What everything except the VMs uses. It is the lower value of the last two samples, because
+  /// one sample can still count the memory of a VM that has just left.
+  Kib memory_of_programs() const { return programs_.value_or(Kib{}); }
   /// Whether the last sample names a VM.
   bool names(const VmId& vm) const { return find(vm) != nullptr; }
 
@@ -65,7 +67,7 @@ class HostLoad {
     archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_)("offset",
                                                                              self.offset_);
     archive("window", self.window_)("latest", self.latest_)("vms", self.vms_);
-    archive("needed", self.needed_)("memory_kib", self.memory_);
+    archive("needed", self.needed_)("memory_kib", self.memory_)("programs_kib", self.programs_);
   }
 
  private:
@@ -89,6 +91,7 @@ class HostLoad {
   };
 
   void sum_up();
+  Kib memory_without_vms() const;
   void take_vms(const ports::HostSample& sample, const Settings& settings,
                 std::optional<Mcores> capacity);
   void line_up(const std::vector<ports::VmSample>& vms);
@@ -101,6 +104,7 @@ class HostLoad {
   Window window_;
   Mcores latest_, needed_;
   Kib memory_;
+  std::optional<Kib> programs_;
   std::vector<VmLoad> vms_;
 };
 

@@ -53,12 +53,14 @@ preflight::HostSide side_of(const Host& host, const Domains* running) {
           .clock_ahead = {}};
 }
 
-// The memory of the host's VMs. If other programs use more than the reserve, the measured memory
-// counts if it is higher. Otherwise Linux would kill a VM when the next one arrives.
-Kib booked_or_taken(const Host& host, const Settings& settings) {
-  const Kib measured{host.load.memory().count - settings.memory_reserve.count};
-  const bool taken = measured > host.use.memory && measured > host.load.memory_of_vms();
-  return taken ? measured : host.use.memory;
+bool has_huge_pages(const Pool& pool, const Host& host) {
+  const auto are_free = [](const ports::FreePages& pages) { return pages.free > 0; };
+  const auto uses_them = [&](const VmId& id) {
+    const auto& needs = pool.vms.at(id).needs;
+    return needs && !needs->page_sizes.empty();
+  };
+  return (host.offers && std::ranges::any_of(host.offers->huge_pages, are_free)) ||
+         std::ranges::any_of(host.use.residents, uses_them);
 }
 
 const char* words_for_copy(ports::DomainState there) {
@@ -169,10 +171,20 @@ Kib Pool::memory_of(const Host& host) const {
   for (const auto& [vm, part] : host.passing)
     if (!host.use.residents.contains(vm) && !host.to_start.contains(vm) && !migration_of(vm))
       others = others + least_memory(part.max_memory);
-  if (settings.memory_overcommit_pct == 100) return others + booked_or_taken(host, settings);
-  for (const VmId& vm : host.use.residents)
+  const bool overcommits = settings.memory_overcommit_pct > 100;
+  Kib measured = overcommits ? host.load.memory_of_programs() : beyond_reserve(host);
+  if (!overcommits && measured == Kib{}) return others + host.use.memory;
+  for (const VmId& vm : host.use.residents) {
     running = running + memory_of(vm);
-  return others + std::max(running, host.load.memory());
+    measured = measured + host.load.memory(vm);
+  }
+  return others + std::max(running, measured);
+}
+
+// Linux counts huge pages as used, but not as part of a VM. So they would count as other programs.
+Kib Pool::beyond_reserve(const Host& host) const {
+  const Kib more{host.load.memory_of_programs().count - settings.memory_reserve.count};
+  return more > Kib{} && !has_huge_pages(*this, host) ? more : Kib{};
 }
 
 bool Pool::short_of_memory(const Host& host) const {

@@ -282,9 +282,11 @@ struct Pool {
   Kib memory_of(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.
   Kib least_memory(Kib maximum) const;
-  /// The memory of all VMs that run or start on the host. With overcommit, it is at least what the
-  /// host uses now.
+  /// The memory of all VMs that run or start on the host. With overcommit, or if other programs use
+  /// more than the reserve, the measured memory counts if it is higher.
   Kib memory_of(const Host& host) const;
+  /// How much more than `memory_reserve` the host's other programs use.
+  Kib beyond_reserve(const Host& host) const;
   /// True if the host's VMs use more memory than expected, so the host may soon have to swap.
   bool short_of_memory(const Host& host) const;
   /// The CPU and memory that the VM needs on a host.

@@ -71,21 +71,16 @@ std::optional<std::int64_t> busy_time(std::string_view stat, std::int64_t ticks_
   return busy * (1'000'000 / ticks_per_second);
 }
 
-// Linux does not count free huge pages as available, but VMs can use them.
 std::optional<Memory> memory_use(std::string_view meminfo) {
-  constexpr std::int64_t kMostFactor = 1 << 30;  // so that the product cannot overflow
-  std::optional<std::int64_t> total, available, free_pages, page_size;
-  while (!meminfo.empty()) {
+  std::optional<std::int64_t> total, available;
+  while (!meminfo.empty() && !(total && available)) {
     std::string_view line = next_line(meminfo);
     const std::string_view name = next_word(line);
     if (name == "MemTotal:") total = actors::to_number(next_word(line));
     if (name == "MemAvailable:") available = actors::to_number(next_word(line));
-    if (name == "HugePages_Free:") free_pages = actors::to_number(next_word(line), 0, kMostFactor);
-    if (name == "Hugepagesize:") page_size = actors::to_number(next_word(line), 0, kMostFactor);
   }
   if (!total || !available) return std::nullopt;
-  const std::int64_t used = std::max<std::int64_t>(*total - *available, 0);
-  return Memory{{*total}, {used - std::min(used, free_pages.value_or(0) * page_size.value_or(0))}};
+  return Memory{{*total}, {std::max<std::int64_t>(*total - *available, 0)}};
 }
 
 // The second field is the program's name in brackets, and it can contain any character. So this

@@ -81,6 +81,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
 
   void add(HostSample sample) override {
     std::erase_if(sample.vms, [&](const VmSample& one) { return vms[one.vm].hidden; });
+    sample.use.memory = sample.use.memory + hosts[sample.host].programs;
     models->stream().add(std::move(sample));
   }
   void reply(Reply reply) override { models->stream().reply(std::move(reply)); }

@@ -16,6 +16,7 @@ struct HostQuirks {
   std::optional<actors::ports::RefusalKind> refuses;  ///< to sleep
   std::string says = "it says no";                    ///< with a refusal
   std::vector<std::string> duties;
+  actors::Kib programs;                     ///< memory that other programs use
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
   bool tells_power = true, answers_surveys = true;
   actors::Duration start_takes = 2s;  ///< of a VM; the call gives up after 10 s

@@ -327,6 +327,32 @@ TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") 
   CHECK(only<Move>(bench.plan()).to == kSecond);
   bench.programs_use(kSecond, 14 * 1'024 + 1);
   CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  bench.pool.hosts.at(kSecond).offers = ports::HostOffers{.huge_pages = {{{2'048}, 7'000}}};
+  CHECK(bench.pool.memory_of(bench.pool.hosts.at(kSecond)) == Kib{2 << 20});
+}
+
+TEST_CASE("pack: the last sample of a host does not count for a VM that has left since") {
+  for (const std::int64_t overcommit : {100, 150}) {
+    Bench bench{std::make_unique<Pack>()};
+    bench.pool.settings.memory_overcommit_pct = overcommit;
+    const Host& host = bench.add(kFirst);
+    bench.vm("a", kFirst, 100);
+    bench.resident(kFirst, 2'048);
+    bench.programs_use(kFirst, 1'024);
+    bench.pool.forget(vm_id("a"));
+    CHECK(bench.pool.memory_of(host) <= Kib{1 << 20});
+  }
+}
+
+TEST_CASE("pack: one sample that has a VM's memory, but not the VM, does not fill the host") {
+  HostLoad load;
+  auto next = [&, t = Duration{}](std::int64_t kib) mutable {
+    load.take(kNow, {.t = t += 1s, .dt = 1s, .use = {.memory = {kib}}}, {});
+    return load.memory_of_programs().count;
+  };
+  CHECK(next(100) == 100);
+  CHECK(next(9'000) == 100);
+  CHECK(next(9'000) == 9'000);
 }
 
 TEST_CASE("pack: many VMs do not follow one that has just left them; it returns after its hold") {

@@ -71,7 +71,8 @@ TEST_CASE("reason: text: every value in its unit") {
                     .values = {4 * 1024 * 1024, 0, 512, 4 * 1024 * 1024},
                     .about = "wh1"};
   CHECK(to_text(full) ==
-        "not enough memory on wh1: 4096 MiB given to its VMs, 0 KiB reserved, 512 KiB needed, "
+        "not enough memory on wh1: 4096 MiB in use or given to its VMs, 0 KiB reserved, 512 KiB "
+        "needed, "
         "limit 4096 MiB");
 }
 

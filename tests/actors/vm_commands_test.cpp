@@ -115,6 +115,16 @@ TEST_CASE("start and stop: libvirt gets the VM's name, because a rename may have
   CHECK(world.effects<effect::Act>().back().name == "c");
 }
 
+TEST_CASE("start: if other programs leave no room for the VM, no VM moves away in vain") {
+  World world = small_hosts(2);
+  world.host("h1").programs = {4 * 1024 * 1024};
+  world.run(2s);
+  start_third_on_h1(world);
+  world.run(5min);
+  CHECK(world.count("c", ReasonCode::not_started) == 1);
+  CHECK(world.migrations().empty());
+}
+
 TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   World world = small_hosts(2);
   world.give(input::StopAsked{vm_id("a")});

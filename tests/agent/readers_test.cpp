@@ -56,9 +56,6 @@ TEST_CASE("/proc/meminfo: used is what is not available") {
   CHECK(memory->total.count == 24684084);
   CHECK(memory->used.count == 24684084 - 24379256);
   CHECK(!memory_use("MemTotal: 5 kB\n"));
-  const auto huge = memory_use(
-      "MemTotal: 9000 kB\nMemAvailable: 1000 kB\nHugePages_Free: 3\nHugepagesize: 2048 kB\n");
-  CHECK(huge->used.count == 8'000 - 3 * 2'048);
 }
 
 TEST_CASE("/proc/PID/stat: a name with brackets and blanks: CPU and start are found") {
