@@ -147,8 +147,6 @@ void Moves::start_ready() {
       if (found == pool_.vms.end() || found->second.actor.motive() != motive) continue;
       if (auto why = why_none_leaves(pool_, found->second.actor.host()))
         vms_.tell(vm, Refused{*std::move(why)});
-      else if (!found->second.needs)  // its labels may forbid the move
-        surveys_.ask_for_unread(pool_.hosts.at(found->second.actor.host()));
       else if (ready(found->second.actor))
         start_or_refuse(vm);
     }

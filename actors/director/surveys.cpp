@@ -13,7 +13,7 @@ using enum ReasonCode;
 
 namespace {
 
-constexpr Duration kAnswerLimit{15'000}, kAgainAfter{30'000};
+constexpr Duration kAnswerLimit{15'000};
 constexpr std::size_t kBytesPerMs = 256;  // of one host's answers, as the journal stores them
 
 ports::SurveyCall& next_survey(Host& host) {
@@ -48,6 +48,7 @@ std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& 
   if (!vm.listed) return Reason{.code = not_in_samples, .about = vm.actor.host().text};
   if (vm.in_hands) return Reason{.code = *vm.in_hands};
   if (vm.unmovable) return Reason{.code = unmovable, .detail = *vm.unmovable};
+  if (!vm.needs) return Reason{.code = not_ready};  // its labels may forbid a move
   auto nowhere = pool.why_nowhere(id);
   if (!nowhere) return std::nullopt;
   return Reason{.code = no_host_can_take, .detail = *std::move(nowhere)};
@@ -101,23 +102,21 @@ void Surveys::send(Host& host) {
 // off; libvirt also lists one for a moment when a VM leaves. libvirt sends no event when these go
 // away.
 void Surveys::ask_again(Host& host) {
+  constexpr Duration kEvery{30'000};
   send(host);
   const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
-  if (!host.linked || !host.offers || std::ranges::none_of(host.offers->defined, blocks)) return;
-  if (stage_.now >= host.survey_again) {
-    host.survey_again = stage_.now + kAgainAfter;
-    next_survey(host);
-    send(host);
-  }
-  stage_.agenda.look_again(host, host.survey_again);
-}
-
-void Surveys::ask_for_unread(Host& host) {
-  if (stage_.now < host.survey_again) return;
-  host.survey_again = stage_.now + kAgainAfter;
+  const auto is_unread = [this](const VmId& vm) { return !pool_.vms.at(vm).needs; };
+  const bool blocked = host.offers && std::ranges::any_of(host.offers->defined, blocks);
+  if (!host.linked || (!blocked && std::ranges::none_of(host.use.residents, is_unread))) return;
+  const reactor::Instant due =
+      blocked ? host.survey_again : std::max(host.survey_again, host.next_survey_at);
+  if (stage_.now < due) return stage_.agenda.look_again(host, due);
+  host.survey_again = stage_.now + kEvery;
+  next_survey(host);
   for (const VmId& vm : host.use.residents)
-    if (!pool_.vms.at(vm).needs) add_to_survey(host, vm);
+    if (is_unread(vm)) add_to_survey(host, vm);
   send(host);
+  stage_.agenda.look_again(host, host.survey_again);
 }
 
 // The pause also counts the changes that the answer caused. A short answer can change all VMs.
@@ -190,15 +189,18 @@ bool Surveys::answered(const HostId& host) const {
   return stage_.now >= pool_.hosts.at(host).surveying_until;
 }
 
-// A VM stays `unknown` until an agent has reported whether it can move. But a second copy is
-// reported at once, because an agent may never report a false one.
+// A VM stays `unknown` until an agent has reported whether it can move, and a survey has brought
+// its definition. But a second copy is reported at once, because an agent may never report a false
+// one.
 void Surveys::judge(const VmId& id) {
   Vm& vm = pool_.vms.at(id);
   look_up(pool_.find(vm.actor.host()), id, vm);
   const bool was_judged = vm.actor.state() == VmState::unmanaged;
   const bool urgent = vm.in_hands == broken_by_owner || also_runs_on(pool_, id);
   if (!vm.listed && !was_judged && !is_excluded(pool_.settings, id, vm) && !urgent) return;
-  vms_.tell(id, Movable{why_unmovable(pool_, id, vm)});
+  auto why = why_unmovable(pool_, id, vm);
+  if (why && why->code == not_ready && vm.actor.state() == VmState::unknown) return;
+  vms_.tell(id, Movable{std::move(why)});
 }
 
 void Surveys::judge_residents(const HostId& host) {

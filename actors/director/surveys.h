@@ -20,10 +20,8 @@ class Surveys {
   /// Reads the VM's definition on this host again, for example after a start or an edit.
   void ask(const HostId& id, const VmId& vm);
   /// Sends a survey that had to wait, and repeats the survey if a saved or transient domain is
-  /// there. Call it for each host on the agenda.
+  /// there, or a VM's definition is still unread. Call it for each host on the agenda.
   void ask_again(Host& host);
-  /// Asks for the definitions that no survey of the host has brought. May be called in each turn.
-  void ask_for_unread(Host& host);
   void take(const input::Surveyed& event);
   /// True if the host has answered the survey, or the wait for its answer has timed out.
   bool answered(const HostId& host) const;

@@ -61,6 +61,9 @@ class Life {
     for (const Effect& effect : director_.turn(now_, inputs).effects) {
       suspends += std::holds_alternative<effect::GiveOrder>(effect) ? 1 : 0;
       if (const auto* at = std::get_if<effect::LookAt>(&effect)) looked(at->host);
+      if (const auto* survey = std::get_if<effect::Survey>(&effect);
+          survey && survey->call.host == kHost)
+        answers_.emplace_back(input::Surveyed{kHost, surveyed()});
       const auto* at = std::get_if<effect::Act>(&effect);
       if (at && at->act == ports::DomainAct::suspend) there[at->host] = ports::DomainState::paused;
       if (at && at->act == ports::DomainAct::start) ++starts;
@@ -91,6 +94,11 @@ class Life {
   std::map<HostId, ports::DomainState> there;  ///< what looks find, once they are to be answered
 
  private:
+  static ports::Survey surveyed() {
+    return {.offers = {.libvirt_version = 9'000'000, .qemu_version = 7'002'000},
+            .vms = {{.vm = kVm}}};
+  }
+
   input::Stats sample() const {
     ports::HostSample sample;
     sample.host = kHost;
@@ -303,6 +311,7 @@ TEST_CASE("director: a VM that its owner paused, or is at work on, is left alone
   using enum ports::DomainState;
   for (const ports::Job job : {ports::Job::none, ports::Job::other}) {
     Life life{running};
+    life.run(100ms);  // the survey brings its definition
     const auto seen = [&](ports::DomainState state, ports::Job at_work) {
       ports::DomainLook look = Life::look(state);
       look.job = at_work;

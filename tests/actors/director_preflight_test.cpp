@@ -164,6 +164,7 @@ TEST_CASE("preflight: a VM does not move before its labels are known") {
   }
   if (labelled) world.vm("a").labels = {"manage=no"};
   world.run(5min);
+  CHECK(world.vm_state("a") == VmState::unknown);  // so it holds no ticket, and wakes no host
   CHECK(world.migrations().empty());
   world.host("s1").answers_surveys = true;
   world.run(5min);
