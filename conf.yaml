@@ -130,8 +130,8 @@ warehouse:
   # Memory of each host that VMs cannot use. It is for the host, QEMU and the page cache. Add 100MiB for each VM to what
   # an empty host uses: 1GiB and 20 VMs need about 3GiB. The default is enough for a few VMs. Add what other programs
   # on the hosts may need. nemuri moves no VM to a host that lacks the memory right now. But if a program grows later,
-  # Linux may kill a VM. The cache of ZFS counts as a program. On hosts with huge pages, only this setting
-  # counts. [0KiB..1024GiB]
+  # Linux may kill a VM. The cache of ZFS counts as a program. Without overcommit, nemuri does not measure
+  # the programs on hosts with huge pages. [0KiB..1024GiB]
   memory_reserve: 512MiB
 
   # How many VMs may wait for tickets of one host. [1..100000]

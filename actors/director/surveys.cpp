@@ -69,6 +69,13 @@ bool offers_change(const Host& host, const ports::Survey& survey) {
          });
 }
 
+bool shows_huge_pages(const ports::Survey& survey) {
+  const auto are_free = [](const ports::FreePages& pages) { return pages.free > 0; };
+  const auto uses_them = [](const ports::VmNeeds& vm) { return !vm.page_sizes.empty(); };
+  return std::ranges::any_of(survey.offers.huge_pages, are_free) ||
+         std::ranges::any_of(survey.vms, uses_them);
+}
+
 }  // namespace
 
 void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
@@ -137,6 +144,7 @@ void Surveys::take(const input::Surveyed& event) {
 void Surveys::learn(Host& host, const ports::Survey& survey) {
   const bool concerns_all = offers_change(host, survey);
   host.offers = survey.offers;
+  if (shows_huge_pages(survey)) host.has_huge_pages = true;
   for (const ports::CpuVerdict& verdict : survey.fits)
     host.fits.insert_or_assign(verdict.cpu, verdict);
   for (const ports::VmNeeds& needs : survey.vms)

@@ -53,16 +53,6 @@ preflight::HostSide side_of(const Host& host, const Domains* running) {
           .clock_ahead = {}};
 }
 
-bool has_huge_pages(const Pool& pool, const Host& host) {
-  const auto are_free = [](const ports::FreePages& pages) { return pages.free > 0; };
-  const auto uses_them = [&](const VmId& id) {
-    const auto& needs = pool.vms.at(id).needs;
-    return needs && !needs->page_sizes.empty();
-  };
-  return (host.offers && std::ranges::any_of(host.offers->huge_pages, are_free)) ||
-         std::ranges::any_of(host.use.residents, uses_them);
-}
-
 const char* words_for_copy(ports::DomainState there) {
   if (ports::runs_here(there)) return "it runs there, too";
   return ports::is_part(there) ? "the host has an incomplete copy of it"
@@ -184,7 +174,7 @@ Kib Pool::memory_of(const Host& host) const {
 // Linux counts huge pages as used, but not as part of a VM. So they would count as other programs.
 Kib Pool::beyond_reserve(const Host& host) const {
   const Kib more{host.load.memory_of_programs().count - settings.memory_reserve.count};
-  return more > Kib{} && !has_huge_pages(*this, host) ? more : Kib{};
+  return more > Kib{} && !host.has_huge_pages.value_or(false) ? more : Kib{};
 }
 
 bool Pool::short_of_memory(const Host& host) const {

@@ -140,6 +140,7 @@ struct Host {
   Allowance new_cpus;  ///< see Surveys::learn_cpus()
   // Last answers of its libvirt for the preflight; still valid while the host sleeps.
   std::optional<ports::HostOffers> offers;
+  std::optional<bool> has_huge_pages;  ///< true: some survey has shown free or used huge pages
   std::map<CpuId, ports::CpuVerdict> fits;
   reactor::Instant surveying_until{};            ///< migrations wait for its survey until then
   reactor::Instant survey_again{};               ///< when to check saved or transient domains again
@@ -177,6 +178,7 @@ struct Host {
     archive("passing", self.passing)("look_again", self.look_again);
     archive("searches", self.searches)("new_cpus", self.new_cpus);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
+    archive("has_huge_pages", self.has_huge_pages);
     archive("survey_again", self.survey_again)("next_survey", self.next_survey);
     archive("next_survey_at", self.next_survey_at);
     archive("suspend_order", self.suspend_order)("record", self.record);

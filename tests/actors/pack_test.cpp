@@ -327,8 +327,6 @@ TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") 
   CHECK(only<Move>(bench.plan()).to == kSecond);
   bench.programs_use(kSecond, 14 * 1'024 + 1);
   CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
-  bench.pool.hosts.at(kSecond).offers = ports::HostOffers{.huge_pages = {{{2'048}, 7'000}}};
-  CHECK(bench.pool.memory_of(bench.pool.hosts.at(kSecond)) == Kib{2 << 20});
 }
 
 TEST_CASE("pack: the last sample of a host does not count for a VM that has left since") {

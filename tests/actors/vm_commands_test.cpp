@@ -125,6 +125,18 @@ TEST_CASE("start: if other programs leave no room for the VM, no VM moves away i
   CHECK(world.migrations().empty());
 }
 
+TEST_CASE("start: huge pages do not count as other programs, even after their VM has stopped") {
+  World world = small_hosts(2);
+  ports::Survey survey{.offers = *world.seen("h1").offers};
+  survey.vms = {{.vm = vm_id("stopped"), .page_sizes = {Kib{2'048}}}};
+  world.give(input::Surveyed{{"h1"}, survey});
+  world.host("h1").programs = {4 * 1024 * 1024};
+  world.run(5s);
+  start_third_on_h1(world);
+  world.run(5min);
+  CHECK(world.count("c", ReasonCode::start_done) == 1);
+}
+
 TEST_CASE("stop: if libvirt refuses, the VM may move again at once") {
   World world = small_hosts(2);
   world.give(input::StopAsked{vm_id("a")});
