@@ -46,32 +46,38 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   return true;
 }
 
+// Keeps vms_ sorted, so that find() is fast even if a host reports thousands of VMs.
 void HostLoad::take_vms(const ports::HostSample& sample, const Settings& settings,
                         std::optional<Mcores> capacity) {
-  if (!std::ranges::equal(vms_, sample.vms, {}, &VmLoad::vm, &ports::VmSample::vm))
-    line_up(sample.vms);
-  for (std::size_t i = 0; i < sample.vms.size(); ++i) {
+  constexpr auto kId = &ports::VmSample::vm;
+  std::vector<ports::VmSample> sorted;
+  if (!std::ranges::equal(vms_, sample.vms, {}, &VmLoad::vm, kId)) {
+    sorted = sample.vms;
+    std::ranges::stable_sort(sorted, {}, kId);
+    line_up(sorted);
+  }
+  const std::vector<ports::VmSample>& vms = sorted.empty() ? sample.vms : sorted;
+  for (std::size_t i = 0; i < vms.size(); ++i) {
     VmLoad& load = vms_[i];
-    load.latest = sample.vms[i].use.cpu;
-    load.memory = sample.vms[i].use.memory;
+    load.latest = vms[i].use.cpu;
+    load.memory = vms[i].use.memory;
     load.window.add(sample.t, sample.dt, load.latest, settings.window);
     if (!capacity || load.latest + load.latest <= *capacity) load.learn(sample.dt);
-    load.learn_wait(sample.dt, sample.vms[i].use.cpu_wait);
+    load.learn_wait(sample.dt, vms[i].use.cpu_wait);
   }
   sum_up();
 }
 
-// Puts vms_ into the sample's order, and forgets VMs that left. If one comes back, its average
-// starts again. Each sample may list different VMs, so this must be fast for thousands of them.
+// Makes vms_ list the same VMs as the sample. If a VM leaves and comes back, its average starts
+// again. Each sample may list different VMs, so this must be fast for thousands of them.
 void HostLoad::line_up(const std::vector<ports::VmSample>& vms) {
-  std::vector<VmLoad> before = std::exchange(vms_, {});
-  std::ranges::sort(before, {}, &VmLoad::vm);
-  vms_.reserve(vms.size());
+  std::vector<VmLoad> next;
+  next.reserve(vms.size());
   for (const ports::VmSample& sample : vms) {
-    const auto known = std::ranges::lower_bound(before, sample.vm, {}, &VmLoad::vm);
-    const bool found = known != before.end() && known->vm == sample.vm;
-    vms_.push_back(found ? *known : VmLoad{sample.vm, {}, {}, {}});
+    const VmLoad* known = find(sample.vm);
+    next.push_back(known ? *known : VmLoad{sample.vm, {}, {}, {}});
   }
+  vms_ = std::move(next);
 }
 
 std::optional<Instant> HostLoad::sampled_at() const {
@@ -177,8 +183,8 @@ void HostLoad::came(const VmId& vm, Mcores usual) {
 }
 
 const HostLoad::VmLoad* HostLoad::find(const VmId& vm) const {
-  const auto found = std::ranges::find(vms_, vm, &VmLoad::vm);
-  return found == vms_.end() ? nullptr : &*found;
+  const auto found = std::ranges::lower_bound(vms_, vm, {}, &VmLoad::vm);
+  return found != vms_.end() && found->vm == vm ? &*found : nullptr;
 }
 
 }  // namespace actors
