@@ -116,7 +116,10 @@ consolidation:
 memory:
   # 100%: a host has enough memory for all its VMs, even if they use all of theirs. 150%: VMs with 192 GiB in total
   # may share a host with 128 GiB, as long as they do not use it all. So fewer hosts stay awake. If the VMs need more,
-  # nemuri moves some of them away. Until then the host needs swap space. Only for `policy: pack`. [100%..400%]
+  # nemuri moves some of them away. Until then the host needs swap space, or Linux kills a VM.
+  # A VM with shared (memfd), locked or preallocated memory takes all of it, at the latest when it migrates. So while
+  # it runs, it counts in full. But `nemuri start` and `create` do not check this, and may overfill the host.
+  # Only for `policy: pack`. [100%..400%]
   overcommit: 100%
 
 # For all policies, despite the name: before a VM moves, its new host must give it an admission ticket.
@@ -129,9 +132,9 @@ warehouse:
 
   # Memory of each host that VMs cannot use. It is for the host, QEMU and the page cache. Add 100MiB for each VM to what
   # an empty host uses: 1GiB and 20 VMs need about 3GiB. The default is enough for a few VMs. Add what other programs
-  # on the hosts may need. nemuri moves no VM to a host that lacks the memory right now. But if a program grows later,
-  # Linux may kill a VM. The cache of ZFS counts as a program. Without overcommit, nemuri does not measure
-  # the programs on hosts with huge pages. [0KiB..1024GiB]
+  # on the hosts may need. nemuri moves no VM to a host that lacks the memory right now. But if this value is too
+  # low, and programs or guests grow later, Linux may kill a VM. The cache of ZFS counts as a program. Without
+  # overcommit, nemuri does not measure the programs on hosts with huge pages. [0KiB..1024GiB]
   memory_reserve: 512MiB
 
   # How many VMs may wait for tickets of one host. [1..100000]

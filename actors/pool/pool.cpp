@@ -142,6 +142,7 @@ const Migration* Pool::migration_of(const VmId& vm) const {
 Kib Pool::memory_of(const VmId& id) const {
   constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
+  if (vm.needs && vm.needs->fills_memory.value_or(false)) return vm.max_memory;
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
   if (settings.memory_overcommit_pct == 100 || used.count == 0) return vm.max_memory;

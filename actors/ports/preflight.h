@@ -66,11 +66,13 @@ struct VmNeeds {
   std::vector<std::string> files;  ///< the VM's writable disk files; they must be on shared storage
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
+  /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
+  std::optional<bool> fills_memory{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
     archive("page_sizes_kib", self.page_sizes)("files", self.files)("ties", self.ties);
-    archive("labels", self.labels);
+    archive("labels", self.labels)("fills_memory", self.fills_memory);
   }
 };
 

@@ -149,6 +149,10 @@ void read_memory(const xml_node& backing, VmNeeds& into) {
     into.ties.push_back(tie(TieKind::gigantic_pages, "huge pages of 1 GiB or more: no postcopy"));
   if (attribute(backing.child("source"), "type") == "file")
     into.ties.push_back(tie(TieKind::file_memory, "file-backed memory: no postcopy"));
+  const bool shared = attribute(backing.child("source"), "type") == "memfd" ||
+                      attribute(backing.child("access"), "mode") == "shared";
+  const bool at_once = attribute(backing.child("allocation"), "mode") == "immediate";
+  if (shared || at_once || backing.child("locked")) into.fills_memory = true;
 }
 
 // Other software marks its VMs with XML namespaces of its own.

@@ -317,6 +317,8 @@ TEST_CASE(
   CHECK(move.why.code == ReasonCode::memory_short);
   CHECK(move.to == kSecond);
   CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
+  bench.pool.vms.at(vm_id("a")).needs = ports::VmNeeds{.fills_memory = true};
+  CHECK(bench.pool.memory_of(vm_id("a")).count == 7 << 20);
 }
 
 TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") {

@@ -104,6 +104,16 @@ TEST_CASE("domain XML: a port or a read-only device of the host ties the VM") {
   CHECK(ties("<disk type='block' device='cdrom'><readonly/></disk>") == 0);
 }
 
+TEST_CASE("domain XML: shared, locked or preallocated memory is filled completely") {
+  const auto fills = [](const std::string& backing) {
+    return needs_of("<memoryBacking>" + backing + "</memoryBacking>").fills_memory.has_value();
+  };
+  for (const char* backing : {"<source type='memfd'/>", "<access mode='shared'/>",
+                              "<allocation mode='immediate'/>", "<locked/>"})
+    CHECK(fills(backing));
+  CHECK_FALSE(fills("<nosharepages/>"));
+}
+
 TEST_CASE("domain XML: all of its ties, in order, and files apart") {
   const VmNeeds needs = needs_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
