@@ -117,8 +117,9 @@ memory:
   # 100%: a host has enough memory for all its VMs, even if they use all of theirs. 150%: VMs with 192 GiB in total
   # may share a host with 128 GiB, as long as they do not use it all. So fewer hosts stay awake. If the VMs need more,
   # nemuri moves some of them away. Until then the host needs swap space, or Linux kills a VM.
-  # A VM with shared (memfd), locked or preallocated memory takes all of it, at the latest when it migrates. So while
-  # it runs, it counts in full. But `nemuri start` and `create` do not check this, and may overfill the host.
+  # A VM with shared (memfd), locked or preallocated memory uses its full memory size, at the latest after a migration.
+  # So nemuri does not overcommit such a VM while it runs. `nemuri start` and `create` ignore this rule, and may
+  # overfill the host.
   # Only for `policy: pack`. [100%..400%]
   overcommit: 100%
 
@@ -132,9 +133,9 @@ warehouse:
 
   # Memory of each host that VMs cannot use. It is for the host, QEMU and the page cache. Add 100MiB for each VM to what
   # an empty host uses: 1GiB and 20 VMs need about 3GiB. The default is enough for a few VMs. Add what other programs
-  # on the hosts may need. nemuri moves no VM to a host that lacks the memory right now. But if this value is too
-  # low, and programs or guests grow later, Linux may kill a VM. The cache of ZFS counts as a program. Without
-  # overcommit, nemuri does not measure the programs on hosts with huge pages. [0KiB..1024GiB]
+  # on the hosts may need, including the cache of ZFS. If this value is too low, Linux may kill a VM when programs or
+  # guests grow. As a second guard, nemuri moves no VM to a host that lacks the memory right now. This guard is off on
+  # hosts with huge pages, unless you use memory.overcommit. [0KiB..1024GiB]
   memory_reserve: 512MiB
 
   # How many VMs may wait for tickets of one host. [1..100000]
@@ -426,8 +427,8 @@ web:
 #   role           only for `policy: paper2011`. warehouse: for many idle VMs; needs much memory. server: for one busy
 #                  VM. The pool needs at least one of each. (restart)
 #   may_sleep      false: the host never sleeps. Default: it may sleep, unless it serves other machines (Ceph, GlusterFS,
-#                  DRBD, NFS exports, iSCSI targets, Corosync, nemuri.service). true: even then. Hosts that may sleep
-#                  need `wake`.
+#                  DRBD, NFS exports, iSCSI targets, Corosync, nemuri.service). true: even then; never write it
+#                  for the controller's host. Hosts that may sleep need `wake`.
 #   labels         words for `rules` and power.never_sleep, for example [rack1, nfs]
 #   libvirt_uri    URI of its libvirtd, if libvirt.uri does not fit
 #   suspend.verify how nemuri checks that the host sleeps:
