@@ -117,9 +117,9 @@ memory:
   # 100%: a host has enough memory for all its VMs, even if they use all of theirs. 150%: VMs with 192 GiB in total
   # may share a host with 128 GiB, as long as they do not use it all. So fewer hosts stay awake. If the VMs need more,
   # nemuri moves some of them away. Until then the host needs swap space, or Linux kills a VM.
-  # A VM with shared (memfd), locked or preallocated memory uses its full memory size, at the latest after a migration.
-  # So nemuri does not overcommit such a VM while it runs. `nemuri start` and `create` ignore this rule, and may
-  # overfill the host.
+  # Keep 100% if a VM has shared (memfd), locked or preallocated memory. Such a VM takes its full memory size when it
+  # starts or migrates. nemuri checks this only on the target of a migration. So a start can overfill a host, and a
+  # migration can overfill its source. Linux may then kill the VM.
   # Only for `policy: pack`. [100%..400%]
   overcommit: 100%
 
