@@ -131,8 +131,9 @@ std::vector<std::string> other_duties(const AgentSettings& settings) {
   add_services(settings.proc, found);
   add_kernel_services(settings, found);
   // If the controller's machine slept, nobody would wake it.
-  if (read_file(settings.sys + "/fs/cgroup/system.slice/nemuri.service/cgroup.procs"))
-    found.emplace("nemuri controller");
+  for (const char* root : {"/fs/cgroup", "/fs/cgroup/systemd"})  // cgroup v2 and v1
+    if (read_file(settings.sys + root + "/system.slice/nemuri.service/cgroup.procs"))
+      found.emplace("nemuri controller");
   return {found.begin(), found.end()};
 }
 
