@@ -22,8 +22,8 @@ class Migrations {
 
   /// Tells a migration what its source or target reported about the VM.
   void looked(const Side& side, const ports::DomainLook& look);
-  /// Call this when `host` runs the VM. If `host` is neither source nor target, records it in the
-  /// VM's migration (active, or saved in Redis).
+  /// Records in the VM's migration (active, or saved in Redis) that a third host runs the VM. Do
+  /// not call it for the source or the target of an active migration.
   void runs_elsewhere(const VmId& vm, const HostId& host);
   /// Starts a migration of the VM.
   void begin(const VmId& vm, const HostId& target);

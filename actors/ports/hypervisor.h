@@ -62,6 +62,7 @@ constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
 }
 
+/// What to do with which domain.
 struct ActCall {
   HostId host;
   VmId vm;
