@@ -9,6 +9,14 @@ namespace actors {
 using ports::KeptMove;
 using ports::KeptStage;
 
+namespace {
+
+bool has_rebooted(const Host& target, const KeptMove& move) {
+  return move.target_boot && target.hello && target.hello->boot.text != *move.target_boot;
+}
+
+}  // namespace
+
 // Replaces our list of open migrations, because another controller may have handled them. Entries
 // that are over stay, so that a lost VM is reported only once.
 void KeptMoves::take(const input::MovesRead& event) {
@@ -42,7 +50,7 @@ void KeptMoves::settle() {
       drop(vm);
     } else if (open && has_failed(pool_, kept.move)) {
       close(pool_.kept.at(vm).move);
-    } else if (open && !is_whole(vm) && guard_.seen_all()) {
+    } else if (open && !is_whole(vm)) {
       follow(pool_.kept.at(vm));
     }
   }
@@ -76,25 +84,27 @@ bool KeptMoves::gone_from_target(const KeptMove& move) const {
          is_gone(state_at(move.target));
 }
 
-// If the VM has left its source and the target does not show it, it ended there while no controller
-// ran. A person may have ended it, unless the target crashed. After a crash, the target's agent
-// soon reports a new boot.
-void KeptMoves::follow_gone(const KeptMove& move) {
+// After a crash, the host's agent soon reports a new boot.
+bool KeptMoves::may_report_soon(const Host& host) const {
   constexpr Duration kSaysSoon{30'000};
-  const Host& target = pool_.hosts.at(move.target);
-  const bool is_silent = target.actor.state() == HostState::silent;
-  if (is_silent && stage_.now - target.actor.since() < kSaysSoon) return;
-  const bool crashed =
-      move.target_boot && target.hello && target.hello->boot.text != *move.target_boot;
-  sightings_.adopt(move, crashed ? Found::under_way : Found::ended);
+  return host.actor.state() == HostState::silent && stage_.now - host.actor.since() < kSaysSoon;
 }
 
+// If the VM has left its source and the target does not show it, it ended there while no controller
+// ran. A person may have ended it, unless the target crashed. We note this at once, because the
+// target may reboot while we wait for the other hosts.
 void KeptMoves::follow(Kept& kept) {
   const KeptMove move = kept.move;
-  if (!pool_.find(move.source) || !pool_.find(move.target)) return tell_not_named(kept);
+  const Host* target = pool_.find(move.target);
+  const bool named = target && pool_.find(move.source);
+  const bool gone = named && gone_from_target(move);
+  const bool unsure = gone && may_report_soon(*target);
+  if (gone && !unsure && !has_rebooted(*target, move)) kept.ended = true;
+  if (!guard_.seen_all()) return;
+  if (!named) return tell_not_named(kept);
   if (is_overtaken(pool_, move)) return close(kept.move);
-  if (gone_from_target(move)) return follow_gone(move);
-  sightings_.adopt(move, passes(pool_, move.vm) ? Found::under_way : Found::nowhere);
+  if (kept.ended) return sightings_.adopt(move, Found::ended);
+  if (!unsure) sightings_.adopt(move, passes(pool_, move.vm) ? Found::under_way : Found::nowhere);
 }
 
 // Marks the saved migration as over. Its definition stays, because it may be the only one.

@@ -31,7 +31,7 @@ class KeptMoves {
   void drop(const VmId& vm);
   bool ends_met(const ports::KeptMove& move) const;
   bool gone_from_target(const ports::KeptMove& move) const;
-  void follow_gone(const ports::KeptMove& move);
+  bool may_report_soon(const Host& host) const;
   void follow(Kept& kept);
   void close(ports::KeptMove& move);
   void tell_not_named(Kept& kept);

@@ -108,8 +108,11 @@ struct Allowance {
 /// controller started it, or its VM was lost or ended.
 struct Kept {
   ports::KeptMove move;
-  bool told = false;  ///< this controller reported the loss, or that it cannot follow the move
-  static void fields(auto& archive, auto& self) { archive("move", self.move)("told", self.told); }
+  bool told = false;   ///< this controller reported the loss, or that it cannot follow the move
+  bool ended = false;  ///< the VM was gone from its target, which had not rebooted
+  static void fields(auto& archive, auto& self) {
+    archive("move", self.move)("told", self.told)("ended", self.ended);
+  }
 };
 
 struct Host {

@@ -66,6 +66,29 @@ TEST_CASE("director: killed, then its target crashed, as its boot shows: started
   life.check_replays();
 }
 
+TEST_CASE("director: killed, the VM was shut down, and its target reboots later: not started") {
+  Settings settings = pool();
+  settings.start_patience = 1min;
+  Life life{settings};
+  life.there = {{kSource, paused_postcopy_failed}};
+  life.recall_old_definition(ports::Ending::shut_down, kTarget);  // so this end does not look new
+  ports::KeptMove move = move_of(KeptStage::moving);
+  move.target_boot = "boot of " + kTarget.text;
+  life.read(std::vector{move});
+  life.meet(kSource);
+  life.meet(kTarget);
+  life.run(31s);  // after a crash, the agent would have reported a new boot by now
+  REQUIRE(life.record() == nullptr);  // waits for the third host
+  life.turn({input::Unlinked{kTarget, "rebooting"}});
+  life.endings.erase(kTarget);
+  life.meet(kTarget, "next boot of ");
+  life.meet(kOther);
+  life.run(2min);
+  CHECK(life.starts == 0);
+  CHECK(life.said(ReasonCode::lost) == 1);
+  life.check_replays();
+}
+
 TEST_CASE("director: killed, then its source died: half a guest at its target: lost, told once") {
   Settings settings = pool();
   settings.migration.on_lost = OnLost::leave;

@@ -52,10 +52,10 @@ class Life {
   void read(std::vector<ports::KeptMove> moves) { turn({input::MovesRead{std::move(moves), {}}}); }
   void read(KeptStage stage) { read(std::vector{move_of(stage)}); }
 
-  void meet(const HostId& host) {
+  void meet(const HostId& host, const std::string& boot = "boot of ") {
     ports::HostHello hello;
     hello.host = host;
-    hello.boot = {"boot of " + host.text};
+    hello.boot = {boot + host.text};
     hello.address = host.text;
     hello.capacity = {1'000};
     hello.memory = {1 << 22};
@@ -70,14 +70,15 @@ class Life {
       meet(host);
   }
 
-  /// The last controller knew that the VM ended on kOther before it ran elsewhere.
-  void recall_old_definition(ports::Ending ending = ports::Ending::destroyed) {
-    there[kOther] = shut_off;
-    endings[kOther] = ending;
+  /// The last controller knew that the VM ended on this host before it ran elsewhere.
+  void recall_old_definition(ports::Ending ending = ports::Ending::destroyed,
+                             const HostId& host = kOther) {
+    there[host] = shut_off;
+    endings[host] = ending;
     HostRecord record;
-    record.looked(look(kOther));
+    record.looked(look(host));
     record.ran_elsewhere(kVm);
-    turn({input::RecordRead{kOther, record, {}}});
+    turn({input::RecordRead{host, record, {}}});
   }
 
   void run(Duration time) {
