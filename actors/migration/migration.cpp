@@ -99,10 +99,11 @@ void Migration::take(const CallEnded& event, Turn& turn) {
 // After an error the migration may still continue, so check both hosts.
 void Migration::take(const ResumeEnded& event, Turn& turn) {
   if (event.error && recovery_.resuming()) {
+    const std::int64_t attempt = recovery_.tries();  // one that did not begin is not counted
     recovery_.failed(turn.now, turn.settings, event.error->code != reactor::Errc::busy);
     move_to(stranded,
             {.code = Code::resume_failed,
-             .values = {recovery_.tries(), turn.settings.resume_tries},
+             .values = {attempt, turn.settings.resume_tries},
              .detail = event.error->detail},
             turn);
   }
