@@ -112,6 +112,18 @@ class Waiting(unittest.TestCase):
         self.assertEqual(code, 0)
         self.assertRegex(said, "libvirt on h1 does not answer\nno VM runs on h1")
 
+    def test_maintenance_fails_if_a_vm_is_lost_on_the_way(self):
+        def exit_code(*states):
+            hosts = [{"name": "h1", "state": "awake", "libvirt": "linked"}]
+            answers = [[{"type": "status", "hosts": hosts, "vms": [{"id": "1", "name": "a", **vm}] if vm else []}]
+                       for vm in (*states, states[-1])]
+            return self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)[0]
+
+        moving = {"host": "h1", "state": "moving"}
+        self.assertEqual(exit_code(moving, None), 1)
+        self.assertEqual(exit_code(moving, {"host": "h2", "state": "resting"}), 0)
+        self.assertEqual(exit_code({"host": "h1", "state": "unmanaged"}, None), 0)  # its owner shut it down
+
     def test_migrate_fails_if_the_vm_ends_on_its_target(self):
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="resting"), 0)
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="gone"), 1)

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <ctime>
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <thread>
@@ -100,6 +101,28 @@ int wait_until_done(const char* command, const HostOptions& options, const LeftI
   }
 }
 
+/// Finds the VMs that stop running while they migrate away from some hosts.
+class Departures {
+ public:
+  void note(const Json& status, const std::vector<std::string>& hosts) {
+    std::map<std::string, std::string> now;
+    for (const Json& vm : status["vms"]) {
+      const std::string id = vm.value("id", ""), state = vm.value("state", "");
+      const bool leaves = (state == "moving" || state == "stranded") &&
+                          std::ranges::count(hosts, vm.value("host", "")) > 0;
+      if (leaves) now[id] = shown_name(vm);
+      leaving_.erase(id);
+    }
+    for (const auto& [id, name] : std::exchange(leaving_, std::move(now)))
+      ended_.push_back(name);
+  }
+  const std::vector<std::string>& ended() const { return ended_; }
+
+ private:
+  std::map<std::string, std::string> leaving_;  ///< names by UUID
+  std::vector<std::string> ended_;
+};
+
 void say_if_empty(const Json& host) {
   const std::string name = host.value("name", "");
   if (reason_if(host, "may_be_on").empty()) return fmt::print("no VM runs on {} any more\n", name);
@@ -130,13 +153,21 @@ int maintain(const HostOptions& options) {
     fmt::print("{} is in maintenance already, and this command does not shorten it\n",
                host.get<std::string>());
   if (options.end || options.no_wait) return 0;
-  if (const int code = wait_until_done("maintenance", options, left_on); code != 0) return code;
+  Departures departures;
+  const auto left = [&](const Json& status, const std::vector<std::string>& hosts) {
+    departures.note(status, hosts);
+    return left_on(status, hosts);
+  };
+  if (const int code = wait_until_done("maintenance", options, left); code != 0) return code;
   const auto status = ask(command_socket(options.socket), {{"op", "status"}});
   if (!status.ok()) return fail("maintenance", status.error().detail);
   for (const Json& host : status.value()["hosts"])
     if (std::ranges::count(options.hosts, host.value("name", "")) > 0) say_if_empty(host);
   fmt::print("When you are done: nemuri maintenance --end {}\n", fmt::join(options.hosts, " "));
-  return 0;
+  if (departures.ended().empty()) return 0;
+  return fail("maintenance",
+              fmt::format("{} stopped running during the migration; see nemuri status",
+                          fmt::join(departures.ended(), ", ")));
 }
 
 int let_sleep(const HostOptions& options) {
