@@ -117,9 +117,8 @@ memory:
   # 100%: a host has enough memory for all its VMs, even if they use all of theirs. 150%: VMs with 192 GiB in total
   # may share a host with 128 GiB, as long as they do not use it all. So fewer hosts stay awake. If the VMs need more,
   # nemuri moves some of them away. Until then the host needs swap space, or Linux kills a VM.
-  # Keep 100% if a VM has shared (memfd), locked or preallocated memory. Such a VM takes its full memory size when it
-  # starts or migrates. nemuri checks this only on the target of a migration. So a start can overfill a host, and a
-  # migration can overfill its source. Linux may then kill the VM.
+  # A VM with shared memory (memfd) takes its full size on both hosts when it migrates. So it leaves only when its own
+  # host has that much free. Keep 100% if a VM has locked or preallocated memory: its start could overfill a host.
   # Only for `policy: pack`. [100%..400%]
   overcommit: 100%
 

@@ -128,6 +128,9 @@ ROW(not_in_samples,
     "libvirt on {about} reports it, but the samples from {about} do not: its load is unknown, "
     "and nemuri does not move it; check the agent there"),
 ROW(target_cannot_take, "{about} cannot run it: {detail}"),
+ROW(source_full,
+    "{detail} cannot leave {about} now: its shared memory would grow by {0k} during the migration, "
+    "but only {1k} is free there; move or stop another VM of {about} first"),
 ROW(forbidden, "may not run on {about}, by the rule \"{detail}\""),
 ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
 ROW(movable_again, "can be migrated again"),

@@ -168,7 +168,7 @@ bool Moves::ready(const VmActor& vm) const {
 void Moves::start_or_refuse(const VmId& id) {
   const VmActor& vm = pool_.vms.at(id).actor;
   const HostId target = vm.target();
-  auto why = why_in_doubt(pool_, vm.host());
+  auto why = why_must_stay(pool_, id);
   if (!why) why = why_in_doubt(pool_, target);
   if (!why && pool_.hosts.at(target).record.in_maintenance())
     why = Reason{.code = host_unusable, .about = target.text};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "actors/policy/rooms.h"
+#include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
 namespace actors {
@@ -65,7 +66,7 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
       if (!need) continue;
       const Host* to = stays ? nullptr : rooms.place(vm, need->partners);
       if (!to) {
-        in_vain.emplace_back(Say{host->plan.name, std::move(need->stays)});
+        in_vain.emplace_back(Say{host->plan.name, why_must_stay(pool, vm).value_or(need->stays)});
       } else if (rooms.of(*to).has_ticket() || follows_partner(pool, rooms, vm)) {
         rooms.move(vm, *host, *to);
         out.emplace_back(Move{vm, to->plan.name, Motive::drain, std::move(need->leaves)});

@@ -78,7 +78,8 @@ class Packer {
     const std::vector<VmId> vms = cheapest_first(room);
     for (const VmId& vm : vms)
       if (const Host* to = place_with_partners(vm)) return send_away(vm, host, *to);
-    say(host, figures(vms.empty() ? ReasonCode::held_back_top : ReasonCode::no_host_free, host));
+    if (vms.empty()) return say(host, figures(ReasonCode::held_back_top, host));
+    say(host, why_must_stay(pool_, vms.front()).value_or(figures(ReasonCode::no_host_free, host)));
   }
 
   const Host* place_with_partners(const VmId& vm) const {

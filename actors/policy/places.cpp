@@ -26,7 +26,7 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
   if (there == known.actor.host() || !target.order || !target.hello || !wait_for(target))
     return Reason{.code = ReasonCode::host_unusable, .about = there.text};
   if (auto misfit = target.desk.misfit(target.terms.desk, pool.need_of(vm))) return misfit;
-  if (auto doubt = why_in_doubt(pool, known.actor.host())) return doubt;
+  if (auto stays = why_must_stay(pool, vm)) return stays;
   if (auto doubt = why_in_doubt(pool, there)) return doubt;
   if (auto rule = rule_against(pool, vm, target, partners, planned))
     return Reason{.code = ReasonCode::forbidden, .about = there.text, .detail = *std::move(rule)};

@@ -6,6 +6,31 @@
 
 namespace actors {
 
+namespace {
+
+/// How many more KiB the VM allocates on its source if it migrates. Huge pages do not count,
+/// because the host has set them aside.
+std::int64_t growth_of(const Pool& pool, const Host& host, const VmId& id) {
+  const Vm& vm = pool.vms.at(id);
+  if (!vm.needs || !vm.needs->fills_memory.value_or(false) || !vm.needs->page_sizes.empty())
+    return 0;
+  return std::max<std::int64_t>(vm.max_memory.count - host.load.memory(id).count, 0);
+}
+
+/// How many KiB stay free on the host when its other migrating VMs have grown.
+std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
+  // A VM grows by more than growth_of(), because its measured memory includes that of QEMU itself.
+  constexpr std::int64_t kForQemu = 128 << 10;
+  std::int64_t free = host.hello->memory.count - host.load.memory().count - kForQemu;
+  for (const auto& [id, migration] : pool.migrations)
+    if (const MigrationPlan& plan = migration.plan();
+        plan.source == host.plan.name && plan.vm != vm)
+      free -= growth_of(pool, host, plan.vm);
+  return std::max<std::int64_t>(free, 0);
+}
+
+}  // namespace
+
 // A VM is `stranded` while its migration is broken. There are few such VMs, so this check costs
 // almost nothing.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
@@ -18,6 +43,22 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
   return Reason{.code = ReasonCode::end_in_doubt,
                 .about = host.text,
                 .detail = as_name(pool.name_of_vm(*found))};
+}
+
+// Linux would kill a VM on a host that runs out of memory.
+std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm) {
+  const HostId& here = pool.vms.at(vm).actor.host();
+  if (auto doubt = why_in_doubt(pool, here)) return doubt;
+  const auto host = pool.hosts.find(here);
+  if (host == pool.hosts.end() || !host->second.hello) return std::nullopt;
+  const std::int64_t more = growth_of(pool, host->second, vm);
+  if (more == 0) return std::nullopt;
+  const std::int64_t free = left_for(pool, host->second, vm);
+  if (more <= free) return std::nullopt;
+  return Reason{.code = ReasonCode::source_full,
+                .values = {more, free},
+                .about = here.text,
+                .detail = as_name(pool.name_of_vm(vm))};
 }
 
 std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {

@@ -11,6 +11,9 @@ namespace actors {
 /// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
 /// clearing). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
+/// Returns a reason if the VM must not leave its host now: the host is in doubt, or lacks the
+/// memory that the VM would allocate there during its migration.
+std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm);
 /// Returns a reason if the host is not awake. Its VMs cannot migrate then. So they must not hold
 /// admission tickets, because other VMs need these tickets and the room that they reserve.
 std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host);

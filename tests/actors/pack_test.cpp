@@ -2,6 +2,7 @@
 #include "actors/policy/pack.h"
 
 #include "actors/policy/rooms.h"
+#include "actors/pool/doubt.h"
 #include "tests/actors/bench.h"
 #include "tests/actors/fixture.h"
 
@@ -319,6 +320,31 @@ TEST_CASE(
   CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
   bench.pool.vms.at(vm_id("a")).needs = ports::VmNeeds{.fills_memory = true};
   CHECK(bench.pool.memory_of(vm_id("a")).count == 7 << 20);
+}
+
+TEST_CASE("pack: a VM with shared memory stays while its migration would overfill its own host") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.pool.settings.memory_overcommit_pct = 150;
+  bench.add(kFirst);
+  bench.add(kSecond);
+  for (const char* name : {"a", "b", "c"}) {
+    bench.vm(name, kFirst, 50);
+    bench.memory(name, 7);  // 21 GiB of a host with 16
+  }
+  const auto shares = [&](const char* name) -> ports::VmNeeds& {
+    return bench.pool.vms.at(vm_id(name)).needs.emplace(ports::VmNeeds{.fills_memory = true});
+  };
+  shares("a");
+  shares("b");
+  bench.resident(kFirst, 2'048);
+  CHECK_FALSE(why_must_stay(bench.pool, vm_id("a")));
+  bench.resident(kFirst, 5'400);
+  CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
+  CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
+  shares("c");
+  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::source_full);
+  shares("a").page_sizes = {Kib{2'048}};
+  CHECK_FALSE(why_must_stay(bench.pool, vm_id("a")));
 }
 
 TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") {
