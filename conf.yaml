@@ -98,7 +98,7 @@ server:
   # VM away from an overloaded server node. [1..1000]
   vms_per_node: 1
 
-# After a migration, a VM does not move again for this time. The same applies after a pause or a backup.
+# After a migration, a VM does not move again for this time. It also waits after `virsh resume` or a backup.
 # [0s, or from `window` to 1d]
 hold:
   server: 20s     # on a server node, and with `policy: pack` on every host
@@ -150,7 +150,8 @@ migration:
   # postcopy: the VM continues on the new host at once, and its memory follows. This is fast even for busy VMs. If a
   #   host or the network fails during the migration, the VM may be lost.
   # precopy: first copies the memory, then the VM continues on the new host. If the new host or the network fails, the
-  #   VM stays where it is. But the migration of a busy VM may take too long. Then nemuri stops it. Do not use it for guests without KVM.
+  #   VM stays where it is; in rare cases it runs twice (README, Limits). nemuri aborts a migration that takes too
+  #   long, which happens with busy VMs. Never use precopy for guests without KVM.
   # postcopy_after_precopy: copies the memory once, then uses postcopy. The VM waits less for its memory.
   # precopy_then_postcopy: uses precopy, and postcopy if that takes too long.
   mode: postcopy
@@ -197,7 +198,7 @@ migration:
   on_lost: leave
 
   # After a failed migration, a VM stays where it is for cool_down. The time doubles with each further failure, up
-  # to cool_down_longest. A host that lost a VM on its way to it gets no others for cool_down_longest. [1s..1d]
+  # to cool_down_longest. If a migration loses a VM, its target gets no VMs for cool_down_longest. [1s..1d]
   cool_down: 60s
   cool_down_longest: 30m
 
@@ -350,8 +351,8 @@ libvirt:
   # address that the host's agent reports.
   uri: qemu+tls://ADDRESS/system
 
-  # How many migrations run at the same time in the pool. Of 8, one host can take part in 6, and 5 can be between
-  # the same two hosts. [1..256]
+  # How many migrations run at the same time in the pool. With 8, the limits are 6 per host and 5 per pair
+  # of hosts. [1..256]
   migrate_calls: 8
 
   # How many other libvirt calls run at the same time. Raise it if many hosts may hang at once. [1..256]

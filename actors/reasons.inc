@@ -22,7 +22,7 @@ ROW(migration_started, "its migration starts"),
 ROW(arrived, "arrived; the reservation stays until its load is known"),
 ROW(not_arrived, "did not arrive; the reservation ends"),
 ROW(window_full, "its load is known; the reservation ends"),
-ROW(host_lost_vm, "gets no VM for a while, because one was lost on its way to it"),
+ROW(host_lost_vm, "gets no VMs for a while: a migration to it lost a VM"),
 ROW(host_unusable, "{about} cannot take VMs now"),
 
 // Host.
@@ -156,13 +156,13 @@ ROW(start_needs_room,
     "waits until other VMs have left {about}, which has too little free memory"),
 ROW(makes_room, "leaves, so that a VM can start on {about}"),
 ROW(makes_no_room,
-    "a VM cannot start on {about} yet, because {detail} has no place on another host"),
+    "a VM cannot start on {about} yet, because no other host can take {detail}"),
 ROW(start_done, "was started on {about}"),
 ROW(stop_asked, "was told to stop, and is not moved meanwhile"),
 ROW(not_stopped, "may still run on {about}: {detail}"),
 ROW(runs_on_both,
     "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "
-    "decide which copy is wrong, and type `virsh destroy` with the VM's UUID on its host"),
+    "decide which copy is wrong, and destroy it as in docs/by-hand.md, \"A VM runs on two hosts\""),
 ROW(other_end_missing,
     "{about} has an incomplete copy of it ({detail}), and no host has shown the rest for {0d}; "
     "nemuri does not touch this copy and keeps {about} awake; ask whoever moved the VM; NEEDS "

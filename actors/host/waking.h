@@ -18,7 +18,7 @@ struct Wake {
   friend bool operator==(const Wake&, const Wake&) = default;
 };
 
-/// Name for people, such as "ipmi"; "its wake" if the way has no name.
+/// The name of one way to wake the host, such as "ipmi". "its wake" if it has none.
 std::string way_name(const HostPlan& plan, std::int64_t way);
 
 class Waking {

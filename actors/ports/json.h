@@ -63,8 +63,8 @@ bool from_json(const Json& in, T& value);
 
 namespace fields_detail {
 
-// One overload for each kind of value; from_json() calls the right one. Nothing here is inline that
-// can be in a .cpp file, because there are hundreds of fields, and each copy takes time to compile.
+// One overload for each kind of value; from_json() calls the right one. Keep code in the .cpp file
+// where possible, because there are hundreds of fields, and each copy takes time to compile.
 bool read(const Json& in, std::int64_t& value);
 bool read(const Json& in, bool& value);
 bool read(const Json& in, std::string& value);

@@ -32,7 +32,7 @@ struct Reading {
 /// Pure. Source: design.md §5; windows: §1.
 class Sampler {
  public:
-  /// The caller sets host, boot and revision of the sample. None: there is no earlier reading.
+  /// Returns no sample for the first reading. The caller sets the sample's host, boot and revision.
   std::optional<actors::ports::HostSample> take(const Reading& reading);
 
   /// Takes a domain list that came too late for its reading. The next samples use these VMs.

@@ -37,8 +37,8 @@ class Reach {
 
   /// Tries a TCP connection to the endpoint's first address. Calls `done(true)` if nothing answers
   /// within `limit`, else `done(false)`: once, on the loop, never from inside this call. All DNS
-  /// lookups share two threads. So while a lookup for this `asker` still runs, another call that
-  /// needs one counts as not answered.
+  /// lookups share two threads. So each `asker` gets one lookup at a time. A call that needs a
+  /// second lookup reports that nothing answers.
   void ask(const std::string& asker, const Endpoint& endpoint, reactor::Duration limit,
            std::function<void(bool)> done);
 

@@ -42,7 +42,7 @@ class TailLog {
 
   /// The log has all lines after this time, and none from before.
   reactor::Instant begins() const { return begins_; }
-  /// The oldest batch that was closed at `from` or later.
+  /// The number of the oldest batch of lines that was written at `from` or later.
   std::int64_t since(reactor::Instant from) const;
   /// The oldest batch that begins within the last `bytes` bytes of the log.
   std::int64_t within(std::size_t bytes) const;
