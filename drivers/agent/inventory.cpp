@@ -50,8 +50,7 @@ DomainCounters counters_of(const virDomainStatsRecord& record) {
   counters.name = virDomainGetName(record.dom);
   counters.vcpus = static_cast<std::int32_t>(number(record, "vcpu.current").value_or(0));
   counters.max_memory = {number(record, "balloon.maximum").value_or(0)};
-  const auto resident = number(record, "balloon.rss");
-  counters.memory = {resident ? *resident : number(record, "balloon.current").value_or(0)};
+  counters.memory = {number(record, "balloon.rss").value_or(0)};  // missing while the VM is busy
   if (const auto nanoseconds = number(record, "cpu.time")) counters.cpu_us = *nanoseconds / 1'000;
   counters.cpu_wait_us = cpu_wait_us(record);
   return counters;
