@@ -352,6 +352,9 @@ void Migrations::finish(const Migration& migration, Reason why) {
   stage_.touch_use(plan.target);
   const bool arrived = migration.phase() == Phase::complete;
   const bool stayed = migration.phase() == Phase::stayed;
+  if (Host* source = pool_.find(plan.source);
+      source && !arrived && fills_memory(pool_.vms.at(plan.vm)))
+    source->filled_at = stage_.now;
   close_definition(migration);
   if (arrived) {
     came(migration);

@@ -12,8 +12,7 @@ namespace {
 /// because the host has set them aside.
 std::int64_t growth_of(const Pool& pool, const Host& host, const VmId& id) {
   const Vm& vm = pool.vms.at(id);
-  if (!vm.needs || !vm.needs->fills_memory.value_or(false) || !vm.needs->page_sizes.empty())
-    return 0;
+  if (!fills_memory(vm) || !vm.needs->page_sizes.empty()) return 0;
   return std::max<std::int64_t>(vm.max_memory.count - host.load.memory(id).count, 0);
 }
 
@@ -21,6 +20,8 @@ std::int64_t growth_of(const Pool& pool, const Host& host, const VmId& id) {
 std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
   // A VM grows by more than growth_of(), because its measured memory includes that of QEMU itself.
   constexpr std::int64_t kForQemu = 128 << 10;
+  constexpr Duration kSampleTakes{1'000};
+  if (host.filled_at && host.load.sampled_at() < *host.filled_at + kSampleTakes) return 0;
   std::int64_t free = host.hello->memory.count - host.load.memory().count - kForQemu;
   for (const auto& [id, migration] : pool.migrations)
     if (const MigrationPlan& plan = migration.plan();

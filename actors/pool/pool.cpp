@@ -72,6 +72,10 @@ bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm
   return is_named(patterns, vm.name, words);
 }
 
+bool fills_memory(const Vm& vm) {
+  return vm.needs && vm.needs->fills_memory.value_or(false);
+}
+
 bool has_label(const Vm& vm, std::string_view label) {
   return vm.needs && std::ranges::count(vm.needs->labels, label) > 0;
 }
@@ -142,7 +146,7 @@ const Migration* Pool::migration_of(const VmId& vm) const {
 Kib Pool::memory_of(const VmId& id) const {
   constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
-  if (vm.needs && vm.needs->fills_memory.value_or(false)) return vm.max_memory;
+  if (fills_memory(vm)) return vm.max_memory;
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
   if (settings.memory_overcommit_pct == 100 || used.count == 0) return vm.max_memory;

@@ -155,6 +155,8 @@ struct Host {
   std::map<VmId, Start> to_start;     ///< VMs that an operator wants to start here
   /// A VM was lost on its way to this host. The host gets no other VMs until this time.
   std::optional<reactor::Instant> shunned_until{};
+  /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
+  std::optional<reactor::Instant> filled_at{};
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
   reactor::Instant drill_not_before{};
   bool record_read = false;             ///< the saved record was read from Redis
@@ -181,7 +183,7 @@ struct Host {
     archive("passing", self.passing)("look_again", self.look_again);
     archive("searches", self.searches)("new_cpus", self.new_cpus);
     archive("offers", self.offers)("fits", self.fits)("surveying_until", self.surveying_until);
-    archive("has_huge_pages", self.has_huge_pages);
+    archive("has_huge_pages", self.has_huge_pages)("filled_at", self.filled_at);
     archive("survey_again", self.survey_again)("next_survey", self.next_survey);
     archive("next_survey_at", self.next_survey_at);
     archive("suspend_order", self.suspend_order)("record", self.record);
@@ -238,6 +240,8 @@ struct Vm {
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.
 bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm& vm);
 bool has_label(const Vm& vm, std::string_view label);
+/// True if a start or a migration allocates all memory of the VM.
+bool fills_memory(const Vm& vm);
 
 struct Pool {
   Pool() = default;

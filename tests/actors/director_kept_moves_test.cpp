@@ -89,6 +89,22 @@ TEST_CASE("director: killed, the VM was shut down, and its target reboots later:
   life.check_replays();
 }
 
+TEST_CASE("director: a VM with shared memory failed to leave: its host's samples are outdated") {
+  Life life;
+  life.there = {{kSource, paused_migrating}, {kTarget, paused_migrating}};
+  life.read(KeptStage::moving);
+  life.meet_all();
+  life.run(1s);
+  REQUIRE(life.record() != nullptr);
+  const ports::VmNeeds needs{.vm = kVm, .name = "a", .fills_memory = true};
+  life.turn({input::Surveyed{kSource, ports::Survey{.vms = {needs}}}});
+  life.there = {{kSource, running}};
+  life.run(5s);
+  REQUIRE(life.record() == nullptr);
+  CHECK(life.seen().hosts.at(kSource).filled_at);
+  life.check_replays();
+}
+
 TEST_CASE("director: killed, then its source died: half a guest at its target: lost, told once") {
   Settings settings = pool();
   settings.migration.on_lost = OnLost::leave;

@@ -338,6 +338,9 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   shares("b");
   bench.resident(kFirst, 2'048);
   CHECK_FALSE(why_must_stay(bench.pool, vm_id("a")));
+  bench.pool.hosts.at(kFirst).filled_at = bench.pool.hosts.at(kFirst).load.sampled_at();
+  CHECK(why_must_stay(bench.pool, vm_id("a")));  // until a newer sample shows what is free
+  bench.pool.hosts.at(kFirst).filled_at.reset();
   bench.resident(kFirst, 5'400);
   CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
   CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
