@@ -38,7 +38,7 @@ void Endings::only_target_is_left() {
 
 // True if the VM may have been stopped on purpose, and not lost by the migration:
 // - A definition is missing. libvirt removes it from the source only when the target has
-// everything, and a VM that ran on the target is defined there.
+// everything, and a VM that ran on the target is defined there. It may have run there unnoticed.
 // - A host reports a complete migration. So the VM ended later, perhaps on a third host.
 // - An event or the migrate call showed that a person ended the VM. This still counts after a
 // failed start, which makes libvirt forget the end.
@@ -48,9 +48,10 @@ void Endings::only_target_is_left() {
 // vanished there.
 // - A copy vanished, although its host did not reboot.
 bool Endings::may_be_meant(DomainState source, DomainState target) const {
+  const bool may_have_run = ran_at_target_ || target_unheard_;
   const bool undefined =
       source == DomainState::absent ||
-      (source == DomainState::shut_off && ran_at_target_ && target == DomainState::absent);
+      (source == DomainState::shut_off && may_have_run && target == DomainState::absent);
   const bool migrated = source_ == Ending::migrated || target_ == Ending::migrated;
   const bool destroyed =
       source_ == Ending::destroyed || (ran_at_target_ && target_ == Ending::destroyed);

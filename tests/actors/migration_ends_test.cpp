@@ -174,8 +174,11 @@ TEST_CASE("migration: its source crashed, and its remains vanished from a target
     life.on(EndUnlinked{kTarget});
     life.on(CallEnded{kBroken});
     life.target_rebooted = target;
-    look_twice(life, DomainState::shut_off, DomainState::absent);
+    Life undefined = life;  // its owner may have done this after the reboot
+    look_twice(life, DomainState::shut_off, DomainState::shut_off);
     CHECK(life.phase() == (target == Rebooted::no ? lost : clearing));
+    look_twice(undefined, DomainState::shut_off, DomainState::absent);
+    CHECK(undefined.phase() == lost);
   }
 }
 
