@@ -130,7 +130,7 @@ ROW(not_in_samples,
 ROW(target_cannot_take, "{about} cannot run it: {detail}"),
 ROW(source_full,
     "{detail} cannot leave {about} now: its shared memory would grow by {0k} during the migration, "
-    "but only {1k} is free there; move or stop another VM of {about} first"),
+    "but only {1k} is free there; free some memory on {about} first"),
 ROW(forbidden, "may not run on {about}, by the rule \"{detail}\""),
 ROW(excluded, "left alone: see `manage` and `exclude` in conf.yaml, and the label `manage=no`"),
 ROW(movable_again, "can be migrated again"),

@@ -89,7 +89,7 @@ TieText text_of(TieKind kind) {
       return {Check::device, "remove the folder from the VM, or mount it in the guest by NFS"};
     case TieKind::shared_memory: return {Check::memory_kind, "remove it from the VM"};
     case TieKind::file_memory:
-      return {Check::memory_kind, "use <source type='memfd'/> or 'anonymous' in <memoryBacking>"};
+      return {Check::memory_kind, "use <source type='memfd'/> in <memoryBacking>"};
     case TieKind::gigantic_pages:
       return {Check::memory_kind, "use pages of 2 MiB in <memoryBacking>"};
     case TieKind::encrypted_memory:

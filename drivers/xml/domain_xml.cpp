@@ -137,8 +137,26 @@ std::optional<Tie> tie_of(const xml_node& device) {
   return std::nullopt;
 }
 
+// libvirt also uses a file for memory that has an access mode, unless it is a memfd or huge pages.
+// Huge pages with a `nodeset` may cover only a part of the memory.
+bool has_memory_in_file(const xml_node& domain) {
+  const xml_node backing = domain.child("memoryBacking"), pages = backing.child("hugepages");
+  const std::string source = attribute(backing.child("source"), "type");
+  const auto has = [](const char* name) {
+    return [name](const xml_node& node) { return !node.attribute(name).empty(); };
+  };
+  if (source == "file") return true;
+  if (source == "memfd" || (pages && !pages.find_child(has("nodeset")))) return false;
+  const auto is_dimm_with_access = [&](const xml_node& device) {
+    return device.name() == "memory"sv && has("access")(device);
+  };
+  return backing.child("access") || domain.child("devices").find_child(is_dimm_with_access) ||
+         domain.child("cpu").child("numa").find_child(has("memAccess"));
+}
+
 // Pages of 1 GiB rule out postcopy: the guest would wait for a whole GiB at each missing page.
-void read_memory(const xml_node& backing, VmNeeds& into) {
+void read_memory(const xml_node& domain, VmNeeds& into) {
+  const xml_node backing = domain.child("memoryBacking");
   const xml_node pages = backing.child("hugepages");
   for (const xml_node& page : pages.children("page"))
     into.page_sizes.push_back({kib(page, "size")});
@@ -147,7 +165,7 @@ void read_memory(const xml_node& backing, VmNeeds& into) {
       into.page_sizes, [](const Kib& size) { return size.count >= kHugestKib; });
   if (gigantic)
     into.ties.push_back(tie(TieKind::gigantic_pages, "huge pages of 1 GiB or more: no postcopy"));
-  if (attribute(backing.child("source"), "type") == "file")
+  if (has_memory_in_file(domain))
     into.ties.push_back(tie(TieKind::file_memory, "file-backed memory: no postcopy"));
   const bool shared = attribute(backing.child("source"), "type") == "memfd" ||
                       attribute(backing.child("access"), "mode") == "shared";
@@ -174,7 +192,7 @@ std::optional<Tie> manager_of(const xml_node& domain) {
 
 void read_ties(const xml_node& domain, VmNeeds& into) {
   if (auto manager = manager_of(domain)) into.ties.push_back(*std::move(manager));
-  read_memory(domain.child("memoryBacking"), into);
+  read_memory(domain, into);
   if (domain.child("launchSecurity"))
     into.ties.push_back(tie(TieKind::encrypted_memory, "encrypted memory (launchSecurity)"));
   if (attribute(domain.child("cpu"), "migratable") == "off")

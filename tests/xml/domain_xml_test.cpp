@@ -114,6 +114,23 @@ TEST_CASE("domain XML: shared, locked or preallocated memory is filled completel
   CHECK_FALSE(fills("<nosharepages/>"));
 }
 
+TEST_CASE(
+    "domain XML: memory with an access mode is in a file, unless it is a memfd or huge pages") {
+  const auto in_file = [](const std::string& backing, const std::string& rest = "") {
+    const VmNeeds needs = needs_of("<memoryBacking>" + backing + "</memoryBacking>" + rest);
+    return std::ranges::count(needs.ties, TieKind::file_memory, &actors::ports::Tie::kind) == 1;
+  };
+  const std::string cell = "<cpu><numa><cell id='0'/><cell memAccess='shared'/></numa></cpu>";
+  CHECK(in_file("<access mode='private'/>"));
+  CHECK(in_file("<source type='anonymous'/><access mode='shared'/>"));
+  CHECK(in_file("", cell));
+  CHECK(in_file("", "<devices><memory model='dimm' access='shared'/></devices>"));
+  CHECK(in_file("<hugepages><page size='2048' nodeset='0'/></hugepages>", cell));
+  CHECK_FALSE(in_file("<hugepages/>", cell));
+  CHECK_FALSE(in_file("<source type='memfd'/><access mode='shared'/>", cell));
+  CHECK_FALSE(in_file("<source type='anonymous'/>", "<devices><memory model='dimm'/></devices>"));
+}
+
 TEST_CASE("domain XML: all of its ties, in order, and files apart") {
   const VmNeeds needs = needs_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
