@@ -63,7 +63,8 @@ VmSample sample_of(const DomainCounters& now, std::int64_t cpu_us, Span dt) {
   sample.vm = now.vm;
   sample.vcpus = std::max(now.vcpus, 1);
   sample.use.cpu = mcores(cpu_us, dt);
-  sample.use.memory = now.memory;
+  // libvirt measures nothing while a VM arrives. Its memory must not count as that of programs.
+  sample.use.memory = now.memory.count > 0 ? now.memory : now.max_memory;
   return sample;
 }
 

@@ -136,8 +136,19 @@ TEST_CASE("sampler: a domain busy with a job: its memory is what it was before")
   (void)sampler.take(reading(1'000, 0, DomainList{domain(kWeb, 1'000)}));
   DomainCounters busy = domain(kWeb, 2'000);
   busy.memory = {};
+  busy.max_memory = {4'096};
   const auto without = sampler.take(reading(2'000, 0, DomainList{busy}));
   CHECK(find(*without, kWeb)->use.memory.count == 1000);
+}
+
+TEST_CASE("sampler: a domain whose memory was never measured counts with its maximum") {
+  Sampler sampler;
+  DomainCounters arriving = domain(kWeb, 0);
+  arriving.memory = {};
+  arriving.max_memory = {4'096};
+  (void)sampler.take(reading(1'000, 0, DomainList{arriving}));
+  const auto sample = sampler.take(reading(2'000, 0, DomainList{arriving}));
+  CHECK(find(*sample, kWeb)->use.memory.count == 4'096);
 }
 
 TEST_CASE("sampler: forget: what was before a sleep is not compared; seq goes on") {
