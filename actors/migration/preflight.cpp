@@ -95,7 +95,7 @@ TieText text_of(TieKind kind) {
     case TieKind::encrypted_memory:
       return {Check::memory_kind, "not possible with this QEMU; leave the VM where it is"};
     case TieKind::cpu_not_migratable:
-      return {Check::cpu, "remove migratable='off' from <cpu>, and restart the VM"};
+      return {Check::cpu, "remove this setting from the VM, and restart it"};
     case TieKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};

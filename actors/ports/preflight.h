@@ -25,7 +25,7 @@ enum class TieKind {
   file_memory,         ///< memory backed by a file: no postcopy
   gigantic_pages,      ///< huge pages of 1 GiB or more: no postcopy
   encrypted_memory,    ///< AMD SEV or Intel TDX
-  cpu_not_migratable,  ///< <cpu migratable='off'>
+  cpu_not_migratable,  ///< a setting such as <cpu migratable='off'>
   other_manager,       ///< software that would start the VM again at its old place
 };
 constexpr auto names(TieKind) {

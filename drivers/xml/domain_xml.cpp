@@ -92,6 +92,9 @@ void read_disk(const xml_node& disk, VmNeeds& into) {
     return into.ties.push_back(tie(TieKind::vhost_user, "vhost-user disk " + target_of(disk)));
   if (type == "nvme")
     return into.ties.push_back(tie(TieKind::local_disk, "host NVMe disk " + target_of(disk)));
+  if (disk.child("source").child("reservations"))  // they belong to the host, not to the VM
+    return into.ties.push_back(
+        tie(TieKind::host_device, "SCSI reservations on " + target_of(disk)));
   if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
     return into.ties.push_back(tie(TieKind::local_disk, "local NBD disk " + target_of(disk)));
   if (type == "network" || source.empty()) return;  // empty: a drive without a medium
@@ -190,6 +193,13 @@ std::optional<Tie> manager_of(const xml_node& domain) {
   return std::nullopt;
 }
 
+// Once the guest uses this feature, the target's QEMU rejects it, but only after the switch.
+bool needs_tsc_frequency(const xml_node& domain) {
+  const xml_node feature = domain.child("features").child("hyperv").child("reenlightenment");
+  const xml_node tsc = domain.child("clock").find_child_by_attribute("timer", "name", "tsc");
+  return attribute(feature, "state") == "on" && !tsc.attribute("frequency");
+}
+
 void read_ties(const xml_node& domain, VmNeeds& into) {
   if (auto manager = manager_of(domain)) into.ties.push_back(*std::move(manager));
   read_memory(domain, into);
@@ -197,6 +207,9 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
     into.ties.push_back(tie(TieKind::encrypted_memory, "encrypted memory (launchSecurity)"));
   if (attribute(domain.child("cpu"), "migratable") == "off")
     into.ties.push_back(tie(TieKind::cpu_not_migratable, "CPU with migratable='off'"));
+  if (needs_tsc_frequency(domain))
+    into.ties.push_back(tie(TieKind::cpu_not_migratable,
+                            "Hyper-V reenlightenment without a tsc timer's frequency"));
   if (domain.child("qemu:commandline").find_child(adds_disk))
     into.ties.push_back(tie(TieKind::local_disk, "disk in qemu:commandline"));
   for (const xml_node& device : domain.child("devices").children()) {

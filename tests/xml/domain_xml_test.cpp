@@ -98,6 +98,8 @@ TEST_CASE("domain XML: a port or a read-only device of the host ties the VM") {
   CHECK(ties("<serial type='pty'/><input type='tablet'/>") == 0);
   CHECK(ties("<input type='evdev'/>") == 1);
   CHECK(ties("<smartcard mode='host'/>") == 1);
+  CHECK(ties("<disk type='block'><source dev='/a'><reservations/></source><shareable/></disk>") ==
+        1);
   CHECK(ties("<smartcard mode='passthrough' type='spicevmc'/>") == 0);
   CHECK(ties("<disk type='block'><source dev='/dev/sr0'/><readonly/></disk>") == 1);
   CHECK(ties("<disk type='block'><source dev='/dev/sdb'/><readonly/><shareable/></disk>") == 0);
@@ -129,6 +131,12 @@ TEST_CASE(
   CHECK_FALSE(in_file("<hugepages/>", cell));
   CHECK_FALSE(in_file("<source type='memfd'/><access mode='shared'/>", cell));
   CHECK_FALSE(in_file("<source type='anonymous'/>", "<devices><memory model='dimm'/></devices>"));
+}
+
+TEST_CASE("domain XML: Hyper-V reenlightenment ties the VM, unless its TSC frequency is fixed") {
+  const std::string on = "<features><hyperv><reenlightenment state='on'/></hyperv></features>";
+  CHECK(needs_of(on).ties.size() == 1);
+  CHECK(needs_of(on + "<clock><timer name='tsc' frequency='2000000000'/></clock>").ties.empty());
 }
 
 TEST_CASE("domain XML: all of its ties, in order, and files apart") {
