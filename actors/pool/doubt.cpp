@@ -8,25 +8,32 @@ namespace actors {
 
 namespace {
 
-/// How many more KiB the VM allocates on its source if it migrates. Huge pages do not count,
-/// because the host has set them aside.
-std::int64_t growth_of(const Pool& pool, const Host& host, const VmId& id) {
-  const Vm& vm = pool.vms.at(id);
-  if (!fills_memory(vm) || !vm.needs->page_sizes.empty()) return 0;
-  return std::max<std::int64_t>(vm.max_memory.count - host.load.memory(id).count, 0);
+/// True if the VM allocates the rest of its memory on its source when it migrates. Huge pages do
+/// not count, because the host has set them aside.
+bool grows(const Vm& vm) {
+  return fills_memory(vm) && vm.needs->page_sizes.empty();
 }
 
-/// How many KiB stay free on the host when its other migrating VMs have grown.
+std::int64_t unused_kib(const Host& host, const VmId& vm, Kib maximum) {
+  return std::max<std::int64_t>(maximum.count - host.load.memory(vm).count, 0);
+}
+
+/// How many KiB stay free on the host when its other migrating VMs have grown. A VM of an unknown
+/// kind may grow, too.
 std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
-  // A VM grows by more than growth_of(), because its measured memory includes that of QEMU itself.
+  // A VM grows by more than unused_kib(), because its measured memory includes that of QEMU itself.
   constexpr std::int64_t kForQemu = 128 << 10;
   constexpr Duration kSampleTakes{1'000};
   if (host.filled_at && host.load.sampled_at() < *host.filled_at + kSampleTakes) return 0;
   std::int64_t free = host.hello->memory.count - host.load.memory().count - kForQemu;
-  for (const auto& [id, migration] : pool.migrations)
-    if (const MigrationPlan& plan = migration.plan();
-        plan.source == host.plan.name && plan.vm != vm)
-      free -= growth_of(pool, host, plan.vm);
+  for (const auto& [id, migration] : pool.migrations) {
+    const MigrationPlan& plan = migration.plan();
+    const Vm& other = pool.vms.at(plan.vm);
+    if (plan.source == host.plan.name && plan.vm != vm && (!other.needs || grows(other)))
+      free -= unused_kib(host, plan.vm, other.max_memory);
+  }
+  for (const auto& [id, part] : host.passing)
+    if (part.migrates && id != vm) free -= unused_kib(host, id, part.max_memory);
   return std::max<std::int64_t>(free, 0);
 }
 
@@ -48,11 +55,13 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
 
 // Linux would kill a VM on a host that runs out of memory.
 std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm) {
-  const HostId& here = pool.vms.at(vm).actor.host();
+  const Vm& known = pool.vms.at(vm);
+  const HostId& here = known.actor.host();
   if (auto doubt = why_in_doubt(pool, here)) return doubt;
+  if (!grows(known)) return std::nullopt;
   const auto host = pool.hosts.find(here);
   if (host == pool.hosts.end() || !host->second.hello) return std::nullopt;
-  const std::int64_t more = growth_of(pool, host->second, vm);
+  const std::int64_t more = unused_kib(host->second, vm, known.max_memory);
   if (more == 0) return std::nullopt;
   const std::int64_t free = left_for(pool, host->second, vm);
   if (more <= free) return std::nullopt;

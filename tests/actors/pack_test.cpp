@@ -341,6 +341,9 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   bench.pool.hosts.at(kFirst).filled_at = bench.pool.hosts.at(kFirst).load.sampled_at();
   CHECK(why_must_stay(bench.pool, vm_id("a")));  // until a newer sample shows what is free
   bench.pool.hosts.at(kFirst).filled_at.reset();
+  bench.pool.hosts.at(kFirst).passing[vm_id("d")] = {.migrates = true, .max_memory = {7 << 20}};
+  CHECK(why_must_stay(bench.pool, vm_id("a")));  // a migration that nemuri does not follow yet
+  bench.pool.hosts.at(kFirst).passing.clear();
   bench.resident(kFirst, 5'400);
   CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
   CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
