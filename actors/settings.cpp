@@ -12,7 +12,8 @@ bool is_named(const std::vector<std::string>& patterns, const std::string& name,
               const std::vector<std::string>& labels) {
   return std::ranges::any_of(patterns, [&](const std::string& pattern) {
     const auto fits = [&](const std::string& word) {
-      return fnmatch(pattern.c_str(), word.c_str(), 0) == 0;
+      const bool is_uuid = pattern.size() == word.size() && VmId::parse(word);
+      return fnmatch(pattern.c_str(), word.c_str(), is_uuid ? FNM_CASEFOLD : 0) == 0;
     };
     return fits(name) || std::ranges::any_of(labels, fits);
   });

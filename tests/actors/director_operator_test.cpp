@@ -146,6 +146,12 @@ TEST_CASE("director: excluded: left alone from then on, also while its server no
   CHECK(world.run_until([&] { return world.active("a"); }));
 }
 
+TEST_CASE("settings: a UUID may be written in capitals, but a name may not") {
+  const std::string uuid = "0a1b2c3d-0000-4000-8000-00000000000f";
+  CHECK(is_named({"0A1B2C3D-0000-4000-8000-00000000000F"}, "web", {uuid}));
+  CHECK_FALSE(is_named({"WEB", "0A*"}, "web", {uuid}));
+}
+
 TEST_CASE("director: a VM that can't be moved: stays, and the next one goes if worth it") {
   World world{pool_of(1, 2)};
   world.add("a", "wh1", 600);
