@@ -246,8 +246,10 @@ bool has_labels(const xml_node& node) {
 // Reads the VM's labels, which the operator's rules use. White space separates them.
 std::vector<std::string> read_labels(const xml_node& metadata) {
   constexpr std::size_t kMostBytes = 4'096;
-  const std::string_view text = metadata.find_child(has_labels).child_value();
-  std::istringstream words{std::string{text.substr(0, kMostBytes)}};
+  std::string text;
+  for (const xml_node& piece : metadata.find_child(has_labels))  // comments split the text
+    text.append(piece.value()).append(" ");
+  std::istringstream words{text.substr(0, kMostBytes)};
   return {std::istream_iterator<std::string>{words}, {}};
 }
 

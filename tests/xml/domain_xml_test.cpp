@@ -49,6 +49,12 @@ TEST_CASE("domain XML: labels that a tool gave it") {
   CHECK(needs.labels == std::vector<std::string>{"db", "rack1"});
 }
 
+TEST_CASE("domain XML: labels after a comment count, too") {
+  const VmNeeds needs =
+      needs_of("<metadata><nemuri:labels>db <!-- ask Ana --> manage=no</nemuri:labels></metadata>");
+  CHECK(needs.labels == std::vector<std::string>{"db", "manage=no"});
+}
+
 TEST_CASE("domain XML: labels count with any prefix, but not in the namespace of another tool") {
   const VmNeeds needs = needs_of(
       "<metadata><o:labels xmlns:o='urn:other'>web</o:labels>"
