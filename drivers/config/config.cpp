@@ -46,16 +46,19 @@ void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
   check_together(reader, into);
 }
 
-// Finds the `---` line that begins a second document. YAML::LoadAll is not used, because it
+// Finds the line that begins a second document. YAML::LoadAll is not used, because it
 // never returns if a document begins with a comma.
 std::optional<YAML::Mark> second_document(std::string_view text) {
-  bool begun = false;
+  bool begun = false, ended = false;
   YAML::Mark at;
   std::istringstream lines{std::string{text}};
   for (std::string line; std::getline(lines, line); ++at.line) {
     if (begun && line.starts_with("---")) return at;
     const std::size_t first = line.find_first_not_of(" \t\r");
-    begun = begun || (first != line.npos && line[first] != '#' && line[first] != '%');
+    const bool has_text = first != line.npos && line[first] != '#' && line[first] != '%';
+    if (ended && has_text) return at;
+    ended = ended || line.starts_with("...");
+    begun = begun || has_text;
   }
   return std::nullopt;
 }
@@ -84,7 +87,7 @@ std::variant<Loaded, Faults> read(std::string_view text) {
   Reader reader;
   Loaded loaded;
   if (const auto second = second_document(text))
-    reader.fault(*second, "", "has a second document (after ---); keep one");
+    reader.fault(*second, "", "has a second document (after --- or ...); keep one");
   else if (root.IsMap())
     read_root(reader, root, loaded);
   else

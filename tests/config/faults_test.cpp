@@ -106,6 +106,7 @@ const std::vector<Broken> kSettings{
      "2:3: power.order_ttl: must not be longer than power.suspend_deadline"},
     {"command outlives its turn", "exec:\n  limit: 2m\n", "2:3: exec.limit: must not be longer"},
     {"second document", "window: 10s\n---\nwindow: 11s\n", "2:1: has a second document"},
+    {"text after the end", "window: 10s\n...\nwindow: 11s\n", "3:1: has a second document"},
     {"second one with a comma", "window: 10s\n---\n, a", "2:1: has a second document"},
 };
 
