@@ -32,6 +32,7 @@ int run_agent(const AgentSettings& settings) {
                                    : endpoint.error().detail);
     return 1;
   }
+  wait_for_pending_sleep(settings);
   reactor::Loop loop;
   Agent agent{loop, settings, endpoint.value(), boot};
   for (const int signum : {SIGTERM, SIGINT})

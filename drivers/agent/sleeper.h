@@ -27,6 +27,10 @@ namespace drivers::agent {
 /// only running it would show whether it works.
 Failure suspend(const AgentSettings& settings, bool only_check);
 
+/// Blocks while logind puts this host to sleep, perhaps for an earlier agent. A new agent must not
+/// report during this time, or the controller would move VMs to the host.
+void wait_for_pending_sleep(const AgentSettings& settings);
+
 struct SleepOutcome {
   Failure failure;
   reactor::Duration slept{};  ///< how long the host slept; with a command: how long it ran

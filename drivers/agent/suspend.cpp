@@ -127,6 +127,8 @@ class Logind {
   LogindAnswer failure(const std::string& member) const;
 
   Failure suspend();
+  /// True from the request for a sleep until the host is awake again.
+  bool is_going_down();
 
  private:
   enum class Host { up, down, up_again };
@@ -184,6 +186,13 @@ Failure Logind::suspend() {
          std::to_string(kAwakeSeconds) + " s awake";
 }
 
+bool Logind::is_going_down() {
+  int going_down = 0;
+  (void)sd_bus_get_property_trivial(bus_, kService, kPath, kManager, "PreparingForSleep", nullptr,
+                                    'b', &going_down);
+  return going_down != 0;
+}
+
 Failure blocked_by(sd_bus_message* inhibitors) {
   const char *what = "", *who = "", *why = "", *mode = "";
   std::uint32_t user = 0, process = 0;
@@ -220,6 +229,13 @@ LogindAnswer ask_logind(const std::string& bus, bool suspend) {
 }
 
 }  // namespace
+
+void wait_for_pending_sleep(const AgentSettings& settings) {
+  Logind logind;
+  if (logind.open(settings.bus)) return;
+  for (int seconds = 0; seconds < kAwakeSeconds && logind.is_going_down(); ++seconds)
+    std::this_thread::sleep_for(1s);
+}
 
 Failure suspend(const AgentSettings& settings, bool only_check) {
   const std::string power = settings.sys + "/power";

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <chrono>
+#include <future>
 #include <thread>
 #include <vector>
 
@@ -129,6 +130,11 @@ class LogindBus {
                  "b", going_down ? 1 : 0));
   }
 
+  void set_preparing(bool going_down) {
+    REQUIRE(sd_bus_set_property(bus_, kService, kPath, kManager, "PreparingForSleep", nullptr, "b",
+                                going_down ? 1 : 0) >= 0);
+  }
+
   /// From now on Suspend answers by an error.
   void refuse_suspend() {
     REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "Suspend", "b", "",
@@ -212,6 +218,17 @@ TEST_CASE("logind: the whole way: asked, Suspend, down, up again, proved") {
   CHECK(!bench.outcome->failure);
   CHECK(bench.outcome->slept == Duration{5'000});
   CHECK(bench.bus.suspends() == 1);
+}
+
+TEST_CASE("logind: a new agent waits until a sleep that has begun is over") {
+  Bench bench;
+  wait_for_pending_sleep(bench.settings);  // no logind
+  bench.bus.start_logind();
+  bench.bus.set_preparing(true);
+  auto waits = std::async(std::launch::async, [&] { wait_for_pending_sleep(bench.settings); });
+  CHECK(waits.wait_for(std::chrono::milliseconds{500}) == std::future_status::timeout);
+  bench.bus.set_preparing(false);
+  CHECK(waits.wait_for(std::chrono::seconds{20}) == std::future_status::ready);
 }
 
 TEST_CASE("logind: twice: the second one is as the first") {
