@@ -306,6 +306,14 @@ class Controller(unittest.TestCase):
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
 
+    def test_a_reload_says_that_a_dry_run_needs_a_restart(self):
+        process = self.start()
+        self.write(CONF + "dry_run: true\n")
+        process.send_signal(signal.SIGHUP)
+        self.until(lambda: "read again" in self.log())
+        self.assertIn("dry_run: false -> true (takes effect at the next start)", self.log())
+        self.assertNotIn("(dry run)", nemuri("status", "--socket", self.socket).stdout)
+
     def test_after_a_restart_the_tail_warns_and_the_journal_has_the_older_lines(self):
         process = self.start()
         self.write(CONF + "window: 20s\n")

@@ -137,7 +137,7 @@ void Running::take(Loaded config) {
   if (changes_policy(config_.settings, config.settings))
     return keep_settings(
         " changes the policy or a role, so nemuri keeps all old settings until you restart it");
-  config.settings.dry_run = config_.settings.dry_run;
+  if (options_.dry_run) config.settings.dry_run = true;
   std::string said;
   for (const std::string& why : keep_unwakeable_awake(config))
     said += (said.empty() ? "" : "; ") + why;
@@ -146,6 +146,7 @@ void Running::take(Loaded config) {
     if (change.needs_restart) said += " (takes effect at the next start)";
   }
   config.settings.pool = config_.settings.pool;
+  config.settings.dry_run = config_.settings.dry_run;
   config_ = std::move(config);
   hosts_.configure(config_);
   alert_.configure(config_.drivers.alert);
