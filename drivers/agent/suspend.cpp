@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "drivers/agent/sleeper.h"
+#include "drivers/log.h"
 #include "drivers/process/words.h"
 
 namespace drivers::agent {
@@ -232,7 +233,8 @@ LogindAnswer ask_logind(const std::string& bus, bool suspend) {
 
 void wait_for_pending_sleep(const AgentSettings& settings) {
   Logind logind;
-  if (logind.open(settings.bus)) return;
+  if (logind.open(settings.bus) || !logind.is_going_down()) return;
+  log::info("this host is going to sleep; the agent starts afterwards");
   for (int seconds = 0; seconds < kAwakeSeconds && logind.is_going_down(); ++seconds)
     std::this_thread::sleep_for(1s);
 }
