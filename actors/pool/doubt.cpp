@@ -14,8 +14,10 @@ bool grows(const Vm& vm) {
   return fills_memory(vm) && vm.needs->page_sizes.empty();
 }
 
+// An agent reports exactly the maximum for a VM that it could not measure yet.
 std::int64_t unused_kib(const Host& host, const VmId& vm, Kib maximum) {
-  return std::max<std::int64_t>(maximum.count - host.load.memory(vm).count, 0);
+  const Kib used = host.load.memory(vm);
+  return used == maximum ? maximum.count : std::max<std::int64_t>(maximum.count - used.count, 0);
 }
 
 /// How many KiB stay free on the host when its other migrating VMs have grown. A VM of an unknown

@@ -349,6 +349,8 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
   shares("c");
   CHECK(only<Say>(bench.plan()).why.code == ReasonCode::source_full);
+  bench.resident(kFirst, 7 << 10);  // not measured
+  CHECK(why_must_stay(bench.pool, vm_id("a")));
   shares("a").page_sizes = {Kib{2'048}};
   CHECK_FALSE(why_must_stay(bench.pool, vm_id("a")));
 }
