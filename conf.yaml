@@ -117,8 +117,9 @@ memory:
   # 100%: a host has enough memory for all its VMs, even if they use all of theirs. 150%: VMs with 192 GiB in total
   # may share a host with 128 GiB, as long as they do not use it all. So fewer hosts stay awake. If the VMs need more,
   # nemuri moves some of them away. Until then the host needs swap space, or Linux kills a VM.
-  # A VM with shared memory (memfd) takes its full size on both hosts when it migrates. So it leaves only when its own
-  # host has that much free. Keep 100% if a VM has locked or preallocated memory: its start could overfill a host.
+  # A VM with shared memory (memfd) takes its full size on both hosts when it migrates. nemuri begins its migration
+  # only if its own host has room for that. Other VMs may still grow meanwhile. Keep 100% if a VM has locked or
+  # preallocated memory: its start could overfill a host.
   # Only for `policy: pack`. [100%..400%]
   overcommit: 100%
 

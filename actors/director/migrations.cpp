@@ -354,7 +354,7 @@ void Migrations::finish(const Migration& migration, Reason why) {
   const bool stayed = migration.phase() == Phase::stayed;
   if (Host* source = pool_.find(plan.source);
       source && !arrived && fills_memory(pool_.vms.at(plan.vm)))
-    source->filled_at = stage_.now;
+    source->filled_at = stage_.now;  // see why_must_stay()
   close_definition(migration);
   if (arrived) {
     came(migration);

@@ -99,7 +99,7 @@ void Migration::take(const CallEnded& event, Turn& turn) {
 // After an error the migration may still continue, so check both hosts.
 void Migration::take(const ResumeEnded& event, Turn& turn) {
   if (event.error && recovery_.resuming()) {
-    const std::int64_t attempt = recovery_.tries();  // one that did not begin is not counted
+    const std::int64_t attempt = recovery_.tries();  // failed() may lower this count
     recovery_.failed(turn.now, turn.settings, event.error->code != reactor::Errc::busy);
     move_to(stranded,
             {.code = Code::resume_failed,

@@ -1,4 +1,4 @@
-// Hosts whose state is in doubt.
+// Hosts that VMs must not leave now, or whose state is in doubt.
 //
 // While a migration is broken, no other VM moves from or to its source and target, and both hosts
 // stay awake. More load or a sleep on these hosts could destroy the migrating VM.
