@@ -1,6 +1,7 @@
 #include "actors/settings.h"
 
 #include <fnmatch.h>
+#include <strings.h>
 
 #include <algorithm>
 
@@ -8,14 +9,24 @@
 
 namespace actors {
 
+namespace {
+
+// A pattern must begin with a UUID's first 8 characters to match it. Otherwise `db*` would match
+// some UUIDs by chance.
+bool fits_label(const std::string& pattern, const std::string& label) {
+  constexpr std::size_t kDigits = 8;
+  if (!VmId::parse(label)) return fnmatch(pattern.c_str(), label.c_str(), 0) == 0;
+  return strncasecmp(pattern.c_str(), label.c_str(), kDigits) == 0 &&
+         fnmatch(pattern.c_str(), label.c_str(), FNM_CASEFOLD) == 0;
+}
+
+}  // namespace
+
 bool is_named(const std::vector<std::string>& patterns, const std::string& name,
               const std::vector<std::string>& labels) {
   return std::ranges::any_of(patterns, [&](const std::string& pattern) {
-    const auto fits = [&](const std::string& word) {
-      const bool is_uuid = pattern.size() == word.size() && VmId::parse(word);
-      return fnmatch(pattern.c_str(), word.c_str(), is_uuid ? FNM_CASEFOLD : 0) == 0;
-    };
-    return fits(name) || std::ranges::any_of(labels, fits);
+    return fnmatch(pattern.c_str(), name.c_str(), 0) == 0 ||
+           std::ranges::any_of(labels, [&](const auto& one) { return fits_label(pattern, one); });
   });
 }
 

@@ -172,7 +172,7 @@ struct VmRule {
   }
 };
 
-/// Whether one of the patterns (with * and ?) matches the name or a label.
+/// Whether one of the patterns (with * and ?) matches the name or a label, such as a VM's UUID.
 bool is_named(const std::vector<std::string>& patterns, const std::string& name,
               const std::vector<std::string>& labels);
 

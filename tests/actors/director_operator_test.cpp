@@ -152,6 +152,13 @@ TEST_CASE("settings: a UUID may be written in capitals, but a name may not") {
   CHECK_FALSE(is_named({"WEB", "0A*"}, "web", {uuid}));
 }
 
+TEST_CASE("settings: a pattern for names does not match a UUID by chance") {
+  const std::string uuid = "db1b2c3d-0000-4000-8000-000000000001";
+  CHECK_FALSE(is_named({"db*", "*1", "*-*"}, "web", {uuid}));
+  CHECK(is_named({"DB1B2C3D-*"}, "web", {uuid}));
+  CHECK(is_named({"*"}, "web", {uuid}));
+}
+
 TEST_CASE("director: a VM that can't be moved: stays, and the next one goes if worth it") {
   World world{pool_of(1, 2)};
   world.add("a", "wh1", 600);
