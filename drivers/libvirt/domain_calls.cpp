@@ -13,7 +13,6 @@
 #include "actors/ports/text.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
-#include "drivers/xml/domain_xml.h"
 
 namespace drivers::libvirt {
 
@@ -24,6 +23,8 @@ using actors::ports::DomainLook;
 using actors::ports::DomainState;
 using actors::ports::HostLook;
 using actors::ports::Job;
+using actors::ports::Tie;
+using actors::ports::TieKind;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -173,6 +174,15 @@ Result<DomainLook> look_up(const Conn& conn, const VmId& vm) {
   return none;
 }
 
+// Do not use the migratable XML: its CPU model may have features that the running guest lacks.
+std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
+                                           const std::string& host_cpu) {
+  const Domain domain{conn, vm};
+  if (domain.get() == nullptr) return std::nullopt;
+  const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
+  return text ? xml::read_domain(*text, host_cpu) : std::nullopt;
+}
+
 // The controller saves this definition together with the record of its own migration. If somebody
 // else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
 Result<std::string> describe(const Conn& conn, const VmId& vm) {
@@ -282,6 +292,13 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
          "with `virsh dumpxml`, and type `virsh define`";
 }
 
+// A postcopy would lose a VM that has memory in a file. Somebody may have attached such memory
+// after the preflight.
+bool has_memory_in_file(const Conn& conn, const VmId& vm) {
+  const auto facts = read_facts(conn, vm, {});
+  return facts && std::ranges::count(facts->needs.ties, TieKind::file_memory, &Tie::kind) > 0;
+}
+
 /// `paused`: somebody has paused the VM during its migration.
 int call(virDomainPtr domain, DomainAct act, bool paused) {
   switch (act) {
@@ -363,6 +380,10 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
 
 Result<Switch> start_postcopy(const Conn& conn, const VmId& vm, const OwnJob* job) {
   const std::string tried = on("switching to postcopy", vm);
+  if (has_memory_in_file(conn, vm)) {
+    if (job) static_cast<void>(act(conn, {{}, vm, DomainAct::abort}, job));
+    return Error{Errc::refused, tried + ": not done, because some of its memory is in a file"};
+  }
   const Domain domain{conn, vm};
   int state = 0;
   int reason = 0;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "drivers/libvirt/connection.h"
+#include "drivers/xml/domain_xml.h"
 
 namespace drivers::libvirt {
 
@@ -32,6 +33,10 @@ reactor::Result<actors::ports::HostLook> list(const Conn& conn);
 
 /// Reads the state of one domain (see ports::Hypervisor). Errors: unreachable.
 reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actors::VmId& vm);
+
+/// Reads the domain's current XML with xml::read_domain(). None: it is gone, or cannot be read.
+std::optional<xml::DomainFacts> read_facts(const Conn& conn, const actors::VmId& vm,
+                                           const std::string& host_cpu);
 
 inline constexpr std::string_view kMigrates = "you or another program migrates it";
 
@@ -63,7 +68,8 @@ reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& v
 /// because libvirt would make it run again on the target.
 enum class Switch { begun, paused_by_somebody };
 
-/// Errors: refused (QEMU does not run the migration yet, or not any more), unreachable.
+/// A VM that has memory in a file is not switched, and our own migration of it is aborted.
+/// Errors: refused (such a VM; QEMU does not run the migration yet, or not any more), unreachable.
 reactor::Result<Switch> start_postcopy(const Conn& conn, const actors::VmId& vm, const OwnJob* job);
 
 }  // namespace drivers::libvirt

@@ -10,7 +10,6 @@
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"
-#include "drivers/xml/domain_xml.h"
 
 namespace drivers::libvirt {
 
@@ -97,21 +96,12 @@ HostOffers read_offers(const Conn& conn, const xml::Capabilities& capabilities) 
   return out;
 }
 
-std::optional<xml::DomainFacts> read_vm(const Conn& conn, const VmId& vm,
-                                        const std::string& host_cpu) {
-  const Domain domain{conn, vm};
-  if (domain.get() == nullptr) return std::nullopt;
-  // Do not use the migratable XML: its CPU model may have features that the running guest lacks.
-  const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
-  return text ? xml::read_domain(*text, host_cpu) : std::nullopt;
-}
-
 void read_vms(const Conn& conn, const std::vector<VmId>& vms, const std::string& host_cpu,
               Survey& into) {
   Budget budget;
   for (const VmId& vm : vms) {
     if (budget.is_spent()) return;
-    auto read = read_vm(conn, vm, host_cpu);
+    auto read = read_facts(conn, vm, host_cpu);
     if (!read || !budget.admits(read->needs)) continue;
     into.vms.push_back(std::move(read->needs));
     if (!read->cpu || std::ranges::count(into.cpus, read->cpu->id, &GuestCpu::id) > 0) continue;

@@ -282,6 +282,20 @@ TEST_CASE("hypervisor: paused while its source connects to the target: it stays 
   CHECK(pool.look(kH1, vm).state == DomainState::paused);
 }
 
+// The driver has no preflight, so this is like a DIMM that was attached just after the preflight.
+TEST_CASE("hypervisor: memory in a file: the migration is aborted instead of switched") {
+  Pool pool;
+  const VmId vm = pool.lab.guest(kH1, "g1");
+  pool.lab.run("in h1 virsh destroy g1");
+  pool.lab.run(
+      "in h1 sed -i \"s|</uuid>|&<memoryBacking><access mode='shared'/></memoryBacking>|\" "
+      "/run/g1.xml");
+  pool.lab.run("in h1 virsh create /run/g1.xml");
+  CHECK_FALSE(pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy)).ok());
+  CHECK(actors::ports::runs_here(pool.look(kH1, vm).state));
+  CHECK(pool.look(kH2, vm).state == DomainState::absent);
+}
+
 TEST_CASE("hypervisor: a migration that cannot begin: refused, the guest stays") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
