@@ -44,7 +44,7 @@ int tail(const TailOptions& options) {
   for (;;) {
     const auto line = socket.read_line();
     if (!line.ok()) return fail("tail", line.error().detail);
-    if (!line.value()) return fail("tail", "the controller has ended");
+    if (!line.value()) return fail("tail", "the controller has ended, or has too many clients");
     print_line(options, *line.value());
   }
 }
