@@ -60,6 +60,7 @@ Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
     const auto& hello = target->hello;
     const auto facts = hello && hello->facts ? *hello->facts : ports::HostFacts{};
     out.target_uri = checked_uri(pool, *target);
+    if (hello) out.migration_address = hello->migration_address;
     out.first_port = facts.first_port;
     out.last_port = facts.last_port;
   }

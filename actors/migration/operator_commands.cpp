@@ -1,5 +1,6 @@
 #include "actors/migration/operator_commands.h"
 
+#include "actors/ports/facts.h"
 #include "actors/ports/text.h"
 
 namespace actors {
@@ -70,11 +71,14 @@ std::string destroy_remains(const Trouble& trouble) {
 }
 
 // Moves the definition, too, as nemuri's own resume does. Otherwise the source could start the VM a
-// second time.
+// second time. Without --migrateuri, the memory could cross a network that is not meant for it.
 std::string resume(const Trouble& trouble) {
+  const std::string& address = trouble.migration_address;
+  const std::string way =
+      address.empty() ? "" : " --migrateuri " + shell_word("tcp://" + ports::in_uri(address));
   return virsh(trouble.source_uri,
                "migrate --live --p2p --persistent --undefinesource --postcopy --postcopy-resume " +
-                   trouble.vm.text() + " " + shell_word(trouble.target_uri));
+                   trouble.vm.text() + " " + shell_word(trouble.target_uri) + way);
 }
 
 }  // namespace

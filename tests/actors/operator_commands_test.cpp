@@ -46,6 +46,12 @@ TEST_CASE("commands: whatever a word has in it, a shell takes it as that one wor
   }
 }
 
+TEST_CASE("commands: a resume by hand uses the target's migration address") {
+  const std::string text =
+      commands_for(ReasonCode::needs_operator, {.vm = vm_id("a"), .migration_address = "fd00::3"});
+  CHECK(text.ends_with(" --migrateuri 'tcp://[fd00::3]'"));
+}
+
 TEST_CASE("commands: a URI with a command in it stays a word of virsh's") {
   const std::string uri = "qemu+ssh://h1/system?socket=$(reboot)";
   for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator, ReasonCode::runs_twice,
