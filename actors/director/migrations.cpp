@@ -108,11 +108,18 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
-bool may_do(MigrationEffect effect, const MigrationPlan& plan, const Pool& pool) {
-  using enum MigrationEffect;
-  if (pool.settings.dry_run) return only_looks(effect);
-  if (effect == destroy_at_source && completed_by(pool, plan, End::source)) return false;
-  return effect != destroy_at_target || !completed_by(pool, plan, End::target);
+/// Says why nemuri may not destroy the incomplete copy now. The migration then tries again, because
+/// the copy on a third host may go.
+std::optional<NotCleared> why_not_destroy(MigrationEffect effect, const MigrationPlan& plan,
+                                          const Pool& pool) {
+  NotCleared no{DomainAct::destroy, "nemuri may not destroy its incomplete copy"};
+  if (pool.settings.dry_run) return no;
+  const End end = effect == MigrationEffect::destroy_at_source ? End::source : End::target;
+  const auto third = completed_by(pool, plan, end);
+  if (!third) return std::nullopt;
+  const Host& host = pool.hosts.at(*third);
+  if (!host.linked && host.order) no.silent = third;
+  return no;
 }
 
 /// Returns the saved definition that must go to make room for that of `next`. A host can end any
@@ -213,11 +220,10 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   for (PhaseChanged& change : outcome.changes)
     put_on_record(plan, std::move(change));
   for (const MigrationEffect effect : outcome.effects) {
-    if (may_do(effect, plan, pool_)) {
+    if (const auto no = destroys(effect) ? why_not_destroy(effect, plan, pool_) : std::nullopt) {
+      tell(id, *no);
+    } else if (!pool_.settings.dry_run || only_looks(effect)) {
       act(plan, effect);
-    } else if (destroys(effect)) {
-      // The migration retries, because the incomplete copy on a third host may be gone by then.
-      tell(id, NotCleared{DomainAct::destroy, "nemuri may not destroy its incomplete copy"});
     }
   }
   if (!outcome.changes.empty()) conclude(id);

@@ -35,9 +35,13 @@ void Migration::take(const Searched& event, Turn& turn) {
   may_be_meant_ = may_be_meant_ || event.old_end || event.ended_on;
   if (event.found_on) return taken(*event.found_on, turn);
   if (event.ended_on) return end(*event.ended_on, event.ending, turn);
-  if (!event.silent) return source_ && target_ ? judge(turn) : doubt(turn.now);
+  if (event.silent) return wait_for(*event.silent, turn);
+  return source_ && target_ ? judge(turn) : doubt(turn.now);
+}
+
+void Migration::wait_for(const HostId& third, Turn& turn) {
   const Phase waits = phase_ == clearing ? clearing : stranded;
-  const Reason why{.code = Code::may_run_elsewhere, .about = event.silent->text};
+  const Reason why{.code = Code::may_run_elsewhere, .about = third.text};
   if (phase_ != waits || reason_ != why) move_to(waits, why, turn);
 }
 
@@ -214,7 +218,9 @@ void Migration::take(const Destroyed&, Turn& turn) {
 // tries, because its cause may be gone by the next look.
 void Migration::take(const NotCleared& event, Turn& turn) {
   const bool sent = event.code != reactor::Errc::busy;
-  if (!sent) remains_since_.reset();  // the time limit applies to libvirt, not to Redis
+  const bool waits = event.silent && phase_ != clearing;
+  if (waits) wait_for(*event.silent, turn);
+  if (!sent || waits) remains_since_.reset();  // waiting for Redis or a host has no time limit
   if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(turn);
   if (remains_too_long(turn)) doubt(turn.now);
   if (phase_ != clearing) return;

@@ -172,6 +172,7 @@ class Migration {
   bool leaves_anew(const Looked& source);
   bool may_go_elsewhere(const Looked& source) const;
   void note_run(const Looked& event);
+  void wait_for(const HostId& third, Turn& turn);
   void taken(const HostId& host, Turn& turn);
   void part(ports::DomainState target, Turn& turn);
   void switch_unwatched(Turn& turn);

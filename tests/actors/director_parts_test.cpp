@@ -290,9 +290,24 @@ TEST_CASE("director: the owner ends our source: the rest goes once no third host
   life.there[kTarget] = running_postcopy_failed;
   life.turn({});
   life.turn({input::News{{kSource, kVm, ports::News::destroyed}}});
-  life.run(20s);
-  REQUIRE(life.destroyed == 0);
-  life.there.erase(kOther);
+  SUBCASE("soon") {
+    life.run(20s);
+    REQUIRE(life.destroyed == 0);
+    life.there.erase(kOther);
+  }
+  SUBCASE("the third host does not answer for a long time") {  // --chaos 12 --seed 40413032
+    life.slow = kOther;
+    life.turn({});
+    life.turn({input::Unlinked{kOther, "its libvirtd has ended"}});
+    life.run(10min);
+    REQUIRE(life.destroyed == 0);
+    CHECK(life.said(ReasonCode::may_run_elsewhere) > 0);
+    CHECK(life.said(ReasonCode::may_run_elsewhere) < 5);
+    life.there.erase(kOther);
+    life.slow = {};
+    life.meet(kOther);
+    life.run(20s);
+  }
   life.run(10s);
   CHECK(life.destroyed == 1);
   CHECK(life.said(ReasonCode::ended_moving) == 1);
