@@ -92,18 +92,18 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   auto vms = inventory.value().vms;
   actors::clean_texts(vms);  // readers refuse control characters
   const bool other_vms = watch_.put(std::move(vms));
-  const bool other_machine = machine_ != inventory.value().machine;
   machine_ = inventory.value().machine;
-  if (!other_vms && !other_machine && !has_new_duties()) return;
+  if (!other_vms && hello_.facts == facts()) return;
   if (first) hello_.hello = boottime();
   renew_hello();
   if (first) sampling_.start();
 }
 
-// True if the host's duties differ from those in the last hello. The controller needs them to
-// decide whether the host may sleep.
-bool Agent::has_new_duties() const {
-  return !hello_.facts || hello_.facts->duties != other_duties(settings_);
+// These can change while the agent runs. For example, a VPN may add the migration address late.
+actors::ports::HostFacts Agent::facts() const {
+  auto facts = read_host_facts(settings_);
+  facts.machine = machine_;
+  return facts;
 }
 
 void Agent::have_domains(const DomainList& domains) {
@@ -129,8 +129,7 @@ void Agent::renew_hello() {
 void Agent::put_hello() {
   hello_.epoch = gate_.epoch();
   hello_.vms = watch_.inventory();
-  hello_.facts = read_host_facts(settings_);
-  hello_.facts->machine = machine_;
+  hello_.facts = facts();
   outbox_.put_hello(write_hello(keys_, hello_));
 }
 
@@ -215,7 +214,7 @@ void Agent::look_for_residents(int look) {
     if (!residents.ok()) return power(Looked{look, Presence::unknown, residents.error().detail});
     if (!residents.value().empty())
       return power(Looked{look, Presence::in_use, residents.value().front()});
-    if (has_new_duties())
+    if (!hello_.facts || hello_.facts->duties != other_duties(settings_))
       return power(Looked{look, Presence::unknown, "its services for other machines have changed"});
     const auto person = after_hand_ ? person_at_work(settings_.terminals, *after_hand_) : Failure{};
     power(Looked{look, person ? Presence::person : Presence::quiet, person.value_or("")});

@@ -38,7 +38,7 @@ class Agent {
 
   void look_at_inventory();
   void have_inventory(const reactor::Result<Inventory>& inventory);
-  bool has_new_duties() const;
+  actors::ports::HostFacts facts() const;
   void have_domains(const DomainList& domains);
   void have_sample(actors::ports::HostSample sample);
   void notice_foreign_sleep();
@@ -73,7 +73,7 @@ class Agent {
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 
   OrderGate gate_;
-  InventoryWatch watch_;
+  InventoryWatch watch_{settings_.inventory_every};
   PowerKeeper keeper_;
   LocalLibvirt libvirt_;
   Sleeper sleeper_;

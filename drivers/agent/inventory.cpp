@@ -128,7 +128,7 @@ bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
   std::vector<Mark> seen;
   for (const DomainCounters& domain : domains)
     seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.max_memory);
-  const bool is_due = seen != put_ || now >= put_at_ + kLookAgain;
+  const bool is_due = seen != put_ || now >= put_at_ + every_;
   if (is_due && !asked_) asked_ = std::move(seen);
   return is_due;
 }

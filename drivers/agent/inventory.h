@@ -42,10 +42,10 @@ bool on_network_file_system(const std::string& path);
 /// Decides when to read the inventory again.
 ///
 /// libvirt's bulk statistics show each second which domains there are. They do not show everything,
-/// for example a new device. So the inventory is also read again every 30 s. Pure.
+/// for example a new device. So the inventory is also read again at a fixed interval. Pure.
 class InventoryWatch {
  public:
-  static constexpr reactor::Duration kLookAgain{30'000};
+  explicit InventoryWatch(reactor::Duration every) : every_(every) {}
 
   /// Returns true if the inventory must be read now. Then call put().
   bool due(reactor::Instant now, const DomainList& domains);
@@ -59,6 +59,7 @@ class InventoryWatch {
  private:
   using Mark = std::tuple<actors::VmId, std::string, std::int32_t, actors::Kib>;
 
+  reactor::Duration every_;
   bool known_ = false;
   std::vector<actors::ports::InventoryVm> inventory_;
   /// The domains that existed when due() asked for a read. The read may miss newer domains.

@@ -101,6 +101,15 @@ TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revi
   CHECK(bench.controller.wait([&] { return bench.controller.hello()->vms.empty(); }));
 }
 
+TEST_CASE("agent: a fact of the host changes, and no VM does: a new hello reports it") {
+  Bench bench;
+  bench.settings.inventory_every = Duration{200};
+  bench.settings.qemu_conf = bench.folder.file("qemu.conf");
+  REQUIRE(bench.start_and_wait());
+  std::ofstream{bench.settings.qemu_conf} << "user = \"vms\"\n";
+  CHECK(bench.controller.wait([&] { return bench.controller.hello()->facts->qemu_user == "vms"; }));
+}
+
 TEST_CASE("agent: libvirt not there: no hello, no samples") {
   Bench bench;
   bench.settings.libvirt = "test:///nonexistent.xml";

@@ -151,7 +151,7 @@ TEST_CASE("network file system: a local folder: no") {
 }
 
 TEST_CASE("inventory: a VM arrives during a slow read: it is read again") {
-  InventoryWatch watch;
+  InventoryWatch watch{reactor::Duration{30'000}};
   const reactor::Instant now{reactor::Duration{1'000}};
   const DomainList one(1), two(2);
   REQUIRE(watch.due(now, one));
