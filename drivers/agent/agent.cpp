@@ -99,7 +99,8 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   if (first) sampling_.start();
 }
 
-// These can change while the agent runs. For example, a VPN may add the migration address late.
+// The host's facts can change while the agent runs. For example, a VPN interface may get the
+// migration address after the agent has started.
 actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
@@ -121,7 +122,10 @@ void Agent::have_sample(HostSample sample) {
 
 // ---- the host's hash
 
+// The controller reads a hello again only if its revision is higher, so only this changes the
+// facts.
 void Agent::renew_hello() {
+  hello_.facts = facts();
   hello_.revision = std::max<std::int64_t>(boottime().count(), hello_.revision + 1);
   put_hello();
 }
@@ -129,7 +133,6 @@ void Agent::renew_hello() {
 void Agent::put_hello() {
   hello_.epoch = gate_.epoch();
   hello_.vms = watch_.inventory();
-  hello_.facts = facts();
   outbox_.put_hello(write_hello(keys_, hello_));
 }
 
