@@ -45,7 +45,7 @@ snapshot_every: 5m
 start_patience: 20s
 
 # VMs that nemuri may move (empty: all), and exceptions. Names, UUIDs or labels (docs/by-hand.md), with * and ?.
-# A pattern matches a UUID only if it begins with the UUID's first 8 characters.
+# To match a UUID, write at least its first 8 characters, such as 0a1b2c3d*.
 # nemuri itself finds VMs that cannot move, for example because of a local disk.
 manage: []
 exclude: []

@@ -108,8 +108,8 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
   return std::nullopt;
 }
 
-/// Says why nemuri may not destroy the incomplete copy now. The migration then tries again, because
-/// the copy on a third host may go.
+/// Returns why nemuri may not destroy the incomplete copy: this is a dry run, or a third host may
+/// have the other part. The migration retries later.
 std::optional<NotCleared> why_not_destroy(MigrationEffect effect, const MigrationPlan& plan,
                                           const Pool& pool) {
   NotCleared no{DomainAct::destroy, "nemuri may not destroy its incomplete copy"};

@@ -43,8 +43,7 @@ struct NotCleared {
   ports::DomainAct act;
   std::string why;
   reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
-  /// A third host that had a part of the VM, and does not answer now. That part forbids the
-  /// destroy.
+  /// A third host that does not answer, and last had a part of the VM. nemuri waits for it.
   std::optional<HostId> silent{};
 };
 /// The target's agent was ordered to close the migration's connection. This is the result.

@@ -71,7 +71,7 @@ std::string destroy_remains(const Trouble& trouble) {
 }
 
 // Moves the definition, too, as nemuri's own resume does. Otherwise the source could start the VM a
-// second time. Without --migrateuri, the memory could cross a network that is not meant for it.
+// second time. --migrateuri keeps the VM's memory on the migration network.
 std::string resume(const Trouble& trouble) {
   const std::string& address = trouble.migration_address;
   const std::string way =

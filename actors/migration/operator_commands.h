@@ -16,7 +16,7 @@ struct Trouble {
   std::int64_t source_run = 0, target_run = 0;
   /// The source's address, in the form that `ss` accepts. Empty: not known.
   std::string source_address{};
-  std::string migration_address{};  ///< of the target; empty: libvirt chooses it
+  std::string migration_address{};  ///< the target's; empty: libvirt chooses an address
   std::int64_t first_port = ports::kFirstPort, last_port = ports::kLastPort;  ///< on the target
 };
 

@@ -77,7 +77,7 @@ inline std::string in_uri(const std::string& address) {
 inline constexpr std::int64_t kHelloEvery = 30;
 
 /// What an agent reports about its host, in the Redis hash `host:H`. The agent writes it at its
-/// start, after each resume, whenever its list of VMs changes, and every kHelloEvery samples.
+/// start, after each resume, whenever its VMs or facts change, and every kHelloEvery samples.
 struct HostHello {
   HostId host;
   BootId boot;

@@ -292,8 +292,8 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
          "with `virsh dumpxml`, and type `virsh define`";
 }
 
-// A postcopy would lose a VM that has memory in a file. Somebody may have attached such memory
-// after the preflight.
+// A postcopy would lose a VM with file-backed memory. Somebody may have attached such a DIMM after
+// the preflight.
 bool has_memory_in_file(const Conn& conn, const VmId& vm) {
   const auto facts = read_facts(conn, vm, {});
   return facts && std::ranges::count(facts->needs.ties, TieKind::file_memory, &Tie::kind) > 0;

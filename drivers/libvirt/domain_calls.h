@@ -68,8 +68,8 @@ reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& v
 /// because libvirt would make it run again on the target.
 enum class Switch { begun, paused_by_somebody };
 
-/// A VM that has memory in a file is not switched, and our own migration of it is aborted.
-/// Errors: refused (such a VM; QEMU does not run the migration yet, or not any more), unreachable.
+/// Does not switch a VM with file-backed memory, and aborts its migration if nemuri started it.
+/// Errors: refused (file-backed memory, or QEMU does not run the migration), unreachable.
 reactor::Result<Switch> start_postcopy(const Conn& conn, const actors::VmId& vm, const OwnJob* job);
 
 }  // namespace drivers::libvirt
