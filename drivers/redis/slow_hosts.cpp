@@ -1,6 +1,9 @@
 #include "drivers/redis/slow_hosts.h"
 
+#include <strings.h>
+
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 namespace drivers::redis {
@@ -21,16 +24,38 @@ std::string without_port(const std::string& address) {
   return address.substr(0, address.rfind(':'));
 }
 
+// The log has at most 32 words of a command. Word 32 may be "... (N more arguments)".
+bool has_even_length(const std::vector<Value>& words) {
+  constexpr std::size_t kLogged = 32;
+  constexpr std::string_view kMore = " more arguments)";
+  const std::string& last = words.back().text;
+  if (words.size() != kLogged || !last.ends_with(kMore) || last == kMore)
+    return words.size() % 2 == 0;
+  return last[last.size() - kMore.size() - 1] % 2 == 1;  // 31 words, and an odd N
+}
+
+// Returns the command's first key, or an empty text. Redis has checked that the sender may use this
+// key. It checks no other word, and no key of an XREAD that lacks an id: these may name any host.
+std::string first_key(const std::vector<Value>& words) {
+  const auto is = [&](std::size_t at, const char* word) {
+    return at + 1 < words.size() && strcasecmp(words[at].text.c_str(), word) == 0;
+  };
+  for (const char* command : {"hset", "xadd", "xrange", "xrevrange", "xlen"})
+    if (is(0, command)) return words[1].text;
+  std::size_t at = 1;
+  while (is(at, "count") || is(at, "block"))
+    at += 2;
+  return is(0, "xread") && is(at, "streams") && has_even_length(words) ? words[at + 1].text : "";
+}
+
 }  // namespace
 
 HostId SlowHosts::host_of(const Value& entry) const {
-  for (const Value& word : entry.items[kWords].items) {
-    const bool is_cut = word.text.ends_with(" more bytes)");  // so it is no key
-    if (is_cut || !word.text.starts_with(keys_.prefix())) continue;
-    const std::size_t colon = word.text.find(':', keys_.prefix().size());
-    if (colon != std::string::npos) return {word.text.substr(colon + 1)};
-  }
-  return {};
+  const std::string key = first_key(entry.items[kWords].items);
+  const bool is_cut = key.ends_with(" more bytes)");
+  if (is_cut || !key.starts_with(keys_.prefix())) return {};
+  const std::size_t colon = key.find(':', keys_.prefix().size());
+  return {colon == std::string::npos ? "" : key.substr(colon + 1)};
 }
 
 bool SlowHosts::has_gap(const Value& log) const {

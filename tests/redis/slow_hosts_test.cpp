@@ -86,6 +86,30 @@ TEST_CASE("slow hosts: a word that Redis has cut is no key") {
             .empty());
 }
 
+TEST_CASE("slow hosts: only a key that Redis has checked names a host") {
+  const auto is_blamed = [](const std::vector<std::string>& command) {
+    Value words = list({});
+    for (const std::string& word : command)
+      words.items.push_back(text(word));
+    Value log = list({entry(1, 2'000, kAgent), entry(0, 2'000, kAgent)});
+    for (Value& one : log.items)
+      one.items[3] = words;
+    return !SlowHosts{Keys{"default"}}.take(reactor::Instant{1h}, log).empty();
+  };
+  const std::string key = Keys{"default"}.orders({"h1"});
+  CHECK(is_blamed({"xrange", key, "-", "+"}));
+  CHECK(is_blamed({"XREAD", "COUNT", "1", "STREAMS", key, "0"}));
+  CHECK_FALSE(is_blamed({"PING", key, ""}));
+  CHECK_FALSE(is_blamed({"XREAD", "COUNT", key, "x"}));
+  CHECK_FALSE(is_blamed({"XREAD", "STREAMS", key}));
+  std::vector<std::string> cut{"XREAD", "STREAMS"};
+  cut.resize(31, key);
+  cut.emplace_back("... (11 more arguments)");
+  CHECK(is_blamed(cut));
+  cut.back() = "... (12 more arguments)";
+  CHECK_FALSE(is_blamed(cut));
+}
+
 TEST_CASE("slow hosts: not for commands of the controller, nor for a single one") {
   SlowHosts slow{Keys{"default"}};
   const char* own = "redis.sock:0";
