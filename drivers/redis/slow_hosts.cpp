@@ -3,7 +3,6 @@
 #include <strings.h>
 
 #include <algorithm>
-#include <string_view>
 #include <utility>
 
 namespace drivers::redis {
@@ -24,18 +23,8 @@ std::string without_port(const std::string& address) {
   return address.substr(0, address.rfind(':'));
 }
 
-// The log has at most 32 words of a command. Word 32 may be "... (N more arguments)".
-bool has_even_length(const std::vector<Value>& words) {
-  constexpr std::size_t kLogged = 32;
-  constexpr std::string_view kMore = " more arguments)";
-  const std::string& last = words.back().text;
-  if (words.size() != kLogged || !last.ends_with(kMore) || last == kMore)
-    return words.size() % 2 == 0;
-  return last[last.size() - kMore.size() - 1] % 2 == 1;  // 31 words, and an odd N
-}
-
 // Returns the command's first key, or an empty text. Redis has checked that the sender may use this
-// key. It checks no other word, and no key of an XREAD that lacks an id: these may name any host.
+// key. Other words may name any host. So may the key of an XREAD if no word follows it.
 std::string first_key(const std::vector<Value>& words) {
   const auto is = [&](std::size_t at, const char* word) {
     return at + 1 < words.size() && strcasecmp(words[at].text.c_str(), word) == 0;
@@ -45,7 +34,7 @@ std::string first_key(const std::vector<Value>& words) {
   std::size_t at = 1;
   while (is(at, "count") || is(at, "block"))
     at += 2;
-  return is(0, "xread") && is(at, "streams") && has_even_length(words) ? words[at + 1].text : "";
+  return is(0, "xread") && is(at, "streams") && at + 2 < words.size() ? words[at + 1].text : "";
 }
 
 }  // namespace

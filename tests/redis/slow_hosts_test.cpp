@@ -1,14 +1,11 @@
 #include "drivers/redis/slow_hosts.h"
 
-#include <doctest/doctest.h>
-
 #include <chrono>
 
+#include "tests/redis/server_bench.h"
+
 using namespace std::chrono_literals;
-using actors::HostId;
-using drivers::redis::Keys;
-using drivers::redis::SlowHosts;
-using drivers::redis::Value;
+using namespace redis_tests;
 
 namespace {
 
@@ -86,28 +83,41 @@ TEST_CASE("slow hosts: a word that Redis has cut is no key") {
             .empty());
 }
 
-TEST_CASE("slow hosts: only a key that Redis has checked names a host") {
-  const auto is_blamed = [](const std::vector<std::string>& command) {
-    Value words = list({});
-    for (const std::string& word : command)
-      words.items.push_back(text(word));
-    Value log = list({entry(1, 2'000, kAgent), entry(0, 2'000, kAgent)});
+TEST_CASE("slow hosts: in a real log, a host is found by its own keys, and can blame no other") {
+  const State state;
+  const ServerSettings settings = state.listening();
+  const Keys keys{settings.pool};
+  Loop loop;
+  Server server{loop, settings};
+  REQUIRE(started(loop, server).ok());
+  Connection controller{loop, state.controller(), {}, 1};
+  Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
+  REQUIRE(ask(loop, controller, {"CONFIG", "SET", "slowlog-log-slower-than", "0"}).ok());
+  const auto blamed_for = [&](const Words& command) {
+    REQUIRE(ask(loop, controller, {"SLOWLOG", "RESET"}).ok());
+    for (int i = 0; i < 2; ++i)
+      static_cast<void>(ask(loop, h1, command));
+    Value log = ask(loop, controller, {"SLOWLOG", "GET"}).value();
     for (Value& one : log.items)
-      one.items[3] = words;
-    return !SlowHosts{Keys{"default"}}.take(reactor::Instant{1h}, log).empty();
+      one.items.at(2).integer = 2'000'000;  // as if each command had taken 2 s
+    return SlowHosts{keys}.take(reactor::Instant{1h}, log);
   };
-  const std::string key = Keys{"default"}.orders({"h1"});
-  CHECK(is_blamed({"xrange", key, "-", "+"}));
-  CHECK(is_blamed({"XREAD", "COUNT", "1", "STREAMS", key, "0"}));
-  CHECK_FALSE(is_blamed({"PING", key, ""}));
-  CHECK_FALSE(is_blamed({"XREAD", "COUNT", key, "x"}));
-  CHECK_FALSE(is_blamed({"XREAD", "STREAMS", key}));
-  std::vector<std::string> cut{"XREAD", "STREAMS"};
-  cut.resize(31, key);
-  cut.emplace_back("... (11 more arguments)");
-  CHECK(is_blamed(cut));
-  cut.back() = "... (12 more arguments)";
-  CHECK_FALSE(is_blamed(cut));
+  const auto xread = [](const std::string& key, std::size_t streams, std::size_t ids) {
+    Words words{"XREAD", "COUNT", "1", "STREAMS"};
+    words.insert(words.end(), streams, key);
+    words.insert(words.end(), ids, "0");
+    return words;
+  };
+  const std::string own = keys.orders({"h1"}), other = keys.orders({"h2"});
+  for (const Words& command :
+       {hset(keys, "h1"), xadd(keys.stats({"h1"}), 10, {{"v", "1"}}),
+        Words{"xrange", own, "-", "+"}, xread(own, 1, 1), xread(own, 20, 20)})
+    CHECK_MESSAGE(blamed_for(command) == std::vector{HostId{"h1"}}, command[0], command.size());
+  for (const Words& command :
+       {Words{"PING", other, ""}, Words{"XREAD", "COUNT", other, "x"}, hset(keys, "h2"),
+        xread(other, 1, 0), xread(other, 1, 1), xread(other, 2, 1), xread(other, 20, 19)})
+    CHECK_MESSAGE(blamed_for(command).empty(), command[0], command.size());
+  stopped(loop, server);
 }
 
 TEST_CASE("slow hosts: not for commands of the controller, nor for a single one") {
