@@ -75,7 +75,7 @@ std::string destroy_remains(const Trouble& trouble) {
 std::string resume(const Trouble& trouble) {
   const std::string& address = trouble.migration_address;
   const std::string way =
-      address.empty() ? "" : " --migrateuri " + shell_word("tcp://" + ports::in_uri(address));
+      address.empty() ? "" : " --migrateuri " + shell_word(ports::migration_uri(address));
   return virsh(trouble.source_uri,
                "migrate --live --p2p --persistent --undefinesource --postcopy --postcopy-resume " +
                    trouble.vm.text() + " " + shell_word(trouble.target_uri) + way);

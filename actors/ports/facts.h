@@ -72,6 +72,11 @@ inline std::string in_uri(const std::string& address) {
   return address.find(':') == address.npos ? address : '[' + address + ']';
 }
 
+/// The URI to which QEMU sends a VM's memory.
+inline std::string migration_uri(const std::string& address) {
+  return "tcp://" + in_uri(address);
+}
+
 /// An agent repeats its hello after this number of samples, because another agent that was started
 /// with the wrong host name may have overwritten the hello.
 inline constexpr std::int64_t kHelloEvery = 30;

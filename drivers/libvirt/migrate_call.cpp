@@ -57,7 +57,7 @@ unsigned flags_of(const MigrateCall& call, MigrateKind kind, virDomainPtr domain
 
 void fill(Params& params, const MigrateCall& call) {
   if (!call.migration_address.empty())
-    params.text(VIR_MIGRATE_PARAM_URI, "tcp://" + actors::ports::in_uri(call.migration_address));
+    params.text(VIR_MIGRATE_PARAM_URI, actors::ports::migration_uri(call.migration_address));
   const bool at_once = call.mode == MigrationMode::postcopy;
   params.number(VIR_MIGRATE_PARAM_BANDWIDTH, at_once ? kBeforeSwitchMibS : call.bandwidth_mib_s);
   if (may_be_postcopy(call.mode))
