@@ -292,13 +292,6 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
          "with `virsh dumpxml`, and type `virsh define`";
 }
 
-// A postcopy would lose a VM with file-backed memory. Somebody may have attached such a DIMM after
-// the preflight.
-bool has_memory_in_file(const Conn& conn, const VmId& vm) {
-  const auto facts = read_facts(conn, vm, {});
-  return facts && std::ranges::count(facts->needs.ties, TieKind::file_memory, &Tie::kind) > 0;
-}
-
 /// `paused`: somebody has paused the VM during its migration.
 int call(virDomainPtr domain, DomainAct act, bool paused) {
   switch (act) {
@@ -315,17 +308,10 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
   return -1;
 }
 
-}  // namespace
-
-Result<Unit> act(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
+/// Does every act except the switch to postcopy.
+Result<Unit> change_state(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
   const VmId& vm = wanted.vm;
   const DomainAct act = wanted.act;
-  if (act == DomainAct::switch_over) {
-    const auto result = start_postcopy(conn, vm, job);
-    if (!result.ok()) return result.error();
-    if (result.value() == Switch::begun) return Unit{};
-    return Error{Errc::refused, "not switched to postcopy: somebody paused the VM"};
-  }
   const std::string tried = on(doing(act), vm);
   const Domain domain{conn, vm};
   if (const std::string why = why_not(domain.get(), wanted); !why.empty())
@@ -341,6 +327,16 @@ Result<Unit> act(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
   const bool unknown = !alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT;
   return failed(unknown ? Errc::outcome_unknown : Errc::refused, tried, fault,
                 "look in which state the VM is");
+}
+
+}  // namespace
+
+Result<Unit> act(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
+  if (wanted.act != DomainAct::switch_over) return change_state(conn, wanted, job);
+  const auto result = start_postcopy(conn, wanted.vm, job);
+  if (!result.ok()) return result.error();
+  if (result.value() == Switch::begun) return Unit{};
+  return Error{Errc::refused, "not switched to postcopy: somebody paused the VM"};
 }
 
 Result<Unit> start(const Conn& conn, const std::string& xml) {
@@ -378,10 +374,15 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
   return text && text->find(R"("paused")") != std::string::npos;
 }
 
+bool has_memory_in_file(const Conn& conn, const VmId& vm) {
+  const auto facts = read_facts(conn, vm, {});
+  return facts && std::ranges::count(facts->needs.ties, TieKind::file_memory, &Tie::kind) > 0;
+}
+
 Result<Switch> start_postcopy(const Conn& conn, const VmId& vm, const OwnJob* job) {
   const std::string tried = on("switching to postcopy", vm);
   if (has_memory_in_file(conn, vm)) {
-    if (job) static_cast<void>(act(conn, {{}, vm, DomainAct::abort}, job));
+    if (job) static_cast<void>(change_state(conn, {{}, vm, DomainAct::abort}, job));
     return Error{Errc::refused, tried + ": not done, because some of its memory is in a file"};
   }
   const Domain domain{conn, vm};

@@ -64,6 +64,10 @@ std::string_view doing(actors::ports::DomainAct act);
 /// the stop at the end of a precopy. Errors: refused (the VM is gone, or QEMU does not answer).
 reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& vm);
 
+/// A postcopy would lose a VM with file-backed memory. Somebody may have attached such a DIMM after
+/// the preflight.
+bool has_memory_in_file(const Conn& conn, const actors::VmId& vm);
+
 /// The result of start_postcopy(). If somebody has paused the VM meanwhile, it is not switched,
 /// because libvirt would make it run again on the target.
 enum class Switch { begun, paused_by_somebody };

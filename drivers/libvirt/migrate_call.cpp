@@ -18,6 +18,9 @@ using reactor::Unit;
 namespace {
 
 constexpr std::string_view kNotBegun = "the VM was not moved: fix that, then try again";
+constexpr std::string_view kLookFirst = "check the VM on both hosts before you try again";
+constexpr std::string_view kInFile =
+    "some of the VM's memory is now in a file, so a postcopy would lose the VM";
 constexpr std::int64_t kBeforeSwitchMibS = 1;
 
 /// Owns a list of named parameters for libvirt.
@@ -110,6 +113,19 @@ bool ended_at_target(const Fault& fault) {
          fault.text.find("terminating on signal 15") != std::string::npos;
 }
 
+// The migration may have begun. start_postcopy() aborts it if some memory is in a file, but libvirt
+// says only "canceled by client". So add the reason.
+MigrateEnd failed_later(const Conn& conn, const MigrateCall& call, std::string_view tried,
+                        const Fault& fault) {
+  const bool stays = stays_at_source(conn, call.vm);
+  const bool in_file = stays && fault.code == VIR_ERR_OPERATION_ABORTED &&
+                       may_be_postcopy(call.mode) && has_memory_in_file(conn, call.vm);
+  const Errc code = ended_at_target(fault) ? Errc::vanished : Errc::outcome_unknown;
+  MigrateEnd end{failed(code, tried, fault, in_file ? kInFile : kLookFirst), {}};
+  if (stays) end.if_no_pass = failed(Errc::refused, tried, fault, in_file ? kInFile : kNotBegun);
+  return end;
+}
+
 }  // namespace
 
 std::string_view verb_of(MigrateKind kind) {
@@ -142,12 +158,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
   if (kind == MigrateKind::whole && came_second(fault)) return {left_alone(tried, kMigrates), {}};
   keep_paused(conn.value(), call.vm, fault);
   if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, kNotBegun), {}};
-  MigrateEnd end{failed(ended_at_target(fault) ? Errc::vanished : Errc::outcome_unknown, tried,
-                        fault, "check the VM on both hosts before you try again"),
-                 {}};
-  if (stays_at_source(conn.value(), call.vm))
-    end.if_no_pass = failed(Errc::refused, tried, fault, kNotBegun);
-  return end;
+  return failed_later(conn.value(), call, tried, fault);
 }
 
 }  // namespace drivers::libvirt
