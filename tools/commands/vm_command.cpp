@@ -42,7 +42,7 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
   while (true) {
     const auto text = socket.read_line();
     if (!text.ok() || !text.value())
-      return fail(command, "the controller has ended; see nemuri status when it runs again");
+      return fail(command, "the controller has ended, or has too many clients; see nemuri status");
     const Json line = actors::parse_json(*text.value());
     if (line.is_discarded() || line.value("type", "") != "change") continue;
     if (!is_about(line, id, "") && !falls_silent(line, answer.value().value("host", ""))) continue;
