@@ -308,7 +308,7 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
   return -1;
 }
 
-/// Does every act except the switch to postcopy.
+/// Handles every DomainAct except switch_over.
 Result<Unit> change_state(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
   const VmId& vm = wanted.vm;
   const DomainAct act = wanted.act;

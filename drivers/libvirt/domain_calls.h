@@ -64,8 +64,8 @@ std::string_view doing(actors::ports::DomainAct act);
 /// the stop at the end of a precopy. Errors: refused (the VM is gone, or QEMU does not answer).
 reactor::Result<bool> paused_by_somebody(const Conn& conn, const actors::VmId& vm);
 
-/// A postcopy would lose a VM with file-backed memory. Somebody may have attached such a DIMM after
-/// the preflight.
+/// True if the VM has file-backed memory, so that a postcopy would lose it. The preflight checks
+/// this too, but somebody may attach a DIMM later. False if the definition cannot be read.
 bool has_memory_in_file(const Conn& conn, const actors::VmId& vm);
 
 /// The result of start_postcopy(). If somebody has paused the VM meanwhile, it is not switched,

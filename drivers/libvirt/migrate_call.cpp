@@ -20,7 +20,7 @@ namespace {
 constexpr std::string_view kNotBegun = "the VM was not moved: fix that, then try again";
 constexpr std::string_view kLookFirst = "check the VM on both hosts before you try again";
 constexpr std::string_view kInFile =
-    "some of the VM's memory is now in a file, so a postcopy would lose the VM";
+    "the VM now has file-backed memory, so a postcopy would lose it; see `nemuri doctor`";
 constexpr std::int64_t kBeforeSwitchMibS = 1;
 
 /// Owns a list of named parameters for libvirt.
@@ -113,8 +113,8 @@ bool ended_at_target(const Fault& fault) {
          fault.text.find("terminating on signal 15") != std::string::npos;
 }
 
-// The migration may have begun. start_postcopy() aborts it if some memory is in a file, but libvirt
-// says only "canceled by client". So add the reason.
+// Builds the error for a migration that may have begun. start_postcopy() aborts the migration of a
+// VM with file-backed memory. libvirt then says only "canceled by client", so we add the reason.
 MigrateEnd failed_later(const Conn& conn, const MigrateCall& call, std::string_view tried,
                         const Fault& fault) {
   const bool stays = stays_at_source(conn, call.vm);

@@ -23,8 +23,9 @@ std::string without_port(const std::string& address) {
   return address.substr(0, address.rfind(':'));
 }
 
-// Returns the command's first key, or an empty text. Redis has checked that the sender may use this
-// key. Other words may name any host. So may the key of an XREAD if no word follows it.
+// Returns the command's first key if Redis has checked that the sender may use it, or else an empty
+// text. An unchecked word could name any host. Redis does not check the key of an XREAD if that key
+// is the last word.
 std::string first_key(const std::vector<Value>& words) {
   const auto is = [&](std::size_t at, const char* word) {
     return at + 1 < words.size() && strcasecmp(words[at].text.c_str(), word) == 0;

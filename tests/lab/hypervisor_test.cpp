@@ -293,7 +293,7 @@ TEST_CASE("hypervisor: memory in a file: the migration is aborted instead of swi
   pool.lab.run("in h1 virsh create /run/g1.xml");
   const auto result = pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy));
   REQUIRE_FALSE(result.ok());
-  CHECK_MESSAGE(result.error().detail.ends_with("would lose the VM"), result.error().detail);
+  CHECK(result.error().detail.find("file-backed memory") != std::string::npos);
   CHECK(actors::ports::runs_here(pool.look(kH1, vm).state));
   CHECK(pool.look(kH2, vm).state == DomainState::absent);
 }

@@ -114,7 +114,8 @@ TEST_CASE("slow hosts: in a real log, a host is found by its own keys, and can b
         Words{"xrange", own, "-", "+"}, xread(own, 1, 1), xread(own, 20, 20)})
     CHECK_MESSAGE(blamed_for(command) == std::vector{HostId{"h1"}}, command[0], command.size());
   for (const Words& command :
-       {Words{"PING", other, ""}, Words{"XREAD", "COUNT", other, "x"}, hset(keys, "h2"),
+       {Words{"PING", other, ""}, Words{"XREAD", "COUNT", other, "x"},
+        Words{"XREAD", "COUNT", "STREAMS", "STREAMS", other, "0"}, hset(keys, "h2"),
         xread(other, 1, 0), xread(other, 1, 1), xread(other, 2, 1), xread(other, 20, 19)})
     CHECK_MESSAGE(blamed_for(command).empty(), command[0], command.size());
   stopped(loop, server);
