@@ -38,6 +38,24 @@ std::string first_key(const std::vector<Value>& words) {
   return is(0, "xread") && is(at, "streams") && at + 2 < words.size() ? words[at + 1].text : "";
 }
 
+/// Recognises the controller's commands. Give it the log's entries from the newest to the oldest.
+/// Redis logs the commands inside a script without an address, just before the script. A host's
+/// command also has no address if the host resets its connection. So such commands count as the
+/// controller's only as far as the script's time covers them.
+class OwnCommands {
+ public:
+  bool is_next(const std::string& address, std::int64_t took_us) {
+    const bool direct = address.ends_with(".sock:0");
+    const bool in_script = address == "?:0" && took_us <= left_us_;
+    left_us_ = in_script ? left_us_ - took_us : 0;
+    if (direct) left_us_ = took_us;
+    return direct || in_script;
+  }
+
+ private:
+  std::int64_t left_us_ = 0;  ///< the script's time that no part has used yet
+};
+
 }  // namespace
 
 HostId SlowHosts::host_of(const Value& entry) const {
@@ -58,13 +76,13 @@ std::vector<HostId> SlowHosts::take(Instant now, const Value& log) {
                       log.items[0].items[0].integer < last_;  // Redis has restarted
   if (is_new) last_ = -1;
   const std::int64_t last = last_, started = std::exchange(started_, 0);
+  OwnCommands own;
   for (const Value& entry : log.items) {  // the newest first
     if (entry.items.size() < kFields || entry.items[0].integer <= last) break;
     last_ = std::max(last_, entry.items[0].integer);
     const Duration took{entry.items[2].integer / 1'000};
     const std::string& address = entry.items[kAddress].text;
-    const bool own = address.ends_with(":0");  // the controller's unix socket, and its scripts
-    if (!own && entry.items[kTime].integer >= started)
+    if (!own.is_next(address, entry.items[2].integer) && entry.items[kTime].integer >= started)
       slow_.push_back({now, host_of(entry), without_port(address), std::min(took, kMostOfOne)});
   }
   std::erase_if(slow_, [&](const Slow& slow) {

@@ -129,6 +129,17 @@ TEST_CASE("slow hosts: not for commands of the controller, nor for a single one"
   CHECK(slow.take(reactor::Instant{1h}, list({entry(2, 60'000, kAgent)})).empty());
 }
 
+// Redis logs "?:0" for both. It logs a script after its parts.
+TEST_CASE("slow hosts: a host that resets its connection is found; the parts of a script are not") {
+  const auto blamed_after = [](std::int64_t script_ms) {
+    const Value log =
+        list({entry(2, script_ms, "redis.sock:0"), entry(1, 2'000, "?:0"), entry(0, 2'000, "?:0")});
+    return SlowHosts{Keys{"default"}}.take(reactor::Instant{1h}, log);
+  };
+  CHECK(blamed_after(4'001).empty());
+  CHECK(blamed_after(5) == std::vector{HostId{"h3"}});
+}
+
 TEST_CASE("slow hosts: commands without a key count for no host; their address is a hint") {
   SlowHosts slow{Keys{"default"}};
   const reactor::Instant now{1h};
