@@ -97,7 +97,7 @@ TEST_CASE("slow hosts: in a real log, a host is found by its own keys, and can b
     REQUIRE(ask(loop, controller, {"SLOWLOG", "RESET"}).ok());
     for (int i = 0; i < 2; ++i)
       static_cast<void>(ask(loop, h1, command));
-    Value log = ask(loop, controller, {"SLOWLOG", "GET"}).value();
+    Value log = ask(loop, controller, {"SLOWLOG", "GET", "-1"}).value();
     for (Value& one : log.items)
       one.items.at(2).integer = 2'000'000;  // as if each command had taken 2 s
     return SlowHosts{keys}.take(reactor::Instant{1h}, log);
