@@ -49,8 +49,7 @@ void Clearing::failed(ports::DomainAct act, Errc why) {
 }
 
 // The answer does not name the host. That is safe, because only one host has remains of the VM.
-void Clearing::destroyed(reactor::Instant now) {
-  wait_until_ = now + kForDelayedCommands;
+void Clearing::destroyed() {
   for (Side* side : {&source_, &target_})
     if (side->remains != Remains::none) side->remains = Remains::destroyed;
 }

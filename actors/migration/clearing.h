@@ -38,14 +38,16 @@ class Clearing {
   /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
   void failed(ports::DomainAct act, reactor::Errc why);
   /// Records that libvirt has confirmed our call to destroy the remains.
-  void destroyed(reactor::Instant now);
+  void destroyed();
+  /// Records that our call to destroy the remains is over, whether it succeeded or not.
+  void destroy_ended(reactor::Instant now) { wait_until_ = now + kForDelayedCommands; }
   /// The VM may have run on this host without nemuri's knowledge.
   void unheard(End end);
 
   /// True if the host once had no remains. Whatever appears there later belongs to somebody else.
   bool was_empty(End end) const { return at(end).was_empty; }
   /// True if it is too early to decide: we do not know yet whether our call destroyed the remains,
-  /// or it has just done so.
+  /// or the call has just ended.
   bool must_wait(reactor::Instant now, ports::DomainState source, ports::DomainState target) const;
   /// True if somebody removed the VM's definition from its source, or may have destroyed the VM or
   /// its remains on this host. `how`: why the domain is shut off there.

@@ -211,7 +211,9 @@ void Migration::take_step(ClearingStep step, Turn& turn) {
 }
 
 void Migration::take(const Destroyed&, Turn& turn) {
-  if (phase_ == clearing) clearing_.destroyed(turn.now);
+  if (phase_ != clearing) return;
+  clearing_.destroy_ended(turn.now);
+  clearing_.destroyed();
 }
 
 // A destroy that fails after the time limit is the last one. An earlier failure does not end the
@@ -225,6 +227,7 @@ void Migration::take(const NotCleared& event, Turn& turn) {
   if (remains_too_long(turn)) doubt(turn.now);
   if (phase_ != clearing) return;
   if (sent) detail_ = event.why;
+  if (sent && event.act == ports::DomainAct::destroy) clearing_.destroy_ended(turn.now);
   clearing_.failed(event.act, event.code);
 }
 

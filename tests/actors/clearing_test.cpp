@@ -34,7 +34,7 @@ TEST_CASE("clearing: what is left at either end goes, then it is started; what c
 TEST_CASE("clearing: it is started a second time only if libvirt did not answer") {
   Clearing clearing = ready_one();
   clearing.looked(kLeft, kGone);
-  clearing.destroyed({});
+  clearing.destroyed();
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
   clearing.failed(DomainAct::destroy, Errc::refused);  // a late answer to another call
   CHECK(clearing.looked(kGone, kGone).empty());

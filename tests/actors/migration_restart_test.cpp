@@ -132,12 +132,26 @@ TEST_CASE("migration: the remains are destroyed: started again only if nemuri's 
   CHECK(asked.phase() == clearing);
   Life late = asked;
   late.on(NotCleared{ports::DomainAct::destroy, "domain is not running"});
+  late.after(1s, Tick{});
   CHECK(finds_them_destroyed(late).empty());
   CHECK(late.phase() == lost);
   asked.on(Destroyed{});
   CHECK(finds_them_destroyed(asked).empty());  // the owner's `virsh undefine` may be next
   asked.after(1s, Tick{});
   CHECK(finds_them_destroyed(asked) == std::vector{MigrationEffect::start_at_source});
+}
+
+TEST_CASE("migration: a destroy that fails also delays the owner's commands, so nemuri waits") {
+  const auto finds_them_crashed = [](Life& life) {
+    life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::crashed});
+    return life.on(Looked{kTarget, DomainState::absent}).effects;
+  };
+  Life life = cleared_one();
+  life.look(DomainState::paused_postcopy_failed, DomainState::absent);
+  life.on(NotCleared{ports::DomainAct::destroy, "domain is not running"});
+  CHECK(finds_them_crashed(life).empty());
+  life.after(1s, Tick{});
+  CHECK(finds_them_crashed(life) == std::vector{MigrationEffect::start_at_source});
 }
 
 TEST_CASE("migration: cleared away, and its owner starts it on the target: the remains go") {
