@@ -32,6 +32,8 @@ class Web(RunningPool):
         self.assertRegex(browser.run("return document.getElementById('power').textContent"), r"\d+ W")
         browser.run("document.querySelector('.vm').click()")
         until(lambda: "runs here" in browser.run("return document.body.innerText"), "a click explains the VM")
+        self.assertEqual(browser.run("""addLine({type: 'change', wall_ms: 0, actor: 'vm', name: 'x": NEEDS OPERATOR'});
+            return document.querySelector('#lines span').textContent"""), 'vm "x\': NEEDS OPERATOR"')
         self.assertEqual(browser.console(), [])
 
     def test_only_this_machine_is_answered_and_nothing_can_be_changed(self):

@@ -14,6 +14,8 @@ function make(parent, name, kind = "") {
   return made;
 }
 
+// A host chooses the names of its VMs. The quotes keep a name from passing for nemuri's words, as in as_name().
+const asName = (name) => (/^[!#-~]+$/.test(name) ? name : `"${name.replaceAll('"', "'")}"`);
 const count = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 const watts = (mw) => (mw < 1e6 ? `${Math.round(mw / 1000)} W` : `${(mw / 1e6).toFixed(2)} kW`);
 const kwh = (joules) => (joules < 3.6e5 ? `${(joules / 3600).toFixed(1)} Wh` : `${(joules / 3.6e6).toFixed(2)} kWh`);
@@ -37,7 +39,7 @@ function showFigures(pool) {
   const [now, all] = pool.power, [used, awake, ideal, measured, covered] = pool.today;
   say("pool", `pool ${pool.pool}`);
   say("asleep", `${asleep} of ${pool.hosts.length}`);
-  const moves = moving.length > 3 ? `${moving.length} VMs are moving` : moving.map((vm) => `${vm[1]} is moving to ${vm[6]}`).join(", ");
+  const moves = moving.length > 3 ? `${moving.length} VMs are moving` : moving.map((vm) => `${asName(vm[1])} is moving to ${vm[6]}`).join(", ");
   say("moving", moves || "no VM is moving");
   find("moving").className = moves ? "now" : "";
   say("power", watts(now));
@@ -95,7 +97,7 @@ function showVm(host, { n, k }, [id, name, state, load, memory, wait]) {
   vm.style.setProperty("--load", Math.min(1, load / 1000).toFixed(2));
   vm.firstChild.textContent = name;
   const more = waits ? `, waits for ${(wait / 1000).toFixed(2)} more` : "";
-  vm.title = `${name} on ${n}: ${(load / 1000).toFixed(2)} cores${more}, ${(memory / 1048576).toFixed(1)} GiB, ${state}`;
+  vm.title = `${asName(name)} on ${n}: ${(load / 1000).toFixed(2)} cores${more}, ${(memory / 1048576).toFixed(1)} GiB, ${state}`;
   if (from) travel(vm, from);
 }
 
@@ -132,7 +134,7 @@ function explainOnClick(box, name) {
 
 async function explain(name) {
   const answer = await (await fetch(`explain/${name}`)).json();
-  say("explained", `${answer.name}: ${answer.state} for ${age(answer.for_ms)}`);
+  say("explained", `${asName(answer.name)}: ${answer.state} for ${age(answer.for_ms)}`);
   find("reasons").replaceChildren();
   for (const line of answer.lines) {
     make(find("reasons"), "dt").textContent = line.about;
@@ -171,7 +173,7 @@ function addLine(line) {
   const item = document.createElement("li");
   const details = make(item, "details"), summary = make(details, "summary");
   make(summary, "time").textContent = clock(line.wall_ms);
-  make(summary, "span").textContent = `${line.actor} ${line.name}`;
+  make(summary, "span").textContent = `${line.actor} ${asName(line.name)}`;
   make(summary, "span").textContent = line.text;
   const change = line.from === line.to ? line.to : `${line.from} → ${line.to}`;
   make(details, "p").textContent = `${change}${line.host ? `, on ${line.host}` : ""}. ${new Date(line.wall_ms).toLocaleString()}`;
