@@ -124,12 +124,15 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
   return is_number && number >= least && number <= most ? std::optional{number} : std::nullopt;
 }
 
-// Counts keys by the colons outside of strings. A backslash always skips the next character,
-// because valid JSON has backslashes only in strings.
+// Counts keys by the colons outside of strings, and values by the commas and opening brackets. A
+// backslash always skips the next character, because valid JSON has backslashes only in strings.
 bool is_small_json(std::string_view text) {
-  constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000;
-  std::array<std::size_t, kDeepest + 1> keys{};
-  std::size_t depth = 0, commas = 0;
+  constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000, kMostCopies = 200'000;
+  struct Level {
+    std::size_t keys = 0, values_before = 0;
+  };
+  std::array<Level, kDeepest + 1> levels{};
+  std::size_t depth = 0, values = 0, copies = 0;
   bool in_string = false;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const char c = text[i];
@@ -138,13 +141,14 @@ bool is_small_json(std::string_view text) {
     if (in_string) continue;
     if (c == '{' || c == '[') {
       if (++depth > kDeepest) return false;
-      keys[depth] = 0;
+      levels[depth] = {.keys = 0, .values_before = ++values};
     }
     if ((c == '}' || c == ']') && depth > 0) --depth;
-    if (c == ':' && ++keys[depth] > kMostKeys) return false;
-    if (c == ',' && ++commas > kMostValues) return false;
+    if (c == ',') ++values;
+    if (c == ':') copies += values - levels[depth].values_before;
+    if (c == ':' && ++levels[depth].keys > kMostKeys) return false;
   }
-  return true;
+  return values <= kMostValues && copies <= kMostCopies;
 }
 
 }  // namespace actors

@@ -114,6 +114,14 @@ std::string with_keys(std::string object, int count) {
   return object + "}";
 }
 
+/// The JSON object with an unknown first key, whose value is a long list.
+std::string with_long_value(const std::string& object) {
+  std::string list = "[0";
+  for (int i = 0; i < 10'000; ++i)
+    list += ",0";
+  return R"({"x":)" + list + "]," + object.substr(1);
+}
+
 HostHello hello_of(int vms) {
   HostHello hello;
   hello.host.text = "sv1";
@@ -399,6 +407,8 @@ TEST_CASE("hello: never said: refused; garbage: malformed, and the error says wh
       {"vms no list", set("vms", "{}"), "vms"},
       {"deep", set("vms", std::string(100'000, '[')), "vms"},
       {"many keys", set("vms", "[" + with_keys(vm, 200) + "]"), "vms: not understood"},
+      {"slow to copy", set("vms", "[" + with_keys(with_long_value(vm), 64) + "]"),
+       "vms: not understood"},
       {"vm twice", set("vms", "[" + vm + "," + vm + "]"), "twice there"},
       {"no uuid", set("vms", R"([{"vm":"a","name":"a","vcpus":1,"max_memory_kib":1}])"), "vms"},
       {"negative",
