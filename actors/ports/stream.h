@@ -107,7 +107,8 @@ class Stream {
   /// Reads the record that keep_record() saved. Errors also: refused (none is saved).
   virtual void read_record(const HostId& host, Done<std::string> done) = 0;
 
-  /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis).
+  /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis),
+  /// busy (the hash was long when it was last read; ask again later).
   virtual void read_hello(const HostId& host, Done<HostHello> done) = 0;
 };
 

@@ -36,6 +36,16 @@ std::int64_t journal_bytes(std::int64_t entries) {
   return std::max(entries * 1024, std::int64_t{64} << 20);
 }
 
+/// Returns the pause before a host's hash is read again, so that we read about 32 KB a second. The
+/// director cannot do this alone, because it sees no unknown fields and no malformed hashes.
+Duration pause_after(const Value& hash) {
+  constexpr std::size_t kFree = 4'096, kEachMs = 32;  // bytes
+  std::size_t length = 0;
+  for (const Value& item : hash.items)
+    length += item.text.size();
+  return Duration{(std::max(length, kFree) - kFree) / kEachMs};
+}
+
 // `allow-oom`: the controller can also write when hosts have filled Redis.
 // KEYS: lease, stream. ARGV: value of the lease, number of entries to keep, then fields and texts.
 constexpr const char* kFencedAdd = R"(#!lua flags=allow-oom
@@ -354,9 +364,12 @@ void RedisStream::read_record(const HostId& host, Done<std::string> done) {
 
 void RedisStream::read_hello(const HostId& host, Done<HostHello> done) {
   const std::string key = settings_.keys.host(host);
+  if (loop_.now() < next_hello_[host])
+    return loop_.post([done, key] { done(Error{Errc::busy, key + " is long: it is read later"}); });
   commands_.command(
       ask_for_hello(key), [this, key, host, done = std::move(done)](const Result<Value>& reply) {
         if (!reply.ok()) return done(reply.error());
+        next_hello_[host] = loop_.now() + pause_after(reply.value());
         auto hello = decode_hello(reply.value());
         if (hello.ok() && hello.value().host != host)
           hello = Error{Errc::malformed, "says it is " + hello.value().host.text};

@@ -281,6 +281,20 @@ TEST_CASE("stream: a host's hash of 9 MB: not read, and the controller goes on")
   bench.lead();
 }
 
+TEST_CASE("stream: a long hash is not read again at once, also if it is malformed") {
+  StreamBench bench;
+  RedisStream& stream = bench.lead();
+  const auto error_of = [&](const HostId& host) {
+    return bench.answer<HostHello>([&](auto done) { stream.read_hello(host, done); }).error().code;
+  };
+  REQUIRE(bench.ask({"HSET", kKeys.host(kHost), "unknown", std::string(3'000'000, 'x')}).ok());
+  REQUIRE(bench.ask({"HSET", kKeys.host(kOther), "unknown", "x"}).ok());
+  CHECK(error_of(kHost) == Errc::malformed);
+  CHECK(error_of(kHost) == Errc::busy);
+  CHECK(error_of(kOther) == Errc::malformed);
+  CHECK(error_of(kOther) == Errc::malformed);
+}
+
 TEST_CASE("stream: Redis becomes a replica: blind with its words") {
   StreamBench bench;
   bench.lead();
