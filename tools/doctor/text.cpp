@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 
 #include "actors/ports/text.h"
 
@@ -59,14 +60,13 @@ struct Said {
 
 std::vector<Said> gathered(const std::vector<Row>& rows) {
   std::vector<Said> out;
+  std::map<std::pair<actors::preflight::Check, std::string>, std::size_t> places;
   for (const Row& row : rows) {
     for (const Cell& cell : row.cells) {
       for (const Finding& finding : cell.findings) {
-        auto same = std::ranges::find_if(out, [&](const Said& said) {
-          return said.finding.what == finding.what && said.finding.check == finding.check;
-        });
-        if (same == out.end()) same = out.insert(out.end(), {finding, {}});
-        same->moves.push_back(as_name(row.name) + " -> " + cell.host.text);
+        const auto [place, is_new] = places.try_emplace({finding.check, finding.what}, out.size());
+        if (is_new) out.push_back({finding, {}});
+        out[place->second].moves.push_back(as_name(row.name) + " -> " + cell.host.text);
       }
     }
   }
