@@ -1,6 +1,5 @@
 #!/usr/bin/python3
 """Parts and whole hosts that go and come back, wakes that never come, migrations that are refused."""
-import pathlib
 import time
 import unittest
 
@@ -95,14 +94,9 @@ class Crashed(Broken):
 class BadTarget(PoolTest):
     """h2 is the first choice. A hook of its libvirtd holds up each migration to it."""
     hosts, guests = 3, ["vm0", "vm1"]
-    HOOK = '#!/bin/sh\n[ "$2" = migrate ] || exit 0\nsleep 600\n'
 
     def test_the_vm_goes_elsewhere(self):
-        hook = pathlib.Path(self.lab.folder, "hosts/h2/etc/hooks/qemu")
-        hook.parent.mkdir(exist_ok=True)
-        hook.write_text(self.HOOK, encoding="utf-8")
-        hook.chmod(0o755)
-        self.lab("restart-libvirtd", "h2")
+        self.hook_on("h2", '[ "$2" = migrate ] || exit 0\nsleep 600')
         self.run_pool({"migration": {"doubt_limit": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
                        "exclude": ["vm1"]})
         late = self.busy_until(actor="migration", text="no switch to h2")

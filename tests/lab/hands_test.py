@@ -433,13 +433,32 @@ class AtWork(ByHand):
         self.lab.load("vm0", BUSY, 0)
         until(self.is_copied, 60, "it is copied")
 
-    def test_paused_as_its_move_begins(self):
-        self.run_pool()
-        self.is_paused_while_it_moves()
+    # A pause that comes with the switch is lost (docs/by-hand.md). So the next two tests hold up the migration.
+    def test_paused_while_its_source_connects(self):
+        rule = ("to", "10.77.0.1", "ipproto", "tcp", "sport", "16509", "blackhole")  # libvirtd's answers to h1
+        self.lab("in", "h2", "ip", "rule", "add", *rule)
+        self.is_paused_when(lambda: ":16509" in self.lab("in", "h1", "ss", "-Htn", "state", "syn-sent"),
+                            go_on=lambda: self.lab("in", "h2", "ip", "rule", "del", *rule))
+
+    def test_paused_while_its_target_prepares(self):
+        hook = self.hook_on("h2", '[ "$2" = migrate ] || exit 0\n: >"$0.waits"\nwhile [ -e "$0" ]; do sleep 0.1; done')
+        self.is_paused_when(hook.with_suffix(".waits").exists, go_on=hook.unlink)
+
+    def is_paused_when(self, is_held_up, go_on):
+        try:
+            self.run_pool({"power": {"never_sleep": ["h2"]}})
+            self.wait(actor="host", name="h2", to="awake")
+            self.busy_until(0, actor="migration", to="copying")
+            until(is_held_up, 30, "the migration is held up")
+            self.virsh("h1", "suspend", "vm0")
+        finally:
+            go_on()
+        self.stays_paused_until_resumed()
 
     def test_paused_while_it_is_copied(self):
-        self.run_pool({"migration": {"mode": "precopy"}})
-        self.is_paused_while_it_moves()
+        self.begin_slow_precopy()
+        self.virsh("h1", "suspend", "vm0")
+        self.stays_paused_until_resumed()
 
     def test_paused_while_it_is_copied_and_redis_takes_no_writes(self):
         self.begin_slow_precopy()
@@ -448,20 +467,11 @@ class AtWork(ByHand):
             self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
         self.virsh("h1", "resume", "vm0")
 
-    # Once it is switched libvirt takes a pause at the source, which changes nothing: it is to be typed at the
-    # target.
-    def is_paused_while_it_moves(self):
-        self.settled()
-        self.slow_link("h1", 100)
-        self.busy_until(0, actor="migration", to="copying")
-        self.virsh("h1", "suspend", "vm0")
-        if "post-copy" in self.virsh("h1", "domstate", "--reason", "vm0", check=False):
-            self.report("too late, typed again at the target")
-            self.virsh("h2", "suspend", "vm0")
-        host = until(self.paused_for_good, 60, "its move is over, and it is paused")
-        self.stays("vm0", {host: "paused"})
-        self.report(f"paused on {host}: {self.tail.find(name='vm0')[-1]['text']}")
-        self.virsh(host, "resume", "vm0")
+    def stays_paused_until_resumed(self):
+        self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
+        self.stays("vm0", {"h1": "paused"})
+        self.wait(actor="migration", name="vm0", to="stayed", text="its owner paused it")
+        self.virsh("h1", "resume", "vm0")
         time.sleep(1)  # nemuri may move it again now, but must not pause it
         self.assertIsNone(self.paused_for_good())
         self.assertTrue(self.answers("vm0"))

@@ -8,6 +8,7 @@ import atexit
 import functools
 import json
 import os
+import pathlib
 import signal
 import subprocess
 import time
@@ -166,6 +167,15 @@ class PoolTest(unittest.TestCase):
         heal = functools.partial(self.lab, "slow", host, "off")
         self.addCleanup(heal)
         return heal
+
+    def hook_on(self, host, script):
+        """Makes the host's libvirtd run this shell script at each step of a VM's life. Returns its file."""
+        hook = pathlib.Path(self.lab.folder, "hosts", host, "etc/hooks/qemu")
+        hook.parent.mkdir(exist_ok=True)
+        hook.write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
+        hook.chmod(0o755)
+        self.lab("restart-libvirtd", host)
+        return hook
 
     def begin_fault(self, *words):
         """`tools/lab fault` with these words; it waits by itself for the moment that they name."""
