@@ -36,6 +36,21 @@ TEST_CASE("trimming: what is older than the time goes, and what is over the host
   CHECK(half <= 70);
 }
 
+TEST_CASE("trimming: one check removes all that is too old or too much, however many entries") {
+  for (const bool is_old : {true, false}) {
+    StreamBench bench{{"--stream-node-max-entries", "1"}};  // `~` would stop after 100 entries
+    const auto left = [&] { return bench.ask({"XLEN", kKeys.stats(kHost)}).value().integer; };
+    for (int i = 1; i <= 1'000; ++i)
+      is_old ? bench.say_at(i, i) : bench.say(i);
+    Trimmer trimmer{
+        bench.loop, bench.connection, kKeys, {.keep_bytes = is_old ? 1 << 30 : 1'000}, {}};
+    trimmer.set_hosts({kHost});
+    trimmer.start();
+    REQUIRE(bench.until([&] { return left() < 1'000; }));
+    CHECK(left() < 10);
+  }
+}
+
 TEST_CASE("trimming: the journal: the oldest entries go if all together are too long") {
   StreamBench bench;
   for (int i = 0; i < 40; ++i)
