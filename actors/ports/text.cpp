@@ -126,6 +126,7 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
 
 // Counts keys by the colons outside of strings, and values by the commas and opening brackets. A
 // backslash always skips the next character, because valid JSON has backslashes only in strings.
+// Control characters count as values, too, because the parser formats each one for its error text.
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000, kMostCopies = 200'000;
   struct Level {
@@ -144,7 +145,7 @@ bool is_small_json(std::string_view text) {
       levels[depth] = {.keys = 0, .values_before = ++values};
     }
     if ((c == '}' || c == ']') && depth > 0) --depth;
-    if (c == ',') ++values;
+    if (c == ',' || static_cast<unsigned char>(c) < ' ') ++values;
     if (c == ':') copies += values - levels[depth].values_before;
     if (c == ':' && ++levels[depth].keys > kMostKeys) return false;
   }

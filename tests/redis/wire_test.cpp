@@ -409,6 +409,7 @@ TEST_CASE("hello: never said: refused; garbage: malformed, and the error says wh
       {"many keys", set("vms", "[" + with_keys(vm, 200) + "]"), "vms: not understood"},
       {"slow to copy", set("vms", "[" + with_keys(with_long_value(vm), 64) + "]"),
        "vms: not understood"},
+      {"many lines", set("vms", std::string(200'000, '\n') + "[]"), "vms: not understood"},
       {"vm twice", set("vms", "[" + vm + "," + vm + "]"), "twice there"},
       {"no uuid", set("vms", R"([{"vm":"a","name":"a","vcpus":1,"max_memory_kib":1}])"), "vms"},
       {"negative",
