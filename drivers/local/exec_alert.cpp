@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "actors/ports/text.h"
+
 namespace drivers::local {
 
 using actors::ports::Done;
@@ -31,7 +33,7 @@ void ExecAlert::serve() {
       alert.done(Unit{});
     else
       alert.done(Error{result.timed_out ? Errc::outcome_unknown : Errc::refused,
-                       process::describe(alert.command.argv, result)});
+                       actors::in_quotes(process::describe(alert.command.argv, result))});
     serve();
   });
 }

@@ -52,7 +52,7 @@ TEST_CASE(
   ExecAlert alert{running.loop, shell("exec sleep 1000", 300ms)};
   const auto result = tell(running, alert, "{}");
   CHECK(result.error().code == Errc::outcome_unknown);
-  CHECK(result.error().detail == "sh: killed, as it had not ended by its deadline");
+  CHECK(result.error().detail == R"("sh: killed, as it had not ended by its deadline")");
   CHECK(waitpid(-1, nullptr, WNOHANG) == -1);  // it is gone
 }
 
@@ -61,7 +61,7 @@ TEST_CASE("exec alert: it fails, or is not there: refused, in its own words") {
   ExecAlert failing{running.loop, shell("echo no mail server >&2; exit 75")};
   const auto result = tell(running, failing, "{}");
   CHECK(result.error().code == Errc::refused);
-  CHECK(result.error().detail == "sh: exit status 75: no mail server");
+  CHECK(result.error().detail == R"("sh: exit status 75: no mail server")");
   ExecAlert missing{running.loop, {{"/nowhere/alert"}, 1s}};
   CHECK(tell(running, missing, "{}").error().code == Errc::refused);
 }
