@@ -157,7 +157,8 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
   if (code == 0) return {Unit{}, {}};
   if (kind == MigrateKind::whole && came_second(fault)) return {left_alone(tried, kMigrates), {}};
   keep_paused(conn.value(), call.vm, fault);
-  if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, kNotBegun), {}};
+  const auto advice = kind == MigrateKind::resume ? kLookFirst : kNotBegun;
+  if (refused_before_start(fault.code)) return {failed(Errc::refused, tried, fault, advice), {}};
   return failed_later(conn.value(), call, tried, fault);
 }
 
