@@ -116,7 +116,9 @@ RedisStream::RedisStream(Loop& loop, StreamSettings settings, StreamListener& li
              [this] { look_again(); }),
       reader_(
           loop, reading_, settings_.keys, settings_.window, listener, [this] { look_again(); },
-          [this](const HostId& host) { banish(host, "an entry that is far too long"); }),
+          [this](const HostId& host) {
+            banish(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
+          }),
       trimmer_(loop, commands_, settings_.keys,
                {settings_.redis.keep, settings_.redis.keep_bytes,
                 journal_bytes(settings_.redis.journal_keep_entries)},

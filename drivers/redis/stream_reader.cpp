@@ -43,6 +43,36 @@ for i, key in ipairs(KEYS) do
 end
 return ends)";
 
+// KEYS: streams. ARGV: most entries of each stream, then the last id that was read of each stream.
+// Answers like XREAD. But XREAD cannot limit the size of its answer, so this script takes one entry
+// at a time. If an entry is far too long, the answer has 0 in place of this stream's entries.
+// A word counts 100 bytes more, for its memory in hiredis. A sample of 4 096 VMs then has 1.3 MB.
+constexpr const char* kRead = R"(
+local most = 2097152
+local function size(words)
+  local bytes = 100 * #words
+  for i = 1, bytes > most and 0 or #words do bytes = bytes + #words[i] end
+  return bytes
+end
+local function read(key, id)
+  local entries, all = {}, 0
+  while #entries < tonumber(ARGV[1]) and all < most do
+    local found = redis.call('XREAD', 'COUNT', '1', 'STREAMS', key, id)
+    if not found then break end
+    local entry = found[1][2][1]
+    local bytes = size(entry[2])
+    if bytes > most then return 0 end
+    entries[#entries + 1], id, all = entry, entry[1], all + bytes
+  end
+  return entries[1] and entries
+end
+local out = {}
+for i, key in ipairs(KEYS) do
+  local entries = read(key, ARGV[i + 1])
+  if entries then out[#out + 1] = {key, entries} end
+end
+return out)";
+
 std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view{} : std::string_view{reply.str, reply.len};
 }
@@ -60,14 +90,6 @@ Value to_entries(const redisReply& list) {
                  : to_value(entry));
   }
   return out;
-}
-
-/// True if an entry is far too long. The largest valid sample (4 096 VMs) has about 8 000 words.
-bool is_flood(const redisReply& list) {
-  constexpr std::size_t kMostWords = 20'000;
-  return std::any_of(list.element, list.element + list.elements, [](const redisReply* entry) {
-    return entry->elements == 2 && entry->element[1]->elements > kMostWords;
-  });
 }
 
 }  // namespace
@@ -151,9 +173,10 @@ void StreamReader::place(const Result<Value>& ends) {
 }
 
 void StreamReader::read() {
-  std::vector<std::string> words{"XREAD", "COUNT", entries_at_once(sources_.size() / 2), "STREAMS"};
+  std::vector<std::string> words{"EVAL", kRead, std::to_string(sources_.size())};
   for (const Source& source : sources_)
     words.push_back(source.key);
+  words.push_back(entries_at_once(sources_.size() / 2));
   for (const Source& source : sources_)
     words.push_back(source.at.text);
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
@@ -175,7 +198,7 @@ void StreamReader::arrived(const redisReply& reply) {
       ++place;
     if (place == sources_.size()) break;
     Source& source = sources_[place];
-    if (is_flood(*part.element[1])) {
+    if (part.element[1]->type == REDIS_REPLY_INTEGER) {
       flooded_(source.host);
     } else if (source.replies) {
       take_replies(source, to_entries(*part.element[1]));

@@ -1,9 +1,10 @@
 // Reads the streams `stats:H` and `replies:H` of all hosts. It reads each entry once.
 //
-// One XREAD reads all streams, every 50 to 200 ms. It does not block until entries come, because
-// Redis would then have to register the wait in every stream again after each entry. Each XREAD
-// returns only a few entries of each host, so a host that writes too much delays only itself. After
-// an outage, the reader continues after the last entry that it has read.
+// One script reads all streams, every 50 to 200 ms. It does not block until entries come, because
+// Redis would then have to register the wait in every stream again after each entry. Each read
+// returns only a few entries of each host, and at most 4 MB of each stream. So a host that writes
+// too much delays only itself. After an outage, the reader continues after the last entry that it
+// has read.
 #pragma once
 
 #include <functional>

@@ -240,17 +240,23 @@ TEST_CASE("stream: a host writes far too much: others are heard meanwhile, and i
   CHECK(bench.ask({"EXISTS", kKeys.stats(kOther)}).value().integer == 1);
 }
 
-TEST_CASE("stream: a host writes an entry with far too many fields: it is deleted at once") {
-  StreamBench bench;
-  bench.lead();
-  REQUIRE(bench.ask(xadd(kKeys.replies(kHost), 1, Fields(20'000, {"a", "a"}))).ok());
-  const Director& director = bench.director;
-  REQUIRE(bench.until([&] { return !director.deletions.empty(); }));
-  CHECK(director.deletions[0].first == kHost);
-  CHECK(director.deletions[0].second.find("far too long") != std::string::npos);
-  CHECK(bench.until([&] {
-    return bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 0;
-  }));
+TEST_CASE("stream: entries that are far too long are deleted, also if no answer could hold them") {
+  for (const Fields& entry :
+       {Fields(20'000, {"a", "a"}), Fields{{"a", std::string(3 << 20, 'a')}}}) {
+    StreamBench bench;
+    REQUIRE(bench.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0"}).ok());
+    bench.lead();
+    REQUIRE(bench.ask({"MULTI"}).ok());
+    for (int i = 0; i < (entry.size() > 1 ? 8 : 1); ++i)
+      REQUIRE(bench.ask(xadd(kKeys.replies(kHost), 1'000, entry)).ok());
+    REQUIRE(bench.ask({"EXEC"}).ok());
+    REQUIRE(bench.until([&] { return !bench.director.deletions.empty(); }));
+    CHECK(bench.director.deletions[0].first == kHost);
+    CHECK(bench.director.deletions[0].second.find("far too long") != std::string::npos);
+    CHECK(bench.until([&] {
+      return bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 0;
+    }));
+  }
 }
 
 TEST_CASE("stream: Redis is full: hosts can't write, but journal, orders and the lease go on") {
