@@ -30,8 +30,8 @@ Duration pause_of(std::size_t hosts) {
 
 // A host writes one sample a second, so there are usually few new entries. The limit avoids long
 // answers after an outage, because they would block the loop.
-std::string entries_at_once(std::size_t hosts) {
-  return std::to_string(std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, 16));
+std::size_t entries_at_once(std::size_t hosts) {
+  return std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, kMostEntries);
 }
 
 // KEYS: streams. Returns the time of Redis in ms, then the id of the last entry of each stream.
@@ -42,36 +42,6 @@ for i, key in ipairs(KEYS) do
   ends[i + 1] = last_id(key)
 end
 return ends)";
-
-// KEYS: streams. ARGV: most entries of each stream, then the last id that was read of each stream.
-// Answers like XREAD. But XREAD cannot limit the size of its answer, so this script takes one entry
-// at a time. If an entry is far too long, the answer has 0 in place of this stream's entries.
-// A word counts 100 bytes more, for its memory in hiredis. A sample of 4 096 VMs then has 1.3 MB.
-constexpr const char* kRead = R"(
-local most = 2097152
-local function size(words)
-  local bytes = 100 * #words
-  for i = 1, bytes > most and 0 or #words do bytes = bytes + #words[i] end
-  return bytes
-end
-local function read(key, id)
-  local entries, all = {}, 0
-  while #entries < tonumber(ARGV[1]) and all < most do
-    local found = redis.call('XREAD', 'COUNT', '1', 'STREAMS', key, id)
-    if not found then break end
-    local entry = found[1][2][1]
-    local bytes = size(entry[2])
-    if bytes > most then return 0 end
-    entries[#entries + 1], id, all = entry, entry[1], all + bytes
-  end
-  return entries[1] and entries
-end
-local out = {}
-for i, key in ipairs(KEYS) do
-  local entries = read(key, ARGV[i + 1])
-  if entries then out[#out + 1] = {key, entries} end
-end
-return out)";
 
 std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view{} : std::string_view{reply.str, reply.len};
@@ -173,12 +143,10 @@ void StreamReader::place(const Result<Value>& ends) {
 }
 
 void StreamReader::read() {
-  std::vector<std::string> words{"EVAL", kRead, std::to_string(sources_.size())};
+  std::vector<StreamPart> parts;
   for (const Source& source : sources_)
-    words.push_back(source.key);
-  words.push_back(entries_at_once(sources_.size() / 2));
-  for (const Source& source : sources_)
-    words.push_back(source.at.text);
+    parts.push_back({source.key, "(" + source.at.text, "+"});
+  const Words words = ask_for_entries(parts, entries_at_once(sources_.size() / 2));
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
     if (turn != turn_) return;
     if (!reply.ok()) return failed(reply.error());
