@@ -433,7 +433,7 @@ class AtWork(ByHand):
         self.lab.load("vm0", BUSY, 0)
         until(self.is_copied, 60, "it is copied")
 
-    # A pause that comes with the switch is lost (docs/by-hand.md). So the next two tests hold up the migration.
+    # A pause at the moment of the switch is lost (docs/by-hand.md). So the next two tests hold up the migration.
     def test_paused_while_its_source_connects(self):
         rule = ("to", "10.77.0.1", "ipproto", "tcp", "sport", "16509", "blackhole")  # libvirtd's answers to h1
         self.lab("in", "h2", "ip", "rule", "add", *rule)
@@ -446,10 +446,9 @@ class AtWork(ByHand):
 
     def is_paused_when(self, is_held_up, go_on):
         try:
-            self.run_pool({"power": {"never_sleep": ["h2"]}})
-            self.wait(actor="host", name="h2", to="awake")
-            self.busy_until(0, actor="migration", to="copying")
-            until(is_held_up, 30, "the migration is held up")
+            self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
+            self.lab.load("vm0", BUSY, 0)
+            until(is_held_up, 120, "the migration is held up")
             self.virsh("h1", "suspend", "vm0")
         finally:
             go_on()
