@@ -48,8 +48,8 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least 
                                       std::int64_t most = std::numeric_limits<std::int64_t>::max());
 
 /// True if the JSON has few keys in each object, is not deep, and has not too many values. Check
-/// this before you parse. For each key, the parser compares all earlier keys of the object, and may
-/// copy all its earlier values by recursion.
+/// this before you parse. For each new key of an object, the parser compares all earlier keys, and
+/// may deep-copy their values.
 bool is_small_json(std::string_view text);
 
 /// Cleans all texts in a described struct (fields.h), including its lists and nested structs.

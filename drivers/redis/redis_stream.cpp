@@ -37,7 +37,7 @@ std::int64_t journal_bytes(std::int64_t entries) {
 }
 
 /// Returns the pause before a host's hash is read again, so that we read about 32 KB a second. The
-/// director cannot do this alone, because it sees no unknown fields and no malformed hashes.
+/// director also pauses, but it cannot count unknown fields or malformed hashes.
 Duration pause_after(const Value& hash) {
   constexpr std::size_t kFree = 4'096, kEachMs = 32;  // bytes
   std::size_t length = 0;

@@ -14,7 +14,7 @@ function make(parent, name, kind = "") {
   return made;
 }
 
-// A host chooses the names of its VMs. The quotes keep a name from passing for nemuri's words, as in as_name().
+// Quotes unusual VM names like as_name(), so that nobody mistakes them for nemuri's own text.
 const asName = (name) => (/^[!#-~]+$/.test(name) ? name : `"${name.replaceAll('"', "'")}"`);
 const count = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 const watts = (mw) => (mw < 1e6 ? `${Math.round(mw / 1000)} W` : `${(mw / 1e6).toFixed(2)} kW`);
