@@ -28,10 +28,10 @@ Duration pause_of(std::size_t hosts) {
   return Duration{std::clamp<std::int64_t>(static_cast<std::int64_t>(hosts) / 5, 50, 200)};
 }
 
-// A host writes one sample a second, so there are usually few new entries. The limit avoids long
-// answers after an outage, because they would block the loop.
-std::size_t entries_at_once(std::size_t hosts) {
-  return std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, kMostEntries);
+// After an outage, many entries wait. The limit keeps the reader from taking all of the loop's
+// time.
+std::size_t most_reads_in_a_row(std::size_t hosts) {
+  return std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, 16);
 }
 
 // KEYS: streams. Returns the time of Redis in ms, then the id of the last entry of each stream.
@@ -60,6 +60,18 @@ Value to_entries(const redisReply& list) {
                  : to_value(entry));
   }
   return out;
+}
+
+/// True if the entry is far too long. Each word also takes about 100 bytes of memory in hiredis.
+/// With them, a sample of 4 096 VMs has 1.3 MB.
+bool is_flood(const redisReply* entry) {
+  constexpr std::size_t kMostBytes = 2 << 20, kEachWord = 100;
+  if (entry->elements != 2) return false;
+  const redisReply& words = *entry->element[1];
+  std::size_t bytes = 0;
+  for (std::size_t i = 0; i < words.elements; ++i)
+    bytes += kEachWord + words.element[i]->len;
+  return bytes > kMostBytes;
 }
 
 }  // namespace
@@ -142,11 +154,14 @@ void StreamReader::place(const Result<Value>& ends) {
   read();
 }
 
+// Asks for one entry of each stream, because Redis cannot limit an answer by its size. Do not use a
+// script to measure entries: a host can choose words that collide in Lua's hash, and block Redis.
 void StreamReader::read() {
-  std::vector<StreamPart> parts;
+  std::vector<std::string> words{"XREAD", "COUNT", "1", "STREAMS"};
   for (const Source& source : sources_)
-    parts.push_back({source.key, "(" + source.at.text, "+"});
-  const Words words = ask_for_entries(parts, entries_at_once(sources_.size() / 2));
+    words.push_back(source.key);
+  for (const Source& source : sources_)
+    words.push_back(source.at.text);
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
     if (turn != turn_) return;
     if (!reply.ok()) return failed(reply.error());
@@ -166,16 +181,20 @@ void StreamReader::arrived(const redisReply& reply) {
       ++place;
     if (place == sources_.size()) break;
     Source& source = sources_[place];
-    if (part.element[1]->type == REDIS_REPLY_INTEGER) {
+    const redisReply& list = *part.element[1];
+    if (std::any_of(list.element, list.element + list.elements, is_flood)) {
       flooded_(source.host);
     } else if (source.replies) {
-      take_replies(source, to_entries(*part.element[1]));
+      take_replies(source, to_entries(list));
     } else {
-      take_stats(source, *part.element[1]);
+      take_stats(source, list);
     }
     if (turn != turn_) return;  // the listener called stop(); the rest is read again later
   }
-  next_.start(pause_of(sources_.size() / 2));
+  const std::size_t hosts = sources_.size() / 2;
+  const bool again = reply.elements > 0 && ++reads_in_a_row_ < most_reads_in_a_row(hosts);
+  if (!again) reads_in_a_row_ = 0;
+  next_.start(again ? Duration::zero() : pause_of(hosts));
 }
 
 void StreamReader::take_stats(Source& source, const redisReply& list) {

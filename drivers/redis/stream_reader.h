@@ -1,10 +1,10 @@
 // Reads the streams `stats:H` and `replies:H` of all hosts. It reads each entry once.
 //
-// One script reads all streams, every 50 to 200 ms. It does not block until entries come, because
-// Redis would then have to register the wait in every stream again after each entry. Each read
-// returns only a few entries of each host, and at most 4 MB of each stream. So a host that writes
-// too much delays only itself. After an outage, the reader continues after the last entry that it
-// has read.
+// One XREAD reads all streams, every 50 to 200 ms. It does not block until entries come, because
+// Redis would then have to register the wait in every stream again after each entry. Each XREAD
+// returns one entry of each stream, and is repeated a few times while there are more. So a host
+// that writes too much delays only itself. After an outage, the reader continues after the last
+// entry that it has read.
 #pragma once
 
 #include <functional>
@@ -72,6 +72,7 @@ class StreamReader {
   std::vector<Source> sources_;  ///< two for each host, in the order of the hosts' names
   bool reading_ = false;
   std::int64_t turn_ = 0;  ///< grows at each start and stop; answers to older commands are ignored
+  std::size_t reads_in_a_row_ = 0;  ///< reads that found entries, since the last pause
   std::string fault_;
   std::int64_t malformed_ = 0;
   std::optional<reactor::Instant> complained_;

@@ -24,34 +24,6 @@ local long = redis.call('HLEN', KEYS[1]) > 100 or
   (redis.call('MEMORY', 'USAGE', KEYS[1], 'SAMPLES', '0') or 0) > tonumber(ARGV[1])
 return long and 0 or redis.call('HGETALL', KEYS[1]))";
 
-// KEYS: streams. ARGV: most entries of each stream, then the first and last id for each stream.
-// Redis cannot limit the size of an answer, so this script takes one entry at a time. Each word
-// counts 100 bytes more, for its memory in hiredis. A sample of 4 096 VMs then has 1.3 MB.
-constexpr const char* kReadEntries = R"(
-local most, after_all = 2097152, '(18446744073709551615-18446744073709551615'
-local function size(words)
-  local bytes = 100 * #words
-  for i = 1, bytes > most and 0 or #words do bytes = bytes + #words[i] end
-  return bytes
-end
-local function read(key, first, last)
-  local entries, all = {}, 0
-  while #entries < tonumber(ARGV[1]) and all < most and first ~= after_all do
-    local entry = redis.call('XRANGE', key, first, last, 'COUNT', '1')[1]
-    if not entry then break end
-    local bytes = size(entry[2])
-    if bytes > most then return 0 end
-    entries[#entries + 1], first, all = entry, '(' .. entry[1], all + bytes
-  end
-  return entries[1] and entries
-end
-local out = {}
-for i, key in ipairs(KEYS) do
-  local entries = read(key, ARGV[2 * i], ARGV[2 * i + 1])
-  if entries then out[#out + 1] = {key, entries} end
-end
-return out)";
-
 Error malformed(std::string_view what, std::string_view where) {
   return {Errc::malformed, std::string{what} + ": " + std::string{where}};
 }
@@ -95,16 +67,6 @@ std::string fault_of(const HostHello& hello) {
 }
 
 }  // namespace
-
-Words ask_for_entries(const std::vector<StreamPart>& parts, std::size_t most) {
-  Words words{"EVAL", kReadEntries, std::to_string(parts.size())};
-  for (const StreamPart& part : parts)
-    words.push_back(part.key);
-  words.push_back(std::to_string(most));
-  for (const StreamPart& part : parts)
-    words.insert(words.end(), {part.first, part.last});
-  return words;
-}
 
 Fields encode_order(const Order& order) {
   return flatten(order);

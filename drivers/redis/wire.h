@@ -40,16 +40,6 @@ struct ReadBatch {
 };
 ReadBatch read_stats(const actors::HostId& host, const redisReply& list);
 
-/// Some entries of a stream. The ids are written as for XRANGE.
-struct StreamPart {
-  std::string key, first, last;
-};
-inline constexpr std::size_t kMostEntries = 16;  ///< of one stream, in one batch
-/// Returns the command that reads streams which hosts write. Its reply looks like that of XREAD. It
-/// has at most `most` entries and 4 MiB of each stream. If one of these entries is longer than any
-/// agent writes, the reply has 0 in place of this stream's entries.
-Words ask_for_entries(const std::vector<StreamPart>& parts, std::size_t most = kMostEntries);
-
 Fields encode_order(const actors::ports::Order& order);
 reactor::Result<actors::ports::Order> decode_order(const Value& fields);
 

@@ -56,7 +56,7 @@ class OwnRedis(RedisTest):
     def redis_pid(self):
         return int(content_of(f"{self.controller.state_dir}/redis/redis.pid"))
 
-    # Commands are in flight at any time: the reader's script, the lease, journal entries.
+    # Commands are in flight at any time: the reader's XREAD, the lease, journal entries.
     def test_killed_then_takes_no_writes_then_stopped(self):
         self.run_pool()
         self.settled()

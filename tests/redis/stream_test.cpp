@@ -165,7 +165,8 @@ TEST_CASE("stream: Redis comes back empty: new entries are read although their i
   }));
 }
 
-TEST_CASE("stream: hosts: one batch each, in the order of names; only what is said of itself") {
+TEST_CASE(
+    "stream: hosts: an entry of each in turn, in the order of names; only what is said of itself") {
   StreamBench bench;
   bench.say(1, kOther);
   bench.say(1);
@@ -177,12 +178,12 @@ TEST_CASE("stream: hosts: one batch each, in the order of names; only what is sa
   REQUIRE(bench.ask(xadd(kKeys.replies(kOther), 100, encode_reply(reply))).ok());
   bench.start();
   const Director& director = bench.director;
-  REQUIRE(bench.until([&] { return director.batches.size() == 2; }));
-  CHECK(director.batches[0].host == kHost);
-  CHECK(director.batches[0].samples.size() == 1);
-  CHECK(director.batches[1].host == kOther);
-  CHECK(director.batches[1].samples.size() == 2);
-  CHECK(director.batches[1].malformed == 1);
+  REQUIRE(bench.until([&] { return director.batches.size() == 4; }));
+  for (std::size_t i = 0; i < 4; ++i) {
+    CHECK(director.batches[i].host == (i == 0 ? kHost : kOther));
+    CHECK(director.batches[i].samples.size() == (i < 3 ? 1 : 0));
+    CHECK(director.batches[i].malformed == (i < 3 ? 0 : 1));
+  }
   run_for(bench.loop, Duration{200});
   CHECK(director.replies.empty());
 }
@@ -244,10 +245,10 @@ TEST_CASE("stream: entries that are far too long are deleted, also if no answer 
   for (const Fields& entry :
        {Fields(20'000, {"a", "a"}), Fields{{"a", std::string(3 << 20, 'a')}}}) {
     StreamBench bench;
-    REQUIRE(bench.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0"}).ok());
+    REQUIRE(bench.ask({"CONFIG", "SET", "client-output-buffer-limit", "normal 4mb 0 0"}).ok());
     bench.lead();
     REQUIRE(bench.ask({"MULTI"}).ok());
-    for (int i = 0; i < (entry.size() > 1 ? 8 : 1); ++i)
+    for (int i = 0; i < (entry.size() > 1 ? 16 : 1); ++i)
       REQUIRE(bench.ask(xadd(kKeys.replies(kHost), 1'000, entry)).ok());
     REQUIRE(bench.ask({"EXEC"}).ok());
     REQUIRE(bench.until([&] { return !bench.director.deletions.empty(); }));

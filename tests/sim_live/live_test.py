@@ -169,7 +169,7 @@ class Live(unittest.TestCase):
                 self.assertEqual(os.stat(os.path.join(self.state, private)).st_mode & 0o007, 0, private)
             self.end()
 
-    # Commands are in flight at any time: the reader's script, the lease, statistics, journal entries.
+    # Commands are in flight at any time: the reader's XREAD, the lease, statistics, journal entries.
     def test_redis_is_killed_again_and_again_and_noticed_each_time(self):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         tail, moments, took = self.tail(), random.Random(1), []

@@ -1,5 +1,3 @@
-#include <hiredis/hiredis.h>
-
 #include <optional>
 #include <utility>
 
@@ -54,13 +52,10 @@ class RedisSource final : public JournalSource {
   Result<std::vector<HostSample>> samples(const actors::input::Stats& range) override {
     std::optional<Result<std::vector<HostSample>>> samples;
     connection_.raw_command(
-        drivers::redis::ask_for_entries(
-            {{keys_.stats(range.host), range.first.text, range.last.text}}),
+        {"XRANGE", keys_.stats(range.host), range.first.text, range.last.text},
         [&](const Result<const redisReply*>& reply) {
           if (!reply.ok()) return finish(samples, reply.error());
-          if (reply.value()->elements == 0) return finish(samples, std::vector<HostSample>{});
-          const redisReply& entries = *reply.value()->element[0]->element[1];
-          finish(samples, drivers::redis::read_stats(range.host, entries).batch.samples);
+          finish(samples, drivers::redis::read_stats(range.host, *reply.value()).batch.samples);
         },
         kPatience);
     loop_.run();
