@@ -127,6 +127,7 @@ std::optional<std::int64_t> to_number(std::string_view text, std::int64_t least,
 // Counts keys by the colons outside of strings, and values by the commas and opening brackets. A
 // backslash always skips the next character, because valid JSON has backslashes only in strings.
 // Control characters count as values, too, because the parser formats each one for its error text.
+// `copies` assumes the worst case: each new key makes the parser copy the object's earlier values.
 bool is_small_json(std::string_view text) {
   constexpr std::size_t kDeepest = 8, kMostKeys = 100, kMostValues = 100'000, kMostCopies = 200'000;
   struct Level {

@@ -95,10 +95,9 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   Backoff pauses_;
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
-  std::map<actors::HostId, reactor::Instant> shut_out_;  ///< disabled users, and until when
-  std::map<actors::HostId, std::string> untold_;         ///< deletions still to report, and why
-  std::map<actors::HostId, reactor::Instant>
-      next_hello_;  ///< the hash is not read before this time
+  std::map<actors::HostId, reactor::Instant> shut_out_;    ///< disabled users, and until when
+  std::map<actors::HostId, std::string> untold_;           ///< deletions still to report, and why
+  std::map<actors::HostId, reactor::Instant> next_hello_;  ///< earliest next read of a hash
   bool leading_ = false, stopped_ = false;
   std::int64_t epoch_ = 0;                         ///< the last epoch in which this controller led
   std::string said_;                               ///< the last reason given to listener_.blind()

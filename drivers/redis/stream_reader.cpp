@@ -28,8 +28,7 @@ Duration pause_of(std::size_t hosts) {
   return Duration{std::clamp<std::int64_t>(static_cast<std::int64_t>(hosts) / 5, 50, 200)};
 }
 
-// After an outage, many entries wait. The limit keeps the reader from taking all of the loop's
-// time.
+// After an outage, many entries wait. This limit leaves the loop time for other work.
 std::size_t most_reads_in_a_row(std::size_t hosts) {
   return std::clamp<std::size_t>(2'000 / std::max<std::size_t>(hosts, 1), 2, 16);
 }

@@ -1,6 +1,6 @@
 // What one VM sample costs on its way in: RESP through hiredis' reader, the decoder, the director.
 //
-// Process CPU per VM sample (items); a batch is 100 hosts of 20 VMs, as XREAD COUNT 100 gives them.
+// Process CPU per VM sample (items); a batch is 100 hosts of 20 VMs, as one XREAD gives them.
 // All are on warehouse nodes, as nearly all are in a pool that is consolidated: what an idle
 // second costs, not what decisions cost.
 // Goal: a million samples a second and core (bench.md).
