@@ -28,7 +28,7 @@ using reactor::Result;
 // The epoch numbers the holders of the lease. It stays the same if we only renew the lease.
 // Otherwise it becomes the highest known epoch plus 1. Numbers are doubles in Lua, so
 // epochs above 10^14 are ignored. For an epoch in a host's hash the limit is 10^13, so that the
-// epoch can still rise after a host has written a false one.
+// epoch can still rise after a host has written a false one. A long text there is not read.
 // `allow-oom`: this also works when hosts have filled Redis.
 constexpr const char* kTake = R"(#!lua flags=allow-oom
 local held, mine = redis.call('GET', KEYS[1]), ARGV[1]
@@ -41,7 +41,9 @@ local epoch, ours = number(redis.call('GET', KEYS[2]), 1e14), number(ARGV[4], 1e
 if held ~= mine or ours == 0 or epoch ~= ours then
   epoch = math.max(epoch, ours)
   for i = 3, #KEYS do
-    epoch = math.max(epoch, number(redis.pcall('HGET', KEYS[i], 'epoch'), 1e13))
+    if number(tostring(redis.pcall('HSTRLEN', KEYS[i], 'epoch')), 20) > 0 then
+      epoch = math.max(epoch, number(redis.call('HGET', KEYS[i], 'epoch'), 1e13))
+    end
   end
   epoch = epoch + 1
   redis.call('SET', KEYS[2], string.format('%.0f', epoch))

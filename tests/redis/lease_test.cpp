@@ -52,6 +52,13 @@ TEST_CASE(
   CHECK(bench.ask({"GET", kKeys.epoch()}).value().text == "42");
 }
 
+TEST_CASE("lease: a host's epoch is a long text: it is not read") {
+  StreamBench bench;
+  REQUIRE(bench.ask({"HSET", kKeys.host(kHost), "epoch", std::string(100, '0') + "41"}).ok());
+  bench.lead();
+  CHECK(bench.director.epochs == std::vector<std::int64_t>{1});
+}
+
 TEST_CASE("lease: taken away: blind, naming who has it") {
   StreamBench bench;
   bench.lead();
