@@ -123,6 +123,7 @@ void StreamReader::begin_anew(const HostId& host) {
 
 void StreamReader::begin() {
   next_.stop();
+  reads_in_a_row_ = 0;
   if (sources_.empty()) return;
   std::vector<std::string> words{"EVAL", with_last_id(kEnds), std::to_string(sources_.size())};
   for (const Source& source : sources_)
@@ -156,11 +157,13 @@ void StreamReader::place(const Result<Value>& ends) {
 // Asks for one entry of each stream, because Redis cannot limit an answer by its size. Do not use a
 // script to measure entries: a host can choose words that collide in Lua's hash, and block Redis.
 void StreamReader::read() {
-  std::vector<std::string> words{"XREAD", "COUNT", "1", "STREAMS"};
-  for (const Source& source : sources_)
+  Words words{"XREAD", "COUNT", "1", "STREAMS"}, ids;
+  for (Source& source : sources_) {
+    if (!std::exchange(source.may_have_more, false) && reads_in_a_row_ > 0) continue;
     words.push_back(source.key);
-  for (const Source& source : sources_)
-    words.push_back(source.at.text);
+    ids.push_back(source.at.text);
+  }
+  words.insert(words.end(), ids.begin(), ids.end());
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
     if (turn != turn_) return;
     if (!reply.ok()) return failed(reply.error());
@@ -181,7 +184,8 @@ void StreamReader::arrived(const redisReply& reply) {
     if (place == sources_.size()) break;
     Source& source = sources_[place];
     const redisReply& list = *part.element[1];
-    if (std::any_of(list.element, list.element + list.elements, is_flood)) {
+    source.may_have_more = std::none_of(list.element, list.element + list.elements, is_flood);
+    if (!source.may_have_more) {
       flooded_(source.host);
     } else if (source.replies) {
       take_replies(source, to_entries(list));
@@ -191,7 +195,8 @@ void StreamReader::arrived(const redisReply& reply) {
     if (turn != turn_) return;  // the listener called stop(); the rest is read again later
   }
   const std::size_t hosts = sources_.size() / 2;
-  const bool again = reply.elements > 0 && ++reads_in_a_row_ < most_reads_in_a_row(hosts);
+  const bool again = std::ranges::any_of(sources_, &Source::may_have_more) &&
+                     ++reads_in_a_row_ < most_reads_in_a_row(hosts);
   if (!again) reads_in_a_row_ = 0;
   next_.start(again ? Duration::zero() : pause_of(hosts));
 }

@@ -2,7 +2,7 @@
 //
 // One XREAD reads all streams, every 50 to 200 ms. It does not block until entries come, because
 // Redis would then have to register the wait in every stream again after each entry. Each XREAD
-// returns one entry of each stream, and is repeated a few times while there are more. So a host
+// returns one entry of each stream, and is repeated a few times for those that had one. So a host
 // that writes too much delays only itself. After an outage, the reader continues after the last
 // entry that it has read.
 #pragma once
@@ -50,6 +50,8 @@ class StreamReader {
     bool replies = false;
     std::string key;
     actors::StreamId at{};  ///< id of the last entry read; empty: start not known yet
+    bool may_have_more =
+        false;  ///< the last read found an entry here, so it is asked again at once
   };
 
   void begin();
