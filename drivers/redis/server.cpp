@@ -172,6 +172,7 @@ void Server::bring_up() {
 
 Result<Unit> Server::spawn(int lock) {
   adopted_ = false;
+  began_ = loop_.now();
   const std::string path = folder_ + "/redis.log";
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
@@ -201,6 +202,7 @@ void Server::step() {
   if (loop_.now() < next_bounds_ || !admin_ || !admin_->up()) return;
   next_bounds_ = loop_.now() + kBoundsEvery;
   keep_in_bounds(*admin_, settings_);
+  keep_start_quick(*admin_, settings_);
   keep_short(folder_ + "/redis.log");
 }
 
@@ -265,6 +267,8 @@ void Server::ready() {
   set_up_pid_ = process_.pid();
   log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
             settings_.listen.empty() ? "" : " and ", settings_.listen);
+  // keep_start_quick() does not see the writes that Redis has just loaded.
+  if (ready_ - began_ > settings_.slow_start) admin_->command({"BGREWRITEAOF"});
   if (phase_ != Phase::starting) return;
   phase_ = Phase::running;
   std::exchange(started_, {})(endpoint_);

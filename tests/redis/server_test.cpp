@@ -159,6 +159,35 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
   stopped(loop, server);
 }
 
+TEST_CASE("own server: slow writes of a host are not repeated at the next start") {
+  const State state;
+  ServerSettings settings = state.settings();
+  const auto is_rewritten = [&] {
+    return std::filesystem::exists(state.path() + "/redis/appendonlydir/appendonly.aof.2.base.rdb");
+  };
+  Loop loop;
+  settings.slow_start = Duration{1'000};
+  SUBCASE("the writes were slow") {
+    Server server{loop, settings};
+    REQUIRE(started(loop, server).ok());
+    Connection h1{loop, state.agent("h1"), {}, 1};
+    REQUIRE(run_until(loop, [&] { return h1.up(); }));
+    const std::string key = Keys{"p"}.replies(kHost);
+    REQUIRE(ask(loop, h1, xadd(key, 1, Fields(100'000, {"1", "1"}))).ok());
+    // Each of these commands walks through the long entry.
+    const auto write = [&] { return ask(loop, h1, {"XADD", key, "MINID", "1", "*", "a", "b"}); };
+    CHECK(run_until(loop, [&] { return write().ok() && is_rewritten(); }));
+    stopped(loop, server);
+  }
+  SUBCASE("the start was slow") {
+    settings.slow_start = Duration::zero();
+    Server server{loop, settings};
+    REQUIRE(started(loop, server).ok());
+    CHECK(run_until(loop, is_rewritten));
+    stopped(loop, server);
+  }
+}
+
 TEST_CASE("own server: what can't run says why") {
   const State state, open_folder, broken;
   Loop loop;
