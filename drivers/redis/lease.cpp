@@ -28,7 +28,8 @@ using reactor::Result;
 // The epoch numbers the holders of the lease. It stays the same if we only renew the lease.
 // Otherwise it becomes the highest known epoch plus 1. Numbers are doubles in Lua, so
 // epochs above 10^14 are ignored. For an epoch in a host's hash the limit is 10^13, so that the
-// epoch can still rise after a host has written a false one. A long text there is not read.
+// epoch can still rise after a host has written a false one. The script skips an epoch of 20 or
+// more characters there, because reading a long text blocks Redis.
 // `allow-oom`: this also works when hosts have filled Redis.
 constexpr const char* kTake = R"(#!lua flags=allow-oom
 local held, mine = redis.call('GET', KEYS[1]), ARGV[1]

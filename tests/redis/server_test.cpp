@@ -34,6 +34,10 @@ pid_t server_of_a_killed_run(const ServerSettings& settings) {
   return pid;
 }
 
+bool is_rewritten(const State& state) {
+  return !std::filesystem::exists(state.path() + "/redis/appendonlydir/appendonly.aof.1.base.rdb");
+}
+
 // While the disk is slow Redis answers before it writes.
 bool has_written_all(Loop& loop, Connection& connection) {
   return run_until(loop, [&] {
@@ -162,30 +166,33 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
 TEST_CASE("own server: slow writes of a host are not repeated at the next start") {
   const State state;
   ServerSettings settings = state.settings();
-  const auto is_rewritten = [&] {
-    return std::filesystem::exists(state.path() + "/redis/appendonlydir/appendonly.aof.2.base.rdb");
-  };
+  settings.slow_start = Duration{600'000};
   Loop loop;
-  settings.slow_start = Duration{1'000};
-  SUBCASE("the writes were slow") {
-    Server server{loop, settings};
-    REQUIRE(started(loop, server).ok());
-    Connection h1{loop, state.agent("h1"), {}, 1};
-    REQUIRE(run_until(loop, [&] { return h1.up(); }));
-    const std::string key = Keys{"p"}.replies(kHost);
-    REQUIRE(ask(loop, h1, xadd(key, 1, Fields(100'000, {"1", "1"}))).ok());
-    // Each of these commands walks through the long entry.
-    const auto write = [&] { return ask(loop, h1, {"XADD", key, "MINID", "1", "*", "a", "b"}); };
-    CHECK(run_until(loop, [&] { return write().ok() && is_rewritten(); }));
-    stopped(loop, server);
-  }
-  SUBCASE("the start was slow") {
-    settings.slow_start = Duration::zero();
-    Server server{loop, settings};
-    REQUIRE(started(loop, server).ok());
-    CHECK(run_until(loop, is_rewritten));
-    stopped(loop, server);
-  }
+  Server server{loop, settings};
+  Connection controller{loop, started(loop, server).value(), {}, 1};
+  const std::string key = Keys{"p"}.replies(kHost);
+  REQUIRE(ask(loop, controller, xadd(key, 1, Fields(100'000, {"1", "1"}))).ok());
+  for (int i = 0; i < 20; ++i)  // each of them walks through the long entry
+    REQUIRE(ask(loop, controller, {"XADD", key, "MINID", "1", "*", "a", "b"}).ok());
+  CHECK_FALSE(is_rewritten(state));
+  settings.slow_start = Duration{1};
+  keep_start_quick(controller, settings);
+  CHECK(run_until(loop, [&] { return is_rewritten(state); }));
+  CHECK(run_until(loop, [&] {
+    return microseconds_of(ask(loop, controller, {"INFO", "commandstats"}).value(), "xadd") == 0;
+  }));
+  stopped(loop, server);
+}
+
+TEST_CASE("own server: after a slow start, it rewrites its append-only file") {
+  const State state;
+  ServerSettings settings = state.settings();
+  settings.slow_start = Duration::zero();
+  Loop loop;
+  Server server{loop, settings};
+  REQUIRE(started(loop, server).ok());
+  CHECK(run_until(loop, [&] { return is_rewritten(state); }));
+  stopped(loop, server);
 }
 
 TEST_CASE("own server: what can't run says why") {
