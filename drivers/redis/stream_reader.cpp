@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "drivers/log.h"
-#include "drivers/redis/wire.h"
+#include "drivers/redis/text.h"
 
 namespace drivers::redis {
 
@@ -46,27 +46,16 @@ std::string_view text_of(const redisReply& reply) {
   return reply.str == nullptr ? std::string_view{} : std::string_view{reply.str, reply.len};
 }
 
-/// Copies the entries of a stream. An entry with more fields than any agent writes is copied
-/// without its fields, so it counts as malformed.
-Value to_entries(const redisReply& list) {
-  constexpr std::size_t kMostWords = 200;
-  Value out{Value::Kind::array, 0, {}, {}};
-  for (std::size_t i = 0; i < list.elements; ++i) {
-    const redisReply& entry = *list.element[i];
-    const bool too_long = entry.elements == 2 && entry.element[1]->elements > kMostWords;
-    out.items.push_back(
-        too_long ? Value{Value::Kind::array, 0, {}, {to_value(*entry.element[0]), Value{}}}
-                 : to_value(entry));
-  }
-  return out;
+/// True if the list has exactly one entry, with an id and fields.
+bool is_one_entry(const redisReply& list) {
+  return list.elements == 1 && list.element[0]->elements == 2 &&
+         is_stream_id(text_of(*list.element[0]->element[0]));
 }
 
-/// True if the entry is far too long. Each word also takes about 100 bytes of memory in hiredis.
-/// With them, a sample of 4 096 VMs has 1.3 MB.
-bool is_flood(const redisReply* entry) {
+/// True if the entry is far too long. Counts 100 extra bytes for each word, as hiredis needs them.
+/// A sample of 4 096 VMs then counts as 1.3 MB.
+bool is_flood(const redisReply& words) {
   constexpr std::size_t kMostBytes = 2 << 20, kEachWord = 100;
-  if (entry->elements != 2) return false;
-  const redisReply& words = *entry->element[1];
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < words.elements; ++i)
     bytes += kEachWord + words.element[i]->len;
@@ -117,8 +106,11 @@ void StreamReader::stop() {
 }
 
 void StreamReader::begin_anew(const HostId& host) {
-  for (Source& source : sources_)
-    if (source.host == host) source.at = {"0-0"};
+  for (Source& source : sources_) {
+    if (source.host != host) continue;
+    source.at = {"0-0"};
+    source.found.reset();
+  }
 }
 
 void StreamReader::begin() {
@@ -126,8 +118,10 @@ void StreamReader::begin() {
   reads_in_a_row_ = 0;
   if (sources_.empty()) return;
   std::vector<std::string> words{"EVAL", with_last_id(kEnds), std::to_string(sources_.size())};
-  for (const Source& source : sources_)
+  for (Source& source : sources_) {
+    source.found.reset();
     words.push_back(source.key);
+  }
   connection_.command(words, [this, turn = ++turn_](const Result<Value>& ends) {
     if (turn == turn_) place(ends);
   });
@@ -159,10 +153,13 @@ void StreamReader::place(const Result<Value>& ends) {
 void StreamReader::read() {
   Words words{"XREAD", "COUNT", "1", "STREAMS"}, ids;
   for (Source& source : sources_) {
-    if (!std::exchange(source.may_have_more, false) && reads_in_a_row_ > 0) continue;
+    const bool again = source.found && std::exchange(source.found->may_have_more, false);
+    if (reads_in_a_row_ > 0 && !again) continue;
     words.push_back(source.key);
-    ids.push_back(source.at.text);
+    ids.push_back(again ? source.found->last.text : source.at.text);
   }
+  if (ids.empty() || reads_in_a_row_++ == most_reads_in_a_row(sources_.size() / 2))
+    return pass_on();
   words.insert(words.end(), ids.begin(), ids.end());
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
     if (turn != turn_) return;
@@ -173,8 +170,9 @@ void StreamReader::read() {
 
 // The reply has only the streams with new entries, in the order of sources_.
 void StreamReader::arrived(const redisReply& reply) {
-  if (!std::exchange(fault_, {}).empty()) changed_();
   const std::int64_t turn = turn_;
+  if (!std::exchange(fault_, {}).empty()) changed_();
+  if (turn != turn_) return;
   std::size_t place = 0;
   for (std::size_t i = 0; reply.type == REDIS_REPLY_ARRAY && i < reply.elements; ++i) {
     const redisReply& part = *reply.element[i];
@@ -182,49 +180,48 @@ void StreamReader::arrived(const redisReply& reply) {
     while (place < sources_.size() && sources_[place].key != text_of(*part.element[0]))
       ++place;
     if (place == sources_.size()) break;
-    Source& source = sources_[place];
-    const redisReply& list = *part.element[1];
-    source.may_have_more = std::none_of(list.element, list.element + list.elements, is_flood);
-    if (!source.may_have_more) {
-      flooded_(source.host);
-    } else if (source.replies) {
-      take_replies(source, to_entries(list));
-    } else {
-      take_stats(source, list);
-    }
-    if (turn != turn_) return;  // the listener called stop(); the rest is read again later
+    if (!is_one_entry(*part.element[1])) return failed({Errc::malformed, "entries without ids"});
+    gather(sources_[place], *part.element[1]);
+    if (turn != turn_) return;  // the listener called stop(); the entries are read again later
   }
-  const std::size_t hosts = sources_.size() / 2;
-  const bool again = std::ranges::any_of(sources_, &Source::may_have_more) &&
-                     ++reads_in_a_row_ < most_reads_in_a_row(hosts);
-  if (!again) reads_in_a_row_ = 0;
-  next_.start(again ? Duration::zero() : pause_of(hosts));
+  read();
 }
 
-void StreamReader::take_stats(Source& source, const redisReply& list) {
-  ReadBatch read = read_stats(source.host, list);
-  if (read.batch.last.text.empty()) return failed({Errc::malformed, "entries without ids"});
-  source.at = read.batch.last;
-  if (read.batch.malformed > 0) malformed(source, read.fault, read.batch.malformed);
-  listener_.stats(std::move(read.batch));
+void StreamReader::gather(Source& source, const redisReply& list) {
+  const redisReply &entry = *list.element[0], &words = *entry.element[1];
+  if (is_flood(words)) return flooded_(source.host);
+  Found& found = source.found ? *source.found : source.found.emplace(Found{ReadBatch{source.host}});
+  found.last.text = text_of(*entry.element[0]);
+  found.may_have_more = true;
+  if (!source.replies) {
+    read_stats(list, found.stats);
+    if (!found.stats.fault.empty()) malformed(source, std::exchange(found.stats.fault, {}));
+    return;
+  }
+  auto reply = decode_reply(to_value(words));
+  if (reply.ok() && reply.value().host != source.host)
+    reply = Error{Errc::malformed, "says it is " + reply.value().host.text};
+  if (!reply.ok()) return malformed(source, found.last.text + ": " + reply.error().detail);
+  found.replies.emplace_back(found.last, std::move(reply).value());
 }
 
-void StreamReader::take_replies(Source& source, const Value& list) {
-  const auto entries = parse_entries(list);
-  if (!entries.ok()) return failed(entries.error());
+// The listener may call stop(). Then the remaining entries are read again later.
+void StreamReader::pass_on() {
   const std::int64_t turn = turn_;
-  for (const Entry& entry : entries.value()) {
-    source.at = entry.id;
-    auto reply = decode_reply(as_value(entry.fields));
-    if (reply.ok() && reply.value().host != source.host)
-      reply = Error{Errc::malformed, "says it is " + reply.value().host.text};
-    if (!reply.ok()) {
-      malformed(source, entry.id.text + ": " + reply.error().detail, 1);
-      continue;
+  for (Source& source : sources_) {
+    if (!source.found) continue;
+    Found found = *std::exchange(source.found, std::nullopt);
+    for (auto& [id, reply] : found.replies) {
+      source.at = id;
+      listener_.reply(std::move(reply));
+      if (turn != turn_) return;
     }
-    listener_.reply(std::move(reply).value());
+    source.at = found.last;
+    if (!source.replies) listener_.stats(std::move(found.stats.batch));
     if (turn != turn_) return;
   }
+  reads_in_a_row_ = 0;
+  next_.start(pause_of(sources_.size() / 2));
 }
 
 // The connection itself reports when it breaks. After an error reply, the reader tries again later.
@@ -237,8 +234,8 @@ void StreamReader::failed(const Error& error) {
 }
 
 // Writes at most one line a minute, so that no host can fill our log.
-void StreamReader::malformed(const Source& source, const std::string& what, std::int64_t count) {
-  malformed_ += count;
+void StreamReader::malformed(const Source& source, const std::string& what) {
+  ++malformed_;
   if (complained_ && loop_.now() - *complained_ < kComplainEvery) return;
   complained_ = loop_.now();
   log::warn("{} entries from hosts not understood so far, the last in {}: {}", malformed_,

@@ -2,18 +2,21 @@
 //
 // One XREAD reads all streams, every 50 to 200 ms. It does not block until entries come, because
 // Redis would then have to register the wait in every stream again after each entry. Each XREAD
-// returns one entry of each stream, and is repeated a few times for those that had one. So a host
-// that writes too much delays only itself. After an outage, the reader continues after the last
-// entry that it has read.
+// returns one entry of each stream, and is repeated a few times for those that had one. Then the
+// listener gets all these entries together. So a host that writes too much delays mainly itself.
+// After an outage, the reader continues after the last entry that the listener got.
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/ports/stream.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
+#include "drivers/redis/wire.h"
 #include "reactor/timer.h"
 
 namespace drivers::redis {
@@ -45,23 +48,30 @@ class StreamReader {
   const std::string& fault() const { return fault_; }
 
  private:
+  /// The entries of a stream that were read, but that the listener has not got yet.
+  struct Found {
+    ReadBatch stats;
+    std::vector<std::pair<actors::StreamId, actors::ports::Reply>> replies{};
+    actors::StreamId last{};
+    bool may_have_more = false;  ///< the last read found an entry
+  };
+
   struct Source {
     actors::HostId host;
     bool replies = false;
     std::string key;
-    actors::StreamId at{};  ///< id of the last entry read; empty: start not known yet
-    bool may_have_more =
-        false;  ///< the last read found an entry here, so it is asked again at once
+    actors::StreamId at{};  ///< id of the last entry passed on; empty: start not known yet
+    std::optional<Found> found{};
   };
 
   void begin();
   void place(const reactor::Result<Value>& ends);
   void read();
   void arrived(const redisReply& reply);
-  void take_stats(Source& source, const redisReply& list);
-  void take_replies(Source& source, const Value& list);
+  void gather(Source& source, const redisReply& list);
+  void pass_on();
   void failed(const reactor::Error& error);
-  void malformed(const Source& source, const std::string& what, std::int64_t count);
+  void malformed(const Source& source, const std::string& what);
 
   reactor::Loop& loop_;
   Connection& connection_;
@@ -74,7 +84,7 @@ class StreamReader {
   std::vector<Source> sources_;  ///< two for each host, in the order of the hosts' names
   bool reading_ = false;
   std::int64_t turn_ = 0;  ///< grows at each start and stop; answers to older commands are ignored
-  std::size_t reads_in_a_row_ = 0;  ///< reads that found entries, since the last pause
+  std::size_t reads_in_a_row_ = 0;  ///< reads since the last pause
   std::string fault_;
   std::int64_t malformed_ = 0;
   std::optional<reactor::Instant> complained_;

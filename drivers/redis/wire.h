@@ -31,14 +31,14 @@ Fields encode_stats(const actors::ports::HostSample& sample);
 reactor::Result<actors::ports::HostSample> decode_stats(const Value& fields);
 reactor::Result<actors::ports::HostSample> decode_stats(const redisReply& fields);
 
-/// The samples of a host from a list of entries. Entries that cannot be parsed or that name another
-/// host are only counted, and `fault` describes the last of them. An entry without an id is
-/// counted, too, but does not change `batch.first` and `batch.last`.
 struct ReadBatch {
+  explicit ReadBatch(actors::HostId host) { batch.host = std::move(host); }
   actors::ports::StatsBatch batch;
-  std::string fault;
+  std::string fault;  ///< describes the last malformed entry
 };
-ReadBatch read_stats(const actors::HostId& host, const redisReply& list);
+/// Adds a list of entries to the batch. Entries that cannot be parsed or that name another host are
+/// only counted. An entry without an id does not change `batch.first` and `batch.last`.
+void read_stats(const redisReply& list, ReadBatch& into);
 
 Fields encode_order(const actors::ports::Order& order);
 reactor::Result<actors::ports::Order> decode_order(const Value& fields);

@@ -234,14 +234,9 @@ Result<HostSample> decode_stats(const redisReply& fields) {
   return StatsDecoder{ReplyFields{fields}}.decode();
 }
 
-ReadBatch read_stats(const actors::HostId& host, const redisReply& list) {
-  ReadBatch read;
-  read.batch.host = host;
-  if (list.type != REDIS_REPLY_ARRAY) return read;
-  read.batch.samples.reserve(list.elements);
-  for (std::size_t i = 0; i < list.elements; ++i)
-    read_entry(*list.element[i], read);
-  return read;
+void read_stats(const redisReply& list, ReadBatch& into) {
+  for (std::size_t i = 0; list.type == REDIS_REPLY_ARRAY && i < list.elements; ++i)
+    read_entry(*list.element[i], into);
 }
 
 }  // namespace drivers::redis

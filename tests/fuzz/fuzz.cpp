@@ -67,7 +67,8 @@ void redis(Text text) {
   redisReply entry = array(parts);
   std::vector<redisReply*> entries{&entry};
   const redisReply list = array(entries);
-  read_stats({"h1"}, list);
+  ReadBatch read{{"h1"}};
+  read_stats(list, read);
   parse_entries(to_value(list));
   const Value value = to_value(fields);
   check_again<actors::ports::HostSample>(decode_stats(value), encode_stats, decode_stats);

@@ -122,7 +122,8 @@ TEST_CASE("stream: a controller restarts: it has the window of samples at once")
   const Director& director = bench.director;
   CHECK(director.batches.front().samples.front().seq == 2);
   CHECK(director.batches.back().samples.back().seq == 251);
-  CHECK(director.batches.size() >= 15);  // 16 at a time
+  CHECK(director.batches.front().samples.size() == 16);
+  CHECK(director.batches.size() == 16);
   CHECK(director.out_of_turn == 0);
 }
 
@@ -165,8 +166,7 @@ TEST_CASE("stream: Redis comes back empty: new entries are read although their i
   }));
 }
 
-TEST_CASE(
-    "stream: hosts: an entry of each in turn, in the order of names; only what is said of itself") {
+TEST_CASE("stream: hosts: one batch each, in the order of names; only what is said of itself") {
   StreamBench bench;
   bench.say(1, kOther);
   bench.say(1);
@@ -178,12 +178,12 @@ TEST_CASE(
   REQUIRE(bench.ask(xadd(kKeys.replies(kOther), 100, encode_reply(reply))).ok());
   bench.start();
   const Director& director = bench.director;
-  REQUIRE(bench.until([&] { return director.batches.size() == 4; }));
-  for (std::size_t i = 0; i < 4; ++i) {
-    CHECK(director.batches[i].host == (i == 0 ? kHost : kOther));
-    CHECK(director.batches[i].samples.size() == (i < 3 ? 1 : 0));
-    CHECK(director.batches[i].malformed == (i < 3 ? 0 : 1));
-  }
+  REQUIRE(bench.until([&] { return director.batches.size() == 2; }));
+  CHECK(director.batches[0].host == kHost);
+  CHECK(director.batches[0].samples.size() == 1);
+  CHECK(director.batches[1].host == kOther);
+  CHECK(director.batches[1].samples.size() == 2);
+  CHECK(director.batches[1].malformed == 1);
   run_for(bench.loop, Duration{200});
   CHECK(director.replies.empty());
 }

@@ -117,7 +117,9 @@ std::vector<Input> read_all(const std::string& bytes) {
   const auto reply = parse(bytes);
   std::vector<Input> out;
   for (int host = 0; host < kHosts; ++host) {
-    auto batch = drivers::redis::read_stats(host_id(host), *reply->element[host]).batch;
+    drivers::redis::ReadBatch read{host_id(host)};
+    read_stats(*reply->element[host], read);
+    auto& batch = read.batch;
     out.emplace_back(
         input::Stats{batch.host, batch.first, batch.last, 0, std::move(batch.samples)});
   }

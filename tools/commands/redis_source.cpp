@@ -48,18 +48,27 @@ class RedisSource final : public JournalSource {
     }
   }
 
-  // Returns the samples that the controller got, except those that Redis has dropped since.
+  // Returns the samples that the controller got, except those that Redis has dropped since. Reads
+  // one at a time, because a host may have replaced them by very long entries.
   Result<std::vector<HostSample>> samples(const actors::input::Stats& range) override {
-    std::optional<Result<std::vector<HostSample>>> samples;
-    connection_.raw_command(
-        {"XRANGE", keys_.stats(range.host), range.first.text, range.last.text},
-        [&](const Result<const redisReply*>& reply) {
-          if (!reply.ok()) return finish(samples, reply.error());
-          finish(samples, drivers::redis::read_stats(range.host, *reply.value()).batch.samples);
-        },
-        kPatience);
-    loop_.run();
-    return *std::move(samples);
+    drivers::redis::ReadBatch read{range.host};
+    const std::string& last = read.batch.last.text;
+    for (std::string from = range.first.text; last != range.last.text; from = "(" + last) {
+      std::optional<Result<bool>> found;
+      connection_.raw_command(
+          {"XRANGE", keys_.stats(range.host), from, range.last.text, "COUNT", "1"},
+          [&](const Result<const redisReply*>& reply) {
+            if (!reply.ok()) return finish(found, reply.error());
+            const std::string before = last;
+            read_stats(*reply.value(), read);
+            finish(found, last != before);
+          },
+          kPatience);
+      loop_.run();
+      if (!found->ok()) return found->error();
+      if (!found->value()) break;
+    }
+    return std::move(read.batch.samples);
   }
 
  private:
