@@ -60,7 +60,7 @@ void keep_in_bounds(Connection& connection, const ServerSettings& settings);
 
 /// Call this each second. At its next start, Redis repeats all writes in its append-only file, and
 /// a host can choose writes that are slow. So if the writes have taken longer than
-/// `settings.slow_start`, this function lets Redis rewrite that file, and counts from zero again.
+/// `settings.slow_start`, it tells Redis to rewrite that file, and counts from zero again.
 void keep_start_quick(Connection& connection, const ServerSettings& settings);
 
 }  // namespace drivers::redis

@@ -21,6 +21,7 @@ using reactor::Error;
 using reactor::Result;
 
 constexpr Duration kReadAgain{1'000};
+constexpr Duration kLongestDelay{200};  ///< of other hosts' entries, while one host has more
 constexpr Duration kComplainEvery{60'000};
 
 // Reading 1 000 hosts without new entries costs Redis about 1.5 ms.
@@ -158,8 +159,10 @@ void StreamReader::read() {
     words.push_back(source.key);
     ids.push_back(again ? source.found->last.text : source.at.text);
   }
-  if (ids.empty() || reads_in_a_row_++ == most_reads_in_a_row(sources_.size() / 2))
-    return pass_on();
+  if (reads_in_a_row_ == 0) first_read_ = loop_.now();
+  const bool enough = reads_in_a_row_++ == most_reads_in_a_row(sources_.size() / 2) ||
+                      loop_.now() - first_read_ > kLongestDelay;
+  if (ids.empty() || enough) return pass_on();
   words.insert(words.end(), ids.begin(), ids.end());
   connection_.raw_command(words, [this, turn = turn_](const Result<const redisReply*>& reply) {
     if (turn != turn_) return;

@@ -2,9 +2,9 @@
 //
 // One XREAD reads all streams, every 50 to 200 ms. It does not block until entries come, because
 // Redis would then have to register the wait in every stream again after each entry. Each XREAD
-// returns one entry of each stream, and is repeated a few times for those that had one. Then the
-// listener gets all these entries together. So a host that writes too much delays mainly itself.
-// After an outage, the reader continues after the last entry that the listener got.
+// returns one entry of each stream. The reader repeats it a few times, only for streams that had an
+// entry. Then the listener gets all these entries together. So a host that writes too much delays
+// mainly itself. After an outage, the reader continues after the last entry that the listener got.
 #pragma once
 
 #include <functional>
@@ -85,6 +85,7 @@ class StreamReader {
   bool reading_ = false;
   std::int64_t turn_ = 0;  ///< grows at each start and stop; answers to older commands are ignored
   std::size_t reads_in_a_row_ = 0;  ///< reads since the last pause
+  reactor::Instant first_read_{};   ///< time of the first of them
   std::string fault_;
   std::int64_t malformed_ = 0;
   std::optional<reactor::Instant> complained_;

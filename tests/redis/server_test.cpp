@@ -163,7 +163,7 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
   stopped(loop, server);
 }
 
-TEST_CASE("own server: slow writes of a host are not repeated at the next start") {
+TEST_CASE("own server: keep_start_quick() has the append-only file rewritten after slow writes") {
   const State state;
   ServerSettings settings = state.settings();
   settings.slow_start = Duration{600'000};
