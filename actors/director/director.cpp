@@ -99,7 +99,7 @@ void Director::note_due(Host& host) {
   if (host.reading_hello) at(host.read_hello_again);
   if (!host.passing.empty()) at(host.look_again);
   const bool awake = host.actor.state() == HostState::awake;
-  const bool may_sleep = awake && host.known && guard_.may_act();
+  const bool may_sleep = awake && host.known && guard_.may_act() && !host.record.in_maintenance();
   if (settings.dry_run && may_sleep && host.said_idle != dry_run_sleep)
     at(host.actor.idle_at(host.plan, settings.power));
 }

@@ -121,7 +121,7 @@ void Hosts::say_why_awake(Host& host) {
   std::optional<Reason> why;
   if (host.known && guard_.may_act())
     why = host.actor.left_awake(stage_.now, host.plan, settings.power);
-  if (!why && settings.dry_run && host.known && guard_.may_act())
+  if (!why && settings.dry_run && host.known && guard_.may_act() && !host.record.in_maintenance())
     why = host.actor.idle(stage_.now, host.plan, settings.power);
   if (why && why->code != used_by_hand) why->code = dry_run_sleep;
   const auto code = why ? std::optional{why->code} : std::nullopt;

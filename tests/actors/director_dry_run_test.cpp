@@ -36,6 +36,15 @@ TEST_CASE("director: dry run: says whom it would put to sleep, once, and does no
   world.check_replays();
 }
 
+TEST_CASE("director: dry run: does not say that a host in maintenance would sleep") {
+  World world{dry(pool_of(1, 1))};
+  world.add("a", "s1", 900);
+  world.run(5s);
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  world.run(60s);
+  CHECK(world.count("s1", ReasonCode::dry_run_sleep) == 0);
+}
+
 TEST_CASE("director: dry run: says whom it would move, why, to where, and does not") {
   World world{dry(pool_of(1, 1))};
   world.add("a", "wh1", 900);
