@@ -128,8 +128,8 @@ void StreamReader::begin() {
   });
 }
 
-// If Redis has lost its last second or all its data, new entries can have lower ids than the last
-// one that we read. Then we must read from the new end. Otherwise no new entry would ever arrive.
+// Never waits beyond the end of a stream, so that we read every new entry, whatever its id. Ids can
+// be low if Redis has lost data, or if a host wants to hide a long entry from us.
 void StreamReader::place(const Result<Value>& ends) {
   if (!ends.ok()) return failed(ends.error());
   const std::vector<Value>& items = ends.value().items;
@@ -140,11 +140,8 @@ void StreamReader::place(const Result<Value>& ends) {
   for (std::size_t i = 0; i < sources_.size(); ++i) {
     StreamId& at = sources_[i].at;
     const StreamId end{items[i + 1].text};
-    if (at.text.empty()) {
-      at.text = std::to_string(begin) + "-0";
-    } else if (as_numbers(end) < as_numbers(at)) {
-      at = end;
-    }
+    if (at.text.empty()) at.text = std::to_string(begin) + "-0";
+    if (as_numbers(end) < as_numbers(at)) at = end;
   }
   read();
 }

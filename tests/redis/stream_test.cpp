@@ -127,6 +127,15 @@ TEST_CASE("stream: a controller restarts: it has the window of samples at once")
   CHECK(director.out_of_turn == 0);
 }
 
+TEST_CASE("stream: a new entry with an old id is read, so a host cannot hide it") {
+  StreamBench bench;
+  bench.lead();
+  bench.say(1, kOther);
+  REQUIRE(bench.has_samples(1));
+  bench.say_at(1'000, 1);
+  CHECK(bench.has_samples(2));
+}
+
 TEST_CASE("stream: Redis absent at start, killed, back: blind with the reason, then goes on") {
   StreamBench bench{{"--appendonly", "yes", "--appendfsync", "always"}};
   bench.server.kill();
