@@ -1,7 +1,6 @@
 #include "drivers/redis/access.h"
 
 #include <algorithm>
-#include <chrono>
 #include <map>
 #include <set>
 #include <utility>
@@ -233,19 +232,6 @@ void keep_in_bounds(Connection& connection, const ServerSettings& settings) {
       if (list.ok()) close_many(connection, list.value(), own);
     });
   });
-}
-
-void keep_start_quick(Connection& connection, const ServerSettings& settings) {
-  const auto begun = [&connection](const Result<Value>& reply) {
-    if (reply.ok()) connection.command({"CONFIG", "RESETSTAT"});
-  };
-  const auto counted = [&connection, begun, most = settings.slow_start](const Result<Value>& info) {
-    if (!info.ok()) return;
-    const std::chrono::microseconds took{microseconds_of(info.value(), "xadd") +
-                                         microseconds_of(info.value(), "hset")};
-    if (took > most) connection.command({"BGREWRITEAOF"}, begun);
-  };
-  connection.command({"INFO", "commandstats"}, counted);
 }
 
 }  // namespace drivers::redis

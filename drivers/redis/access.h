@@ -30,7 +30,7 @@ struct ServerSettings {
   std::string listen;  ///< host:port for agents; empty: unix socket only
   std::vector<actors::HostId> hosts;
   std::string program = "redis-server";
-  reactor::Duration slow_start{10'000};  ///< see keep_start_quick()
+  reactor::Duration start_limit{60'000};  ///< long, because Redis first reads its append-only file
 };
 
 /// Returns the ACL rule that lets a user log in with this password. The rule contains only a
@@ -57,10 +57,5 @@ void set_listen(Connection& connection, const ServerSettings& settings,
 /// the number of clients. If Redis has too many, it disconnects each user who has too many, except
 /// the controller. All clients that have not logged in count as one user.
 void keep_in_bounds(Connection& connection, const ServerSettings& settings);
-
-/// Call this each second. At its next start, Redis repeats all writes in its append-only file, and
-/// a host can choose writes that are slow. So if the writes have taken longer than
-/// `settings.slow_start`, it tells Redis to rewrite that file, and counts from zero again.
-void keep_start_quick(Connection& connection, const ServerSettings& settings);
 
 }  // namespace drivers::redis

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "drivers/log.h"
+#include "drivers/redis/append_only.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/redis/text.h"
 
@@ -30,7 +31,6 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr Duration kStep{100};
-constexpr Duration kStartLimit{60'000};  ///< long, because Redis first reads its append-only file
 constexpr Duration kAdoptLimit{10'000};  ///< for the answer of a server that already runs
 constexpr Duration kTermLimit{10'000};   ///< then SIGKILL
 constexpr Duration kFirstRestart{100}, kLongestRestart{10'000};
@@ -40,6 +40,9 @@ constexpr Duration kSetUpAgain{10'000};
 constexpr Duration kBoundsEvery{1'000};
 constexpr std::uintmax_t kLongestLog = 8 << 20;
 constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
+constexpr const char* kLoadsFaster =
+    "nemuri has removed the hosts' recent samples from Redis' files, so that it loads them "
+    "faster; start nemuri again";
 
 // True if the process is a redis-server whose working folder (its `dir`) is `folder`.
 bool is_server_of(pid_t pid, const std::string& folder) {
@@ -172,7 +175,6 @@ void Server::bring_up() {
 
 Result<Unit> Server::spawn(int lock) {
   adopted_ = false;
-  began_ = loop_.now();
   const std::string path = folder_ + "/redis.log";
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
@@ -202,7 +204,6 @@ void Server::step() {
   if (loop_.now() < next_bounds_ || !admin_ || !admin_->up()) return;
   next_bounds_ = loop_.now() + kBoundsEvery;
   keep_in_bounds(*admin_, settings_);
-  keep_start_quick(*admin_, settings_);
   keep_short(folder_ + "/redis.log");
 }
 
@@ -210,7 +211,8 @@ void Server::watch_start() {
   const Duration waited = loop_.now() - began_;
   const std::string why =
       admin_ ? admin_->why_down() : "its folder is locked by a process we do not know";
-  if (waited >= kStartLimit) return fault({Errc::refused, "no answer: " + why});
+  too_slow_ = waited >= settings_.start_limit && process_.running();
+  if (waited >= settings_.start_limit) return fault({Errc::refused, "no answer: " + why});
   // An adopted server that does not answer or refuses our login must end. If it is still loading
   // its data, it gets more time.
   const bool loading = why.find("LOADING") != std::string::npos;
@@ -239,6 +241,10 @@ void Server::finish_end() {
   }
   step_.stop();
   if (std::exchange(phase_, Phase::idle) == Phase::stopping) return std::exchange(stopped_, {})();
+  if (std::exchange(too_slow_, false)) {
+    const auto dropped = drop_commands_of_hosts(folder_);
+    why_ += "; " + (dropped.ok() ? kLoadsFaster : dropped.error().detail);
+  }
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
@@ -267,8 +273,6 @@ void Server::ready() {
   set_up_pid_ = process_.pid();
   log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
             settings_.listen.empty() ? "" : " and ", settings_.listen);
-  // keep_start_quick() does not see the writes that Redis has just loaded.
-  if (ready_ - began_ > settings_.slow_start) admin_->command({"BGREWRITEAOF"});
   if (phase_ != Phase::starting) return;
   phase_ = Phase::running;
   std::exchange(started_, {})(endpoint_);

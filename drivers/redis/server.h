@@ -80,6 +80,7 @@ class Server {
   std::unique_ptr<Connection> admin_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
+  bool too_slow_ = false;  ///< the server ran, but did not answer within the start's time limit
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended

@@ -68,14 +68,6 @@ std::int64_t number_of(const Value& info, std::string_view name) {
   return parse_amount(text.substr(begin, text.find('\r', begin) - begin)).value_or(0);
 }
 
-std::int64_t microseconds_of(const Value& info, std::string_view command) {
-  const std::string_view text = info.text, mark = ",usec=";
-  const std::size_t at = text.find(mark, text.find("\ncmdstat_" + std::string{command} + ":"));
-  if (at == std::string::npos) return 0;
-  const std::size_t begin = at + mark.size();
-  return parse_amount(text.substr(begin, text.find(',', begin) - begin)).value_or(0);
-}
-
 std::vector<Client> clients_of(const Value& list) {
   std::vector<Client> clients;
   std::istringstream words{list.text};

@@ -41,8 +41,6 @@ Words with_fields(Words command, const Fields& fields);
 
 /// Finds "NAME:NUMBER" in the answer to INFO. Returns 0 if it is missing.
 std::int64_t number_of(const Value& info, std::string_view name);
-/// The time that all calls of a command took, from the answer to INFO commandstats.
-std::int64_t microseconds_of(const Value& info, std::string_view command);
 
 struct Client {
   std::string user;        ///< "default" if it has not logged in

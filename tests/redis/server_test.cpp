@@ -34,10 +34,6 @@ pid_t server_of_a_killed_run(const ServerSettings& settings) {
   return pid;
 }
 
-bool is_rewritten(const State& state) {
-  return !std::filesystem::exists(state.path() + "/redis/appendonlydir/appendonly.aof.1.base.rdb");
-}
-
 // While the disk is slow Redis answers before it writes.
 bool has_written_all(Loop& loop, Connection& connection) {
   return run_until(loop, [&] {
@@ -163,36 +159,34 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
   stopped(loop, server);
 }
 
-TEST_CASE("own server: keep_start_quick() has the append-only file rewritten after slow writes") {
+TEST_CASE("own server: a host's commands take too long to load: the next start is without them") {
   const State state;
-  ServerSettings settings = state.settings();
-  settings.slow_start = Duration{600'000};
+  const Keys keys{"p"};
+  const std::string key = keys.replies(kHost), text = "XADD\r\n*1\r\n$" + key;
   Loop loop;
-  Server server{loop, settings};
-  Connection controller{loop, started(loop, server).value(), {}, 1};
-  const std::string key = Keys{"p"}.replies(kHost);
-  REQUIRE(ask(loop, controller, xadd(key, 1, Fields(100'000, {"1", "1"}))).ok());
-  for (int i = 0; i < 20; ++i)  // each of them walks through the long entry
-    REQUIRE(ask(loop, controller, {"XADD", key, "MINID", "1", "*", "a", "b"}).ok());
-  CHECK_FALSE(is_rewritten(state));
-  settings.slow_start = Duration{1};
-  keep_start_quick(controller, settings);
-  CHECK(run_until(loop, [&] { return is_rewritten(state); }));
-  CHECK(run_until(loop, [&] {
-    return microseconds_of(ask(loop, controller, {"INFO", "commandstats"}).value(), "xadd") == 0;
-  }));
-  stopped(loop, server);
-}
+  Server first{loop, state.settings()};
+  Connection controller{loop, started(loop, first).value(), {}, 1};
+  REQUIRE(ask(loop, controller, {"XADD", key, "*", "a", "b"}).ok());
+  REQUIRE(ask(loop, controller, xadd(key, 9, Fields(50'000, {"", ""}))).ok());
+  for (int i = 1; i <= 20'000; ++i) {  // only when loaded, each walks through the long entry
+    controller.command({"xadd", key, "MINID", "~", "0", "LIMIT", "1", "*", "a", "b"});
+    if (i % 500 == 0) REQUIRE(ask(loop, controller, {"PING"}).ok());
+  }
+  REQUIRE(ask(loop, controller, {"SET", keys.wakes(kHost), text}).ok());
+  REQUIRE(ask(loop, controller, xadd(keys.journal(), 9, {{key, key}})).ok());
+  stopped(loop, first);
 
-TEST_CASE("own server: after a slow start, it rewrites its append-only file") {
-  const State state;
-  ServerSettings settings = state.settings();
-  settings.slow_start = Duration::zero();
-  Loop loop;
-  Server server{loop, settings};
-  REQUIRE(started(loop, server).ok());
-  CHECK(run_until(loop, [&] { return is_rewritten(state); }));
-  stopped(loop, server);
+  ServerSettings impatient = state.settings();
+  impatient.start_limit = Duration{500};
+  Server second{loop, impatient};
+  CHECK(started(loop, second).error().detail.ends_with("start nemuri again"));
+
+  Server third{loop, state.settings()};
+  Connection again{loop, started(loop, third).value(), {}, 1};
+  CHECK(ask(loop, again, {"EXISTS", key}).value().integer == 0);
+  CHECK(ask(loop, again, {"GET", keys.wakes(kHost)}).value().text == text);
+  CHECK(ask(loop, again, {"XLEN", keys.journal()}).value().integer == 1);
+  stopped(loop, third);
 }
 
 TEST_CASE("own server: what can't run says why") {

@@ -1,0 +1,18 @@
+// Repairs an append-only file of Redis that takes too long to load.
+//
+// At its start, Redis repeats all commands since it last rewrote this file. A host can choose
+// commands that are quick when it sends them, but take hours to repeat.
+#pragma once
+
+#include <string>
+
+#include "reactor/result.h"
+
+namespace drivers::redis {
+
+/// Removes the commands for the hosts' streams `stats:H` and `replies:H`. Only the hosts' recent
+/// samples and replies are lost. `folder` is the working folder of a server that does not run.
+/// Errors: refused.
+reactor::Result<reactor::Unit> drop_commands_of_hosts(const std::string& folder);
+
+}  // namespace drivers::redis
