@@ -131,7 +131,10 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
       return change.kind == actors::ActorKind::migration && change.to == "complete";
     });
   }
-  if (replay.turns() == 0) return fail("replay", "the journal is empty: nothing to replay");
+  if (replay.turns() == 0)
+    return fail("replay",
+                "nothing to replay: the journal has no turn after a full state of the pool. The "
+                "controller adds one at each `snapshot_every`");
   fmt::print("{} turns of {} entries replayed, {} states compared: identical\n", replay.turns(),
              entries.size(), replay.states());
   if (replay.holes() > 0)
