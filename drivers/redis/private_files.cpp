@@ -61,7 +61,11 @@ Result<Unit> write_private_file(const std::string& path, std::string_view text) 
   const int fd = open(fresh.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
   if (fd < 0) return failed(fresh, "make the file");
   const bool written = write_all(fd, text) && fsync(fd) == 0;
-  if (close(fd) != 0 || !written) return failed(fresh, "write");
+  if (close(fd) != 0 || !written) {
+    const auto error = failed(fresh, "write");
+    unlink(fresh.c_str());  // the disk may be full
+    return error;
+  }
   if (rename(fresh.c_str(), path.c_str()) != 0) return failed(path, "replace the file");
   return Unit{};
 }
