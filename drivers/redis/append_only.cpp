@@ -21,7 +21,7 @@ std::optional<std::int64_t> copy_length(std::istream& file, std::string& text) {
   return line.size() < 3 ? std::nullopt : parse_amount(line.substr(1, line.size() - 2));
 }
 
-/// Appends one command to `text`, and returns its first three words. A damaged command has none.
+/// Appends one command to `text`. Returns its first three words, or none if a length is invalid.
 Words copy_command(std::istream& file, std::string& text) {
   constexpr std::int64_t kLongestWord = 512 << 20;
   Words words;

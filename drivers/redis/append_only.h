@@ -10,9 +10,9 @@
 
 namespace drivers::redis {
 
-/// Removes the commands for the hosts' streams `stats:H` and `replies:H`. Only the hosts' recent
-/// samples and replies are lost. `folder` is the working folder of a server that does not run.
-/// Errors: refused.
+/// Removes the commands for the hosts' streams `stats:H` and `replies:H`. This loses the samples
+/// and replies since the last rewrite, and nothing else. `folder` is the working folder of a server
+/// that does not run. Errors: refused.
 reactor::Result<reactor::Unit> drop_commands_of_hosts(const std::string& folder);
 
 }  // namespace drivers::redis

@@ -41,8 +41,9 @@ constexpr Duration kBoundsEvery{1'000};
 constexpr std::uintmax_t kLongestLog = 8 << 20;
 constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
 constexpr const char* kLoadsFaster =
-    "nemuri has removed the hosts' recent samples from Redis' files, so that it loads them "
-    "faster; start nemuri again";
+    "nemuri has removed any samples and replies of hosts from the append-only file, so that Redis "
+    "starts faster. Start nemuri again. If that fails too, see \"I delete the data of Redis\" in "
+    "docs/by-hand.md";
 
 // True if the process is a redis-server whose working folder (its `dir`) is `folder`.
 bool is_server_of(pid_t pid, const std::string& folder) {

@@ -40,7 +40,8 @@ class Server {
 
   /// Starts or adopts the server. `done` gets its address when it takes commands and listens on
   /// `listen`. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
-  /// file). Then the server does not run.
+  /// file). Then the server does not run. If it was too slow, the hosts' commands are removed from
+  /// that file (append_only.h).
   void start(actors::ports::Done<Endpoint> done);
 
   /// Creates users for these hosts and deletes all others. Errors: refused; unreachable or

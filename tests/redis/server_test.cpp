@@ -172,18 +172,22 @@ TEST_CASE("own server: a host's commands take too long to load: the next start i
     controller.command({"xadd", key, "MINID", "~", "0", "LIMIT", "1", "*", "a", "b"});
     if (i % 500 == 0) REQUIRE(ask(loop, controller, {"PING"}).ok());
   }
+  REQUIRE(ask(loop, controller, {"XADD", keys.stats(kOther), "*", "a", "b"}).ok());
+  REQUIRE(ask(loop, controller, {"EVAL", with_last_id("last_id(KEYS[1])"), "1", key}).ok());
   REQUIRE(ask(loop, controller, {"SET", keys.wakes(kHost), text}).ok());
   REQUIRE(ask(loop, controller, xadd(keys.journal(), 9, {{key, key}})).ok());
   stopped(loop, first);
+  std::ofstream{state.path() + "/redis/appendonlydir/appendonly.aof.1.incr.aof", std::ios::app}
+      << "*3\r\n$3\r\nSE";  // as after a crash
 
   ServerSettings impatient = state.settings();
   impatient.start_limit = Duration{500};
   Server second{loop, impatient};
-  CHECK(started(loop, second).error().detail.ends_with("start nemuri again"));
+  CHECK(started(loop, second).error().detail.find("Start nemuri again") != std::string::npos);
 
   Server third{loop, state.settings()};
   Connection again{loop, started(loop, third).value(), {}, 1};
-  CHECK(ask(loop, again, {"EXISTS", key}).value().integer == 0);
+  CHECK(ask(loop, again, {"EXISTS", key, keys.stats(kOther)}).value().integer == 0);
   CHECK(ask(loop, again, {"GET", keys.wakes(kHost)}).value().text == text);
   CHECK(ask(loop, again, {"XLEN", keys.journal()}).value().integer == 1);
   stopped(loop, third);

@@ -175,7 +175,7 @@ TEST_CASE("stream: Redis comes back empty: new entries are read although their i
   }));
 }
 
-TEST_CASE("stream: hosts: one batch each, in the order of names; only what is said of itself") {
+TEST_CASE("stream: hosts: batches in the order of names; only what is said of itself") {
   StreamBench bench;
   bench.say(1, kOther);
   bench.say(1);
@@ -187,12 +187,12 @@ TEST_CASE("stream: hosts: one batch each, in the order of names; only what is sa
   REQUIRE(bench.ask(xadd(kKeys.replies(kOther), 100, encode_reply(reply))).ok());
   bench.start();
   const Director& director = bench.director;
-  REQUIRE(bench.until([&] { return director.batches.size() == 2; }));
+  REQUIRE(bench.until([&] { return director.samples() == 3 && director.malformed() == 1; }));
   CHECK(director.batches[0].host == kHost);
   CHECK(director.batches[0].samples.size() == 1);
-  CHECK(director.batches[1].host == kOther);
-  CHECK(director.batches[1].samples.size() == 2);
-  CHECK(director.batches[1].malformed == 1);
+  CHECK(director.batches[0].malformed == 0);
+  for (std::size_t i = 1; i < director.batches.size(); ++i)  // several only if Redis is slow
+    CHECK(director.batches[i].host == kOther);
   run_for(bench.loop, Duration{200});
   CHECK(director.replies.empty());
 }
