@@ -32,8 +32,8 @@ void RedisLook::ask() {
   for (const HostId& host : hosts_) {
     connection_.command(drivers::redis::ask_for_hello(keys_.host(host)),
                         [this, host](const auto& reply) { heard_hello(host, reply); });
-    connection_.command({"XREVRANGE", keys_.stats(host), "+", "-", "COUNT", "1"},
-                        [this, host](const auto& reply) { heard_sample(host, reply); });
+    connection_.raw_command({"XREVRANGE", keys_.stats(host), "+", "-", "COUNT", "1"},
+                            [this, host](const auto& reply) { heard_sample(host, reply); });
   }
 }
 
@@ -45,15 +45,12 @@ void RedisLook::heard_hello(const HostId& host, const Result<Value>& reply) {
 
 // Compares the host's clock with Redis' clock. An entry's id is the time at which Redis got it, a
 // moment after the host took the sample.
-void RedisLook::heard_sample(const HostId& host, const Result<Value>& reply) {
-  const auto entries = reply.ok() ? drivers::redis::parse_entries(reply.value()) : reply.error();
-  if (!entries.ok()) return answered();
-  for (const drivers::redis::Entry& entry : entries.value()) {
-    const auto sample = drivers::redis::decode_stats(drivers::redis::as_value(entry.fields));
-    if (!sample.ok() || sample.value().host != host) continue;
-    const auto there = static_cast<std::int64_t>(drivers::redis::as_numbers(entry.id).first);
-    said_.clocks.emplace(host, sample.value().wall - Duration{there});
-  }
+void RedisLook::heard_sample(const HostId& host, const Result<const redisReply*>& reply) {
+  drivers::redis::ReadBatch read{host};
+  if (reply.ok()) read_stats(*reply.value(), read);
+  const auto there = static_cast<std::int64_t>(drivers::redis::as_numbers(read.batch.last).first);
+  for (const auto& sample : read.batch.samples)
+    said_.clocks.emplace(host, sample.wall - Duration{there});
   answered();
 }
 

@@ -30,8 +30,7 @@ class RedisLook {
  private:
   void ask();
   void heard_hello(const actors::HostId& host, const reactor::Result<drivers::redis::Value>& reply);
-  void heard_sample(const actors::HostId& host,
-                    const reactor::Result<drivers::redis::Value>& reply);
+  void heard_sample(const actors::HostId& host, const reactor::Result<const redisReply*>& reply);
   void answered();
   void finish(const std::string& why_not);
 
