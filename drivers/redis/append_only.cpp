@@ -37,36 +37,47 @@ Words copy_command(std::istream& file, std::string& text) {
 }
 
 // All commands for streams begin with an X. The key is the second word, or the third of XGROUP.
-bool is_for_stream_of_host(const Words& words) {
+bool must_go(const Words& words) {
+  if (words.empty()) return false;
   const auto is_key = [](const std::string& word) {
     return word.find("}:stats:") != std::string::npos ||
            word.find("}:replies:") != std::string::npos;
   };
-  return !words.empty() && (words[0][0] == 'X' || words[0][0] == 'x') &&
-         std::ranges::any_of(words, is_key);
+  const std::string& name = words[0];
+  return name.find('\0') != std::string::npos ||
+         ((name[0] == 'X' || name[0] == 'x') && std::ranges::any_of(words, is_key));
 }
 
-reactor::Result<reactor::Unit> drop_from(const std::string& path) {
+reactor::Result<bool> drop_from(const std::string& path) {
   std::ifstream file{path, std::ios::binary};
   std::string text;
+  bool dropped = false;
   while (file.good()) {
     const std::size_t before = text.size();
-    if (is_for_stream_of_host(copy_command(file, text))) text.resize(before);
+    if (!must_go(copy_command(file, text))) continue;
+    text.resize(before);
+    dropped = true;
   }
   if (file.bad() || !file.eof())
     return reactor::Error{reactor::Errc::refused, path + ": cannot read"};
-  return write_private_file(path, text);
+  if (!dropped) return false;
+  const auto written = write_private_file(path, text);
+  if (!written.ok()) return written.error();
+  return true;
 }
 
 }  // namespace
 
-reactor::Result<reactor::Unit> drop_commands_of_hosts(const std::string& folder) {
+reactor::Result<bool> drop_commands_of_hosts(const std::string& folder) {
+  bool any = false;
   std::error_code none;
   for (const auto& file : std::filesystem::directory_iterator{folder + "/appendonlydir", none}) {
     if (!file.path().string().ends_with(".incr.aof")) continue;
-    if (auto dropped = drop_from(file.path()); !dropped.ok()) return dropped;
+    auto dropped = drop_from(file.path());
+    if (!dropped.ok()) return dropped;
+    any = any || dropped.value();
   }
-  return reactor::Unit{};
+  return any;
 }
 
 }  // namespace drivers::redis

@@ -1,7 +1,8 @@
-// Repairs an append-only file of Redis that takes too long to load.
+// Repairs an append-only file that Redis cannot load because of a host's commands.
 //
 // At its start, Redis repeats all commands since it last rewrote this file. A host can choose
-// commands that are quick when it sends them, but take hours to repeat.
+// commands that are quick when it sends them, but take hours to repeat. And Redis 7.0 sometimes
+// accepts a command whose name contains a NUL, but refuses it at the next start.
 #pragma once
 
 #include <string>
@@ -10,9 +11,9 @@
 
 namespace drivers::redis {
 
-/// Removes the commands for the hosts' streams `stats:H` and `replies:H`. This loses the samples
-/// and replies since the last rewrite, and nothing else. `folder` is the working folder of a server
-/// that does not run. Errors: refused.
-reactor::Result<reactor::Unit> drop_commands_of_hosts(const std::string& folder);
+/// Removes the commands for the hosts' streams `stats:H` and `replies:H`, and those with a NUL in
+/// their name. This loses the samples and replies since the last rewrite. `folder` is the working
+/// folder of a server that does not run. Returns true if it removed something. Errors: refused.
+reactor::Result<bool> drop_commands_of_hosts(const std::string& folder);
 
 }  // namespace drivers::redis

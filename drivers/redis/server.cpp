@@ -40,10 +40,6 @@ constexpr Duration kSetUpAgain{10'000};
 constexpr Duration kBoundsEvery{1'000};
 constexpr std::uintmax_t kLongestLog = 8 << 20;
 constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
-constexpr const char* kLoadsFaster =
-    "nemuri has removed any samples and replies of hosts from the append-only file, so that Redis "
-    "starts faster. Start nemuri again. If that fails too, see \"I delete the data of Redis\" in "
-    "docs/by-hand.md";
 
 // True if the process is a redis-server whose working folder (its `dir`) is `folder`.
 bool is_server_of(pid_t pid, const std::string& folder) {
@@ -100,6 +96,16 @@ void check_pid(Connection& connection, pid_t pid, Done<Unit> done) {
     if (info.value().text.find(own) != std::string::npos) return done(Unit{});
     done(Error{Errc::refused, "some other redis-server answers on our socket"});
   });
+}
+
+/// Call this when a server has not come up. Returns a text to append to the error message.
+std::string repair(const std::string& folder) {
+  const auto dropped = drop_commands_of_hosts(folder);
+  if (!dropped.ok()) return "; " + dropped.error().detail;
+  if (!dropped.value()) return {};
+  return "; the next start may work, because nemuri has removed the hosts' samples and replies "
+         "from "
+         "the append-only file";
 }
 
 Error cannot_open(const std::string& path) {
@@ -212,7 +218,7 @@ void Server::watch_start() {
   const Duration waited = loop_.now() - began_;
   const std::string why =
       admin_ ? admin_->why_down() : "its folder is locked by a process we do not know";
-  too_slow_ = waited >= settings_.start_limit && process_.running();
+  to_repair_ = waited >= settings_.start_limit && process_.running();
   if (waited >= settings_.start_limit) return fault({Errc::refused, "no answer: " + why});
   // An adopted server that does not answer or refuses our login must end. If it is still loading
   // its data, it gets more time.
@@ -242,10 +248,7 @@ void Server::finish_end() {
   }
   step_.stop();
   if (std::exchange(phase_, Phase::idle) == Phase::stopping) return std::exchange(stopped_, {})();
-  if (std::exchange(too_slow_, false)) {
-    const auto dropped = drop_commands_of_hosts(folder_);
-    why_ += "; " + (dropped.ok() ? kLoadsFaster : dropped.error().detail);
-  }
+  if (std::exchange(to_repair_, false)) why_ += repair(folder_);
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
@@ -288,14 +291,16 @@ void Server::fault(const Error& error) {
 }
 
 void Server::ended(const std::string& how) {
-  set_up_pid_ = 0;
+  const bool came_up = std::exchange(set_up_pid_, 0) != 0 || adopted_;
   const bool wanted = signalled_ != Instant{};
   signalled_ = {};
   if (loop_.now() - ready_ >= kSteady) backoff_.reset();
   next_try_ = loop_.now() + backoff_.pause();
   if (phase_ == Phase::starting && !adopted_)
-    return fault({Errc::refused, "it ended " + how + "; its log: " + last_log_line()});
-  if (!wanted) log::error("own redis-server ended {}; starting it again", how);
+    return fault(
+        {Errc::refused, "it ended " + how + "; its log: " + last_log_line() + repair(folder_)});
+  if (wanted) return;
+  log::error("own redis-server ended {}; starting it again{}", how, came_up ? "" : repair(folder_));
 }
 
 std::string Server::last_log_line() const {

@@ -40,8 +40,8 @@ class Server {
 
   /// Starts or adopts the server. `done` gets its address when it takes commands and listens on
   /// `listen`. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
-  /// file). Then the server does not run. If it was too slow, the hosts' commands are removed from
-  /// that file (append_only.h).
+  /// file). Then the server does not run. If it could not load that file, the hosts' commands
+  /// are removed from it (append_only.h).
   void start(actors::ports::Done<Endpoint> done);
 
   /// Creates users for these hosts and deletes all others. Errors: refused; unreachable or
@@ -81,7 +81,7 @@ class Server {
   std::unique_ptr<Connection> admin_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
-  bool too_slow_ = false;  ///< the server ran, but did not answer within the start's time limit
+  bool to_repair_ = false;  ///< the server did not answer within the start's time limit
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended
