@@ -98,16 +98,6 @@ void check_pid(Connection& connection, pid_t pid, Done<Unit> done) {
   });
 }
 
-/// Call this when a server has not come up. Returns a text to append to the error message.
-std::string repair(const std::string& folder) {
-  const auto dropped = drop_commands_of_hosts(folder);
-  if (!dropped.ok()) return "; " + dropped.error().detail;
-  if (!dropped.value()) return {};
-  return "; the next start may work, because nemuri has removed the hosts' samples and replies "
-         "from "
-         "the append-only file";
-}
-
 Error cannot_open(const std::string& path) {
   return {Errc::refused, path + ": cannot open: " + std::strerror(errno)};
 }
@@ -186,6 +176,7 @@ Result<Unit> Server::spawn(int lock) {
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
   auto spawned = process_.spawn(command_line(settings_.program, folder_), log.get(), lock);
+  loading_ = spawned.ok();
   if (spawned.ok()) return spawned;
   return Error{Errc::refused, spawned.error().detail +
                                   "; install redis-server, or set redis.url to one that runs"};
@@ -218,7 +209,6 @@ void Server::watch_start() {
   const Duration waited = loop_.now() - began_;
   const std::string why =
       admin_ ? admin_->why_down() : "its folder is locked by a process we do not know";
-  to_repair_ = waited >= settings_.start_limit && process_.running();
   if (waited >= settings_.start_limit) return fault({Errc::refused, "no answer: " + why});
   // An adopted server that does not answer or refuses our login must end. If it is still loading
   // its data, it gets more time.
@@ -248,13 +238,14 @@ void Server::finish_end() {
   }
   step_.stop();
   if (std::exchange(phase_, Phase::idle) == Phase::stopping) return std::exchange(stopped_, {})();
-  if (std::exchange(to_repair_, false)) why_ += repair(folder_);
+  why_ += repair();
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
 // Runs each time the connection is up, because a restarted server has forgotten its port. Does
 // nothing if this server was already set up: a second setup would enable disabled users again.
 void Server::set_up() {
+  loading_ = false;
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;
   const auto then = [this](auto next) {
@@ -291,16 +282,27 @@ void Server::fault(const Error& error) {
 }
 
 void Server::ended(const std::string& how) {
-  const bool came_up = std::exchange(set_up_pid_, 0) != 0 || adopted_;
+  set_up_pid_ = 0;
   const bool wanted = signalled_ != Instant{};
   signalled_ = {};
   if (loop_.now() - ready_ >= kSteady) backoff_.reset();
   next_try_ = loop_.now() + backoff_.pause();
   if (phase_ == Phase::starting && !adopted_)
-    return fault(
-        {Errc::refused, "it ended " + how + "; its log: " + last_log_line() + repair(folder_)});
-  if (wanted) return;
-  log::error("own redis-server ended {}; starting it again{}", how, came_up ? "" : repair(folder_));
+    return fault({Errc::refused, "it ended " + how + "; its log: " + last_log_line()});
+  if (!wanted) log::error("own redis-server ended {}; starting it again{}", how, repair());
+}
+
+// If the server has ended before it had loaded its data, a host's commands may be the cause.
+// Returns a text to append to the error. A damaged file is left to the operator.
+std::string Server::repair() {
+  if (!std::exchange(loading_, false) ||
+      last_log_line().find("Bad file format") != std::string::npos)
+    return {};
+  const auto dropped = drop_commands_of_hosts(folder_);
+  if (!dropped.ok()) return "; " + dropped.error().detail;
+  if (!dropped.value()) return {};
+  return "; nemuri has removed commands of hosts from the append-only file, "
+         "so the next start may work";
 }
 
 std::string Server::last_log_line() const {

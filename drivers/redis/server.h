@@ -69,6 +69,7 @@ class Server {
   void ready();
   void fault(const reactor::Error& error);
   void ended(const std::string& how);
+  std::string repair();
   std::string last_log_line() const;
 
   reactor::Loop& loop_;
@@ -81,7 +82,7 @@ class Server {
   std::unique_ptr<Connection> admin_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
-  bool to_repair_ = false;  ///< the server did not answer within the start's time limit
+  bool loading_ = false;  ///< we have spawned the server, and it has not answered yet
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended

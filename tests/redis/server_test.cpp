@@ -152,6 +152,7 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
   Connection connection{loop, endpoint, {}, 1};
   Connection agent{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
   REQUIRE(run_until(loop, [&] { return agent.up(); }));
+  REQUIRE(ask(loop, connection, {"XADD", Keys{"p"}.stats(kHost), "*", "a", "b"}).ok());
   for (int i = 0; i < 3; ++i) {
     CHECK(ask(loop, connection, {"INCR", Keys{"p"}.epoch()}).value().integer == i + 1);
     REQUIRE(has_written_all(loop, connection));
@@ -160,6 +161,7 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
     REQUIRE(run_until(loop, [&] { return server.pid() != 0 && server.pid() != pid; }));
     CHECK(run_until(loop, [&] { return connection.up() && agent.up(); }));
   }
+  CHECK(ask(loop, connection, {"XLEN", Keys{"p"}.stats(kHost)}).value().integer == 1);
   stopped(loop, server);
 }
 
@@ -205,7 +207,7 @@ TEST_CASE("own server: a host's commands with a NUL in their name do not keep it
   Connection connection{loop, started(loop, first).value(), {}, 1};
   REQUIRE(ask(loop, connection, {"SET", key, "7"}).ok());
   REQUIRE(has_written_all(loop, connection));
-  for (const char last : {'1', '2', '3', '4'})  // Redis loads one in 500 of them
+  for (const char last : {'1', '2', '3', '4'})  // Redis accepts such a name by chance (1 in 500)
     std::ofstream{file_of_commands(state), std::ios::app}
         << "*4\r\n$6\r\nHSET" << '\0' << last << "\r\n$1\r\nk\r\n$1\r\na\r\n$1\r\nb\r\n";
   Server* running = &first;
