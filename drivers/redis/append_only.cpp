@@ -1,13 +1,20 @@
 #include "drivers/redis/append_only.h"
 
+#include <fcntl.h>
+#include <strings.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <map>
 #include <optional>
 
-#include "drivers/redis/private_files.h"
 #include "drivers/redis/text.h"
 #include "drivers/redis/value.h"
+#include "reactor/fd.h"
 
 namespace drivers::redis {
 
@@ -36,34 +43,60 @@ Words copy_command(std::istream& file, std::string& text) {
   return words;
 }
 
+bool has(const std::string& word, std::string_view part) {
+  return word.find(part) != std::string::npos;
+}
+
 // All commands for streams begin with an X. The key is the second word, or the third of XGROUP.
 bool must_go(const Words& words) {
   if (words.empty()) return false;
   const auto is_key = [](const std::string& word) {
-    return word.find("}:stats:") != std::string::npos ||
-           word.find("}:replies:") != std::string::npos;
+    return has(word, "}:stats:") || has(word, "}:replies:");
   };
   const std::string& name = words[0];
   return name.find('\0') != std::string::npos ||
          ((name[0] == 'X' || name[0] == 'x') && std::ranges::any_of(words, is_key));
 }
 
-reactor::Result<bool> drop_from(const std::string& path) {
-  std::ifstream file{path, std::ios::binary};
-  std::string text;
+bool is_hello(const Words& words) {
+  return words.size() > 1 && strcasecmp(words[0].c_str(), "HSET\r\n") == 0 &&
+         has(words[1], "}:host:");
+}
+
+/// Copies the commands that stay, one at a time. Returns true if it has left out any.
+bool copy_commands(std::istream& from, std::ostream& to) {
+  std::map<std::string, std::string> hellos;  // an agent always writes its whole hello
   bool dropped = false;
-  while (file.good()) {
-    const std::size_t before = text.size();
-    if (!must_go(copy_command(file, text))) continue;
-    text.resize(before);
-    dropped = true;
+  while (true) {
+    std::string text;
+    const Words words = copy_command(from, text);
+    if (!from.good()) break;  // Redis would drop an incomplete last command, too
+    if (must_go(words)) {
+      dropped = true;
+    } else if (is_hello(words)) {
+      dropped |= !hellos.insert_or_assign(words[1], text).second;
+    } else {
+      to << text;
+    }
   }
-  if (file.bad() || !file.eof())
-    return reactor::Error{reactor::Errc::refused, path + ": cannot read"};
-  if (!dropped) return false;
-  const auto written = write_private_file(path, text);
-  if (!written.ok()) return written.error();
-  return true;
+  for (const auto& [key, hello] : hellos)
+    to << hello;
+  return dropped;
+}
+
+reactor::Result<bool> drop_from(const std::string& path) {
+  const std::string fresh = path + ".new";
+  std::ifstream from{path, std::ios::binary};
+  std::ofstream to{fresh, std::ios::binary};
+  const bool dropped = copy_commands(from, to);
+  to.close();
+  const reactor::Fd file{open(fresh.c_str(), O_RDONLY | O_CLOEXEC)};
+  const bool good = from.eof() && !from.bad() && to.good() && fsync(file.get()) == 0 &&
+                    (!dropped || rename(fresh.c_str(), path.c_str()) == 0);
+  const std::string why = std::strerror(errno);
+  unlink(fresh.c_str());
+  if (good) return dropped;
+  return reactor::Error{reactor::Errc::refused, path + ": cannot repair: " + why};
 }
 
 }  // namespace

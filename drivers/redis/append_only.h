@@ -11,9 +11,10 @@
 
 namespace drivers::redis {
 
-/// Removes the commands for the hosts' streams `stats:H` and `replies:H`, and those with a NUL in
-/// their name. This loses the samples and replies since the last rewrite. `folder` is the working
-/// folder of a server that does not run. Returns true if it removed something. Errors: refused.
+/// Removes the commands for the hosts' streams `stats:H` and `replies:H`, those with a NUL in their
+/// name, and all hellos of a host except the last. This loses the samples and replies since the
+/// last rewrite. `folder` is the working folder of a server that does not run. Returns true if it
+/// removed something. Errors: refused.
 reactor::Result<bool> drop_commands_of_hosts(const std::string& folder);
 
 }  // namespace drivers::redis

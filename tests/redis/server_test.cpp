@@ -180,6 +180,8 @@ TEST_CASE("own server: a host's commands take too long to load: the next start i
   }
   REQUIRE(ask(loop, controller, {"XADD", keys.stats(kOther), "*", "a", "b"}).ok());
   REQUIRE(ask(loop, controller, {"EVAL", with_last_id("last_id(KEYS[1])"), "1", key}).ok());
+  for (const char* field : {"first", "last"})
+    REQUIRE(ask(loop, controller, {"hset", keys.host(kHost), field, "1"}).ok());
   REQUIRE(ask(loop, controller, {"SET", keys.wakes(kHost), text}).ok());
   REQUIRE(ask(loop, controller, xadd(keys.journal(), 9, {{key, key}})).ok());
   stopped(loop, first);
@@ -194,6 +196,8 @@ TEST_CASE("own server: a host's commands take too long to load: the next start i
   Connection again{loop, started(loop, third).value(), {}, 1};
   CHECK(ask(loop, again, {"EXISTS", key, keys.stats(kOther)}).value().integer == 0);
   CHECK(ask(loop, again, {"GET", keys.wakes(kHost)}).value().text == text);
+  CHECK(ask(loop, again, {"HEXISTS", keys.host(kHost), "first"}).value().integer == 0);
+  CHECK(ask(loop, again, {"HEXISTS", keys.host(kHost), "last"}).value().integer == 1);
   CHECK(ask(loop, again, {"XLEN", keys.journal()}).value().integer == 1);
   stopped(loop, third);
 }
