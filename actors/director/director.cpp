@@ -56,7 +56,7 @@ void Director::keep_record(Host& host) {
   host.record_changed = !host.record_read || stage_.now < host.keep_record_at;
   if (!host.record_read) return;  // it would overwrite what the last controller knew
   if (host.record_changed) return stage_.agenda.look_again(host, host.keep_record_at);
-  host.keep_record_at = stage_.now + kForHundredVms * (std::ssize(host.record.shut_off()) / 100);
+  host.keep_record_at = stage_.now + kForHundredVms * (host.record.length() / 100);
   stage_.ask(effect::KeepRecord{host.plan.name, host.record});
 }
 

@@ -79,6 +79,11 @@ const HostRecord::Names& HostRecord::shut_off() const {
   return shut_off_ ? *shut_off_ : kNone;
 }
 
+std::int64_t HostRecord::length() const {
+  return std::max(
+      {std::ssize(shut_off()), ends_ ? std::ssize(*ends_) : 0, saved_ ? std::ssize(*saved_) : 0});
+}
+
 void HostRecord::forget(const VmId& vm) {
   if (shut_off_) shut_off_->erase(vm);
   if (ends_) ends_->erase(vm);

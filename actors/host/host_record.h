@@ -74,6 +74,8 @@ class HostRecord {
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
   /// VMs that are defined there and do not run, with their names.
   const std::map<VmId, std::string>& shut_off() const;
+  /// About how many VMs the record names. It may still name some that are no longer defined there.
+  std::int64_t length() const;
 
   /// A number for comparing the hosts on which a VM is shut off. The VM probably ran last on the
   /// host with the highest number. -1: nothing is recorded.

@@ -171,3 +171,11 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     CHECK_FALSE(record.saved_memory(vm));
   }
 }
+
+TEST_CASE("record: its length counts ended VMs that are no longer defined there") {
+  HostRecord record;
+  for (const char* name : {"a", "b", "c"})
+    record.ended(vm_id(name), 1);
+  CHECK(record.shut_off().empty());
+  CHECK(record.length() == 3);
+}
