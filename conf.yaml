@@ -339,7 +339,8 @@ redis:
   keep_bytes: 256MiB
 
   # How many entries of the journal are kept. Its memory limit is this number times 1 KiB (default: 1 GiB), but at
-  # least 64 MiB. If the entries are longer, nemuri keeps fewer. [1000..1000000000]
+  # least 64 MiB. If the entries are longer, nemuri keeps fewer. The journal can exceed the limit by an eighth for a
+  # moment. [1000..1000000000]
   journal_keep_entries: 1000000
 
   # If the controller fails, another one can start after this time. [1s..5m]

@@ -294,6 +294,7 @@ void RedisStream::write(const std::string& key, std::int64_t most, const Fields&
 
 void RedisStream::append(const JournalFields& entry, Done<StreamId> done) {
   write(settings_.keys.journal(), settings_.redis.journal_keep_entries, entry, std::move(done));
+  trimmer_.note_appended(entry);
 }
 
 void RedisStream::give(const HostId& host, const Order& order, Done<OrderId> done) {

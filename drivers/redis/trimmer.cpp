@@ -56,11 +56,13 @@ for i = 1, #KEYS / 3 do
 end
 return out)";
 
-// KEYS: journal. ARGV: bytes to keep.
+// KEYS: journal. ARGV: bytes to keep. Returns the number of removed entries. Removes at least a
+// tenth of them, because the oldest may be much shorter than the average.
 constexpr const char* kTrimJournal = R"(
 local all = redis.call('MEMORY', 'USAGE', KEYS[1], 'SAMPLES', '0') or 0
 if all <= tonumber(ARGV[1]) then return 0 end
-return redis.call('XTRIM', KEYS[1], 'MAXLEN', math.floor(redis.call('XLEN', KEYS[1]) * ARGV[1] / all)))";
+local share = math.min(ARGV[1] / all, 0.9)
+return redis.call('XTRIM', KEYS[1], 'MAXLEN', math.floor(redis.call('XLEN', KEYS[1]) * share)))";
 
 }  // namespace
 
@@ -89,12 +91,20 @@ void Trimmer::stop() {
   journal_.stop();
 }
 
+void Trimmer::note_appended(const Fields& entry) {
+  for (const auto& [name, text] : entry)
+    appended_ += std::ssize(text);
+  if (runs_ && appended_ > settings_.journal_bytes / 8) trim_journal();
+}
+
 // Limits the journal's size in bytes. A limit on the number of entries is not enough, because a
 // host can cause very long entries with a long hello.
 void Trimmer::trim_journal() {
+  appended_ = 0;
   connection_.command(
       {"EVAL", kTrimJournal, "1", keys_.journal(), std::to_string(settings_.journal_bytes)},
-      [](const Result<Value>& reply) {
+      [this](const Result<Value>& reply) {
+        if (reply.ok() && reply.value().integer > 0 && runs_) trim_journal();
         if (!reply.ok() && reply.error().code == reactor::Errc::refused)
           log::warn("the journal is not trimmed: {}", reply.error().detail);
       });

@@ -39,6 +39,8 @@ class Trimmer {
   void set_hosts(std::vector<actors::HostId> hosts) { hosts_ = std::move(hosts); }
   void start();
   void stop();
+  /// Call this for each new entry of the journal, so that it is trimmed early if it grows quickly.
+  void note_appended(const Fields& entry);
 
  private:
   void step();
@@ -52,7 +54,8 @@ class Trimmer {
   const Deleted deleted_;
   std::vector<actors::HostId> hosts_;
   bool runs_ = false;
-  std::size_t next_ = 0;                          ///< index in hosts_
+  std::int64_t appended_ = 0;  ///< bytes added to the journal since it was last trimmed
+  std::size_t next_ = 0;       ///< index in hosts_
   std::map<actors::HostId, std::int64_t> sizes_;  ///< bytes of each host at its last check
   Backoff pauses_;
   reactor::Timer step_, journal_, stopped_;

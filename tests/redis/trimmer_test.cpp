@@ -62,6 +62,18 @@ TEST_CASE("trimming: the journal: the oldest entries go if all together are too 
   CHECK(left() >= 10);
 }
 
+TEST_CASE("trimming: the journal: long entries after many short ones are trimmed at once") {
+  StreamBench bench;
+  Trimmer trimmer{bench.loop, bench.connection, kKeys, {.journal_bytes = 2 << 20}, {}};
+  trimmer.start();
+  for (int i = 0; i < 1'000; ++i)
+    REQUIRE(bench.ask(xadd(kKeys.journal(), 100'000, {{"x", "x"}})).ok());
+  const Fields entry{{"x", std::string(4 << 20, 'x')}};
+  REQUIRE(bench.ask(xadd(kKeys.journal(), 100'000, entry)).ok());
+  trimmer.note_appended(entry);
+  CHECK(bench.until([&] { return bench.ask({"XLEN", kKeys.journal()}).value().integer == 0; }));
+}
+
 TEST_CASE(
     "trimming: a host wrote much while no controller looked: no flood, unless the stop was short") {
   for (const bool is_long : {true, false}) {
