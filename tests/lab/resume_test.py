@@ -133,7 +133,8 @@ class NearlyThere(HalfWay):
         self.lab("in", "h1", "sysctl", "net.ipv4.tcp_notsent_lowat=12000000")
 
     def test_the_source_is_not_stopped_when_the_target_libvirtd_restarts(self):
-        until(lambda: self.memory_left() == 0, 90, "QEMU has sent all memory")
+        self.slow_link("h1", LINK_MBIT // 3)  # the last 12 MB then take 12 s, so the fault comes in time
+        until(lambda: self.memory_left() == 0, 120, "QEMU has sent all memory")
         self.slow_link("h1", SWITCH_MBIT // 2)
         with fault(self.lab, "libvirtd-killed", "h2"):
             pass
