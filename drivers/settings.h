@@ -1,6 +1,7 @@
 // Settings of the drivers: everything in conf.yaml that the actors do not need.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -23,6 +24,11 @@ struct RedisSettings {
   std::int64_t keep_bytes = 256LL * 1024 * 1024;
   std::int64_t journal_keep_entries = 1'000'000;
   reactor::Duration lease{5'000};
+
+  /// An entry of the journal has about 1 KiB, but the full state of a large pool has many MiB.
+  std::int64_t journal_bytes() const {
+    return std::max(journal_keep_entries * 1024, std::int64_t{64} << 20);
+  }
 };
 
 struct LibvirtSettings {

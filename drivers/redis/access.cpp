@@ -1,7 +1,6 @@
 #include "drivers/redis/access.h"
 
 #include <algorithm>
-#include <map>
 #include <set>
 #include <utility>
 
@@ -23,24 +22,17 @@ using reactor::Unit;
 
 constexpr std::size_t kSecretBytes = 32;
 constexpr std::size_t kLongestName = 200;
-/// Bytes per second. This must be more than one host can hold without being found: 14 MiB of
-/// unfinished commands, which take up to six times what Redis counts (redis_stream.cpp), 50 MiB in
-/// connections without a password (`maxmemory-clients`), and 8 MiB of data (trimmer.cpp).
-constexpr std::int64_t kMostGrowth = 160 << 20, kGrowthOfAHost = 4'096;
-/// Redis has too many clients if it has more than kManyClients, plus kClientsOfOne for each host.
-/// An agent needs two.
-constexpr std::int64_t kManyClients = 32, kClientsOfOne = 4;
-/// Redis accepts only so many more. It does up to 1000 TLS handshakes in a row, and answers nobody
-/// meanwhile. But it refuses a client above `maxclients` before the handshake.
-constexpr std::int64_t kExtraClients = 32;
 
 struct User {
   std::string name;
   std::vector<std::string> rules;  ///< in the form of ACL SETUSER
 };
 
-std::string certificate_file(const ServerSettings& settings) {
-  return settings.state_dir + kSecrets + "/redis.pem";
+// The gate and the trimmer keep Redis below this limit. If they fail, Redis refuses the writes of
+// hosts, but not those of the controller.
+std::int64_t most_memory(const ServerSettings& settings) {
+  constexpr std::int64_t kEachHost = 64 << 20;  // hash, saved definitions, entries not yet trimmed
+  return 2 * settings.stream_bytes + kEachHost * std::ssize(settings.hosts);
 }
 
 // Nobody can log in as this user, but it needs all rights. Redis 7.0 checks the rights of `default`
@@ -110,7 +102,7 @@ Result<std::vector<User>> users_of(const ServerSettings& settings) {
   if (!named.ok()) return named.error();
   const auto own = secret_of(settings, "controller");
   if (!own.ok()) return own.error();
-  const auto certificate = own_certificate(certificate_file(settings));
+  const auto certificate = own_certificate(settings.state_dir + kCertificate);
   if (!certificate.ok()) return certificate.error();
   std::vector<User> users{nobody(), newcomer(settings), controller(settings, own.value())};
   for (const HostId& host : settings.hosts) {
@@ -152,18 +144,6 @@ void run_in_turn(Connection& connection, Commands commands, Done<Unit> done) {
   });
 }
 
-/// Closes the connections of each user who has too many. `clients` is the answer to CLIENT LIST.
-void close_many(Connection& connection, const Value& clients, const std::string& own) {
-  std::map<std::string, std::int64_t> counts;
-  for (const Client& client : clients_of(clients))
-    ++counts[client.user];
-  for (const auto& [user, count] : counts) {
-    if (count <= kClientsOfOne || user == own) continue;
-    log::warn("own redis-server: closing all {} connections of user {}", count, user);
-    connection.command({"CLIENT", "KILL", "USER", user});
-  }
-}
-
 }  // namespace
 
 std::string password_rule(const std::string& secret) {
@@ -189,48 +169,9 @@ void set_users(Connection& connection, const ServerSettings& settings, Done<Unit
     if (!present.ok()) return done(present.error());
     const auto users = users_of(settings);
     if (!users.ok()) return done(users.error());
-    run_in_turn(connection, commands_for(users.value(), present.value()), std::move(done));
-  });
-}
-
-void set_listen(Connection& connection, const ServerSettings& settings, Done<Unit> done) {
-  if (settings.listen.empty())
-    return run_in_turn(connection, {{"CONFIG", "SET", "tls-port", "0"}}, std::move(done));
-  const auto parsed = parse_url(settings.listen);
-  if (!parsed.ok()) {
-    // The PING ensures that `done` does not run from inside this call.
-    return connection.command({"PING"}, [error = parsed.error(), done = std::move(done)](
-                                            const Result<Value>&) { done(error); });
-  }
-  const std::string certificate = certificate_file(settings);
-  run_in_turn(connection,
-              {{"CONFIG", "SET", "port", "0", "tls-auth-clients", "no", "tls-cert-file",
-                certificate, "tls-key-file", certificate, "bind", parsed.value().host, "tls-port",
-                std::to_string(parsed.value().port)}},
-              [address = settings.listen, done = std::move(done)](const Result<Unit>& set) {
-                if (set.ok() || set.error().code != Errc::refused) return done(set);
-                done(Error{Errc::refused, "redis.listen " + address +
-                                              ": taken by another process, or no address of this "
-                                              "machine (" +
-                                              set.error().detail + ")"});
-              });
-}
-
-void keep_in_bounds(Connection& connection, const ServerSettings& settings) {
-  const auto count = static_cast<std::int64_t>(settings.hosts.size());
-  const std::int64_t most = kManyClients + kClientsOfOne * count;
-  const std::int64_t growth = kMostGrowth + kGrowthOfAHost * count;
-  connection.command({"CONFIG", "SET", "maxclients", std::to_string(most + kExtraClients)});
-  connection.command({"INFO", "memory", "clients"}, [&connection, own = settings.user, most,
-                                                     growth](const auto& reply) {
-    if (!reply.ok()) return;
-    const Value& info = reply.value();
-    const std::int64_t used = number_of(info, "used_memory");
-    if (used > 0) connection.command({"CONFIG", "SET", "maxmemory", std::to_string(used + growth)});
-    if (number_of(info, "connected_clients") <= most) return;
-    connection.command({"CLIENT", "LIST"}, [&connection, own](const auto& list) {
-      if (list.ok()) close_many(connection, list.value(), own);
-    });
+    Commands commands = commands_for(users.value(), present.value());
+    commands.push_back({"CONFIG", "SET", "maxmemory", std::to_string(most_memory(settings))});
+    run_in_turn(connection, std::move(commands), std::move(done));
   });
 }
 

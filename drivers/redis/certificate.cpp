@@ -2,6 +2,7 @@
 
 #include <openssl/evp.h>
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <sys/random.h>
 
@@ -72,6 +73,10 @@ std::string make_certificate() {
   return {data, static_cast<std::size_t>(size)};
 }
 
+Error no_certificate(const std::string& path) {
+  return {Errc::malformed, path + ": no certificate; delete this file, and nemuri makes a new one"};
+}
+
 }  // namespace
 
 Result<std::string> own_certificate(const std::string& path) {
@@ -86,8 +91,24 @@ Result<std::string> own_certificate(const std::string& path) {
       BIO_new_mem_buf(text.value().data(), static_cast<int>(text.value().size()))};
   const Owned<X509> certificate{PEM_read_bio_X509(file.get(), nullptr, nullptr, nullptr)};
   if (certificate) return digest_of(*certificate);
-  return Error{Errc::malformed,
-               path + ": no certificate; delete this file, and nemuri makes a new one"};
+  return no_certificate(path);
+}
+
+// Allows nothing that is cheap for a client and expensive for us: no large groups, no new keys.
+Result<TlsContext> tls_of_server(const std::string& path) {
+  TlsContext tls{SSL_CTX_new(TLS_server_method()), SSL_CTX_free};
+  INVARIANT(tls);
+  SSL_CTX_set_min_proto_version(tls.get(), TLS1_3_VERSION);
+  SSL_CTX_set1_groups_list(tls.get(), "X25519:P-256");
+  SSL_CTX_set_num_tickets(tls.get(), 0);
+  SSL_CTX_set_info_callback(tls.get(), [](const SSL* ssl, int, int) {
+    if (SSL_get_state(ssl) == TLS_ST_SR_KEY_UPDATE)
+      SSL_set_shutdown(const_cast<SSL*>(ssl), SSL_RECEIVED_SHUTDOWN);
+  });
+  if (SSL_CTX_use_certificate_file(tls.get(), path.c_str(), SSL_FILETYPE_PEM) != 1 ||
+      SSL_CTX_use_PrivateKey_file(tls.get(), path.c_str(), SSL_FILETYPE_PEM) != 1)
+    return no_certificate(path);
+  return tls;
 }
 
 std::string certificate_in(const std::string& password) {

@@ -7,6 +7,7 @@
 
 #include <openssl/types.h>
 
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,11 @@ namespace drivers::redis {
 /// Returns the digest of the certificate in this file. If the file is missing, makes a certificate
 /// and writes it there, with its key. Errors: refused, malformed.
 reactor::Result<std::string> own_certificate(const std::string& path);
+
+using TlsContext = std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)>;
+
+/// Returns the TLS settings of a server that uses the file of own_certificate(). Errors: malformed.
+reactor::Result<TlsContext> tls_of_server(const std::string& path);
 
 /// Returns the certificate's digest at the end of the password. Empty if the password is too short.
 std::string certificate_in(const std::string& password);

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <unistd.h>
 
 #include <array>
 #include <cstring>
@@ -24,8 +25,9 @@ using reactor::Unit;
 // All channels of a thread share this buffer: libuv fills it and passes it on in the same call.
 thread_local std::array<char, 65'536> bytes_read;
 
-void give_buffer(uv_handle_t*, std::size_t, uv_buf_t* buffer) {
-  *buffer = uv_buf_init(bytes_read.data(), bytes_read.size());
+// We read less from the network, because decrypting many tiny TLS records takes long.
+void give_buffer(uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
+  *buffer = uv_buf_init(bytes_read.data(), handle->type == UV_TCP ? 16'384 : bytes_read.size());
 }
 
 std::string reason_of(int status) {
@@ -49,31 +51,28 @@ Channel* channel_of(const uv_stream_t* stream) {
 
 }  // namespace
 
-/// The client's side of TLS, without the socket: bytes go in and out as strings.
+/// One side of TLS, without the socket: bytes go in and out as strings.
 class Channel::Tls {
  public:
-  /// With Trust::authority, only a certificate for the endpoint's host is accepted, and with
-  /// Trust::own only the one with this digest.
+  /// A client. With Trust::authority, only a certificate for the endpoint's host is accepted, and
+  /// with Trust::own only the one with this digest.
   Tls(const Endpoint& endpoint, std::string certificate);
+  explicit Tls(SSL_CTX& server);
 
   void write(std::string_view plain) { unsent_ += plain; }
 
-  /// Returns the next bytes for the server: first the handshake, then the encrypted data.
+  /// Returns the next bytes for the other side: first the handshake, then the encrypted data.
   std::string to_send();
 
-  /// Takes bytes from the server, and returns their plain text. Errors: refused.
+  /// Takes bytes from the other side, and returns their plain text. Errors: refused.
   Result<std::string> received(std::string_view bytes);
 
  private:
   static int judge(X509_STORE_CTX* shown, void* self);
   Error failed() const;
 
-  struct Free {
-    void operator()(SSL* ssl) const { SSL_free(ssl); }
-    void operator()(SSL_CTX* context) const { SSL_CTX_free(context); }
-  };
   const std::string certificate_;
-  std::unique_ptr<SSL, Free> ssl_;
+  std::unique_ptr<SSL, void (*)(SSL*)> ssl_{nullptr, SSL_free};
   std::string unsent_;
 };
 
@@ -95,7 +94,7 @@ struct Channel::Writing {
   }
 };
 
-Channel::Channel(ChannelOwner& owner) : owner_(owner) {}
+Channel::Channel(ChannelEvents events) : events_(std::move(events)) {}
 
 Channel::~Channel() = default;
 
@@ -114,17 +113,36 @@ Result<Unit> Channel::connect(reactor::Loop& loop, const Endpoint& endpoint,
   }
   if (endpoint.trust != Trust::network)
     tls_ = std::make_unique<Tls>(endpoint, std::move(certificate));
-  tcp_.reset(new uv_tcp_t{});
-  uv_tcp_init(loop.uv(), tcp_.get());
-  uv_tcp_nodelay(tcp_.get(), 1);
-  stream_ = reinterpret_cast<uv_stream_t*>(tcp_.get());
-  stream_->data = this;
+  make_tcp(loop);
   Address to{};
   if (!parse(address, endpoint.port, to)) return Error{Errc::refused, address + ": no IP address"};
   const int failed = uv_tcp_connect(&connecting->request, tcp_.get(), &to.any, Connecting::done);
   if (failed != 0) return Error{Errc::refused, reason_of(failed)};
   static_cast<void>(connecting.release());
   return Unit{};
+}
+
+void Channel::accept(reactor::Loop& loop, int fd, SSL_CTX& tls) {
+  tls_ = std::make_unique<Tls>(tls);
+  make_tcp(loop);
+  if (uv_tcp_open(tcp_.get(), fd) != 0) close(fd);  // the channel then stays silent
+  busy_ = false;
+  set_reading(true);
+}
+
+void Channel::make_tcp(reactor::Loop& loop) {
+  tcp_.reset(new uv_tcp_t{});
+  uv_tcp_init(loop.uv(), tcp_.get());
+  uv_tcp_nodelay(tcp_.get(), 1);
+  stream_ = reinterpret_cast<uv_stream_t*>(tcp_.get());
+  stream_->data = this;
+}
+
+void Channel::set_reading(bool on) {
+  if (on)
+    uv_read_start(stream_, give_buffer, read);
+  else
+    uv_read_stop(stream_);
 }
 
 void Channel::connected(int status) {
@@ -134,7 +152,7 @@ void Channel::connected(int status) {
 void Channel::read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   Channel* channel = channel_of(stream);
   if (channel == nullptr || size == 0) return;
-  if (size < 0) return channel->owner_.ended(reason_of(static_cast<int>(size)));
+  if (size < 0) return channel->events_.ended(reason_of(static_cast<int>(size)));
   channel->heard({buffer->base, static_cast<std::size_t>(size)});
 }
 
@@ -149,9 +167,8 @@ void Channel::write(std::string_view bytes) {
 
 // While libuv writes, further bytes are collected for the next write.
 void Channel::flush() {
-  if (busy_) return;
   if (tls_) out_ += tls_->to_send();
-  if (out_.empty()) return;
+  if (busy_ || out_.empty()) return;
   busy_ = true;
   auto* writing = new Writing{{}, std::exchange(out_, {})};
   writing->request.data = writing;
@@ -163,23 +180,24 @@ void Channel::flush() {
 
 void Channel::written(int status) {
   busy_ = false;
-  if (status != 0) return owner_.ended(reason_of(status));
+  if (status != 0) return events_.ended(reason_of(status));
   flush();
 }
 
 void Channel::heard(std::string_view bytes) {
-  if (!tls_) return owner_.received(bytes);
+  received_ += bytes.size();
+  if (!tls_) return events_.received(bytes);
   const auto plain = tls_->received(bytes);
-  if (!plain.ok()) return owner_.ended(plain.error().detail);
+  if (!plain.ok()) return events_.ended(plain.error().detail);
   flush();
-  owner_.received(plain.value());
+  events_.received(plain.value());
 }
 
 // ---- TLS
 
 Channel::Tls::Tls(const Endpoint& endpoint, std::string certificate)
     : certificate_(std::move(certificate)) {
-  const std::unique_ptr<SSL_CTX, Free> context{SSL_CTX_new(TLS_client_method())};
+  const TlsContext context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   INVARIANT(context);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   SSL_CTX_set_default_verify_paths(context.get());
@@ -195,6 +213,12 @@ Channel::Tls::Tls(const Endpoint& endpoint, std::string certificate)
   }
   SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_set_connect_state(ssl_.get());
+}
+
+Channel::Tls::Tls(SSL_CTX& server) : ssl_(SSL_new(&server), SSL_free) {
+  INVARIANT(ssl_);
+  SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+  SSL_set_accept_state(ssl_.get());
 }
 
 int Channel::Tls::judge(X509_STORE_CTX* shown, void* self) {

@@ -1,9 +1,12 @@
-// A stream of bytes to a Redis server, over a unix socket, TCP or TLS.
+// A stream of bytes between a Redis client and its server, over a unix socket, TCP or TLS.
 //
 // The hiredis of Debian 12 has no TLS. So this class sends and receives the bytes on the libuv
 // loop, and hiredis only parses the replies.
 #pragma once
 
+#include <openssl/types.h>
+
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -15,17 +18,15 @@
 
 namespace drivers::redis {
 
-/// Receives the events of a Channel. The owner may destroy the channel inside these calls.
-class ChannelOwner {
- public:
-  virtual ~ChannelOwner() = default;
-  virtual void received(std::string_view bytes) = 0;
-  virtual void ended(const std::string& why) = 0;  ///< the connection failed or was closed
+/// The owner of a Channel may destroy it inside these calls.
+struct ChannelEvents {
+  std::function<void(std::string_view)> received;     ///< with TLS, the text may be empty
+  std::function<void(const std::string& why)> ended;  ///< the connection failed or was closed
 };
 
 class Channel {
  public:
-  explicit Channel(ChannelOwner& owner);
+  explicit Channel(ChannelEvents events);
   ~Channel();
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
@@ -36,8 +37,17 @@ class Channel {
   reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Endpoint& endpoint,
                                          const std::string& address, std::string certificate);
 
+  /// Becomes the owner of the TCP connection `fd`, and speaks TLS there as the server.
+  void accept(reactor::Loop& loop, int fd, SSL_CTX& tls);
+
   /// Sends the bytes now, or as soon as the channel is connected.
   void write(std::string_view bytes);
+
+  /// Stops reading from a connected channel, or continues.
+  void set_reading(bool on);
+
+  std::size_t bytes_received() const { return received_; }  ///< so far, before decryption
+  std::size_t bytes_unsent() const { return out_.size(); }
 
  private:
   class Tls;
@@ -45,17 +55,19 @@ class Channel {
   struct Writing;
 
   static void read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
+  void make_tcp(reactor::Loop& loop);
   void connected(int status);
   void flush();
   void written(int status);
   void heard(std::string_view bytes);
 
-  ChannelOwner& owner_;
+  ChannelEvents events_;
   reactor::Owned<uv_tcp_t> tcp_;
   reactor::Owned<uv_pipe_t> pipe_;
   uv_stream_t* stream_ = nullptr;  ///< points to tcp_ or pipe_
   std::unique_ptr<Tls> tls_;
-  std::string out_;   ///< bytes for the server
+  std::string out_;  ///< bytes for the other side
+  std::size_t received_ = 0;
   bool busy_ = true;  ///< connecting, or writing
 };
 

@@ -1,7 +1,6 @@
 #include "drivers/redis/connection.h"
 
 #include <hiredis/hiredis.h>
-#include <hiredis/read.h>
 
 #include <algorithm>
 #include <csignal>
@@ -33,18 +32,6 @@ constexpr std::size_t kMostOut = 65'536;
 Result<const redisReply*> checked(const redisReply* reply) {
   if (reply->type != REDIS_REPLY_ERROR) return reply;
   return Error{Errc::refused, std::string{reply->str, reply->len}};
-}
-
-struct FreeRedis {
-  void operator()(redisReader* reader) const { redisReaderFree(reader); }
-  void operator()(redisReply* reply) const { freeReplyObject(reply); }
-};
-
-std::string in_protocol(const Words& words) {
-  std::string out = "*" + std::to_string(words.size()) + "\r\n";
-  for (const std::string& word : words)
-    out.append("$").append(std::to_string(word.size())).append("\r\n").append(word).append("\r\n");
-  return out;
 }
 
 }  // namespace
@@ -91,8 +78,9 @@ void Connection::connect(const std::string& address) {
     if (!read.ok()) return give_up(read.error().detail);
     password = read.value();
   }
-  reader_ = {redisReaderCreate(), FreeRedis{}};
-  channel_ = std::make_unique<Channel>(static_cast<ChannelOwner&>(*this));
+  replies_ = {};
+  channel_ = std::make_unique<Channel>(ChannelEvents{[this](auto bytes) { received(bytes); },
+                                                     [this](const auto& why) { drop(why); }});
   const auto begun = channel_->connect(loop_, endpoint_, address, certificate_in(password));
   if (!begun.ok()) return give_up(begun.error().detail);
   greet(password);
@@ -106,9 +94,6 @@ void Connection::greet(const std::string& password) {
   auth.push_back(password);
   if (!password.empty() || !endpoint_.user.empty())
     send(auth, [this](const auto& reply) { greeted(reply, "AUTH as " + endpoint_.user); });
-  // When its clients need too much memory, Redis closes the connections that use the most.
-  // NO-EVICT prevents that. Agents may not send it; only the controller uses a unix socket.
-  if (!endpoint_.unix_path.empty()) send({"CLIENT", "NO-EVICT", "ON"}, [](const auto&) {});
   const auto ponged = [this](const Result<const redisReply*>& reply) {
     greeted(reply, "PING");
     if (reply.ok()) welcomed();
@@ -164,15 +149,13 @@ void Connection::send(const Words& words, RawDone done, Duration may_block) {
 // A `done` may end the connection. Then the rest of its replies is not read.
 void Connection::received(std::string_view bytes) {
   heard_ = loop_.now();
-  const std::shared_ptr<redisReader> reader = reader_;
-  redisReaderFeed(reader.get(), bytes.data(), bytes.size());
-  while (reader == reader_) {
-    void* next = nullptr;
-    if (redisReaderGetReply(reader.get(), &next) != REDIS_OK) return drop(reader->errstr);
-    const std::unique_ptr<redisReply, FreeRedis> reply{static_cast<redisReply*>(next)};
-    if (!reply) return;
+  replies_.feed(bytes);
+  while (channel_) {
+    const auto reply = replies_.next();
+    if (!reply.ok()) return drop(reply.error().detail);
+    if (!reply.value()) return;
     if (out_.empty()) return drop("an answer without a question");
-    answered(reply.get());
+    answered(reply.value().get());
   }
 }
 
@@ -195,7 +178,6 @@ void Connection::drop(std::string why) {
 // attempts only at the third in a row, because the server may just be starting.
 void Connection::give_up(std::string why) {
   channel_.reset();
-  reader_.reset();
   state_ = State::pausing;
   why_ = std::move(why);
   if (tell_down_) down_since_ = loop_.now();

@@ -19,13 +19,11 @@
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/channel.h"
 #include "drivers/redis/endpoint.h"
-#include "drivers/redis/value.h"
+#include "drivers/redis/protocol.h"
 #include "reactor/loop.h"
 #include "reactor/resolver.h"
 #include "reactor/result.h"
 #include "reactor/timer.h"
-
-struct redisReader;
 
 namespace drivers::redis {
 
@@ -51,14 +49,14 @@ struct ConnectionEvents {
   std::function<void(std::string)> down;
 };
 
-class Connection : private ChannelOwner {
+class Connection {
  public:
   /// Begins to connect. `seed` is for the random pauses between attempts. Ignores SIGPIPE in the
   /// whole process, because libuv writes without MSG_NOSIGNAL.
   Connection(reactor::Loop& loop, Endpoint endpoint, ConnectionEvents events,
              std::uint32_t seed = std::random_device{}(), Voice voice = Voice::speaks);
   /// After this, no `done` and no event runs. Do not call it from inside one of them.
-  ~Connection() override;
+  ~Connection();
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -95,8 +93,7 @@ class Connection : private ChannelOwner {
   void greeted(const reactor::Result<const redisReply*>& reply, const std::string& what);
   void welcomed();
   void send(const Words& words, RawDone done, reactor::Duration may_block = {});
-  void received(std::string_view bytes) override;
-  void ended(const std::string& why) override { drop(why); }
+  void received(std::string_view bytes);
   void answered(const redisReply* reply);
   void give_up(std::string why);
   void fail_all();
@@ -114,8 +111,8 @@ class Connection : private ChannelOwner {
 
   State state_ = State::pausing;
   std::unique_ptr<Channel> channel_;
-  std::shared_ptr<redisReader> reader_;  ///< parses the replies on this channel
-  std::deque<Out> out_;                  ///< unanswered, oldest first
+  ReplyReader replies_;
+  std::deque<Out> out_;         ///< unanswered, oldest first
   std::vector<Failed> failed_;  ///< commands that failed; their `done` runs in the next turn
   bool tell_down_ = false;      ///< settle() must call events_.down
   int failures_ = 0;            ///< failed attempts in a row

@@ -13,12 +13,6 @@ inline std::string agent_user(const actors::HostId& host) {
   return "agent-" + host.text;
 }
 
-/// Returns the host H for the user "agent-H", and an empty id for all other users.
-inline actors::HostId host_of_user(const std::string& user) {
-  const std::string prefix = agent_user({});
-  return {user.starts_with(prefix) ? user.substr(prefix.size()) : ""};
-}
-
 /// The user of a host that joins the pool.
 inline constexpr const char* kNewcomer = "nemuri-newcomer";
 

@@ -1,7 +1,6 @@
 #include "drivers/redis/redis_stream.h"
 
 #include <algorithm>
-#include <ctime>
 #include <utility>
 
 #include "actors/ports/json_text.h"
@@ -25,16 +24,7 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr std::int64_t kOrdersKept = 10;
-constexpr Duration kBetweenLooks{1'000};  ///< at most
-/// Bytes that the connections of one host, and those of all joining hosts, may hold in Redis.
-/// kMostGrowth in access.cpp depends on both.
-constexpr std::int64_t kMostHeld = 12 << 20, kMostHeldToJoin = 2 << 20;
-constexpr Duration kShutOut{60'000};
-
-/// An entry of the journal has about 1 KiB, but the full state of a large pool has many MiB.
-std::int64_t journal_bytes(std::int64_t entries) {
-  return std::max(entries * 1024, std::int64_t{64} << 20);
-}
+constexpr Duration kBetweenLooks{1'000};
 
 /// Returns the pause before a host's hash is read again, so that we read about 32 KB a second. The
 /// director also pauses, but it cannot count unknown fields or malformed hashes.
@@ -116,28 +106,13 @@ RedisStream::RedisStream(Loop& loop, StreamSettings settings, StreamListener& li
              [this] { look_again(); }),
       reader_(
           loop, reading_, settings_.keys, settings_.window, listener, [this] { look_again(); },
-          [this](const HostId& host) {
-            banish(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
-          }),
+          [this](const HostId& host) { flooded(host); }),
       trimmer_(loop, commands_, settings_.keys,
-               {settings_.redis.keep, settings_.redis.keep_bytes,
-                journal_bytes(settings_.redis.journal_keep_entries)},
+               {settings_.redis.keep, settings_.redis.keep_bytes, settings_.redis.journal_bytes()},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
-      slow_hosts_(settings_.keys, std::time(nullptr)),
-      pauses_(kBetweenLooks, kBetweenLooks, std::random_device{}()),
-      looks_(loop, [this] { look(); }) {
+      looks_(loop, [this] { look_again(); }) {
   set_hosts(settings_.hosts);
-  looks_.start(kBetweenLooks);
-}
-
-// Runs at random times. Otherwise a host could fill Redis between two looks, and never be seen.
-void RedisStream::look() {
-  looks_.start(pauses_.pause());
-  look_again();
-  if (!settings_.redis.url.empty() || !commands_.up()) return;  // its operator watches that Redis
-  look_for_slow_hosts();
-  look_for_large_commands();
-  keep_out();
+  looks_.start(kBetweenLooks, kBetweenLooks);
 }
 
 void RedisStream::set_hosts(const std::vector<HostId>& hosts) {
@@ -148,63 +123,15 @@ void RedisStream::set_hosts(const std::vector<HostId>& hosts) {
 
 void RedisStream::deleted(const HostId& host, const std::string& why) {
   reader_.begin_anew(host);
-  if (shut_out_.contains(host)) return;  // already reported
-  const bool ours = settings_.redis.url.empty();
-  if (ours) shut_out(host);
-  const std::string said = why + (ours ? "; it may not connect for a minute" : "");
-  log::warn("deleted what host {} had written: {}", host.text, said);
-  untold_[host] = said;
+  log::warn("deleted what host {} had written: {}", host.text, why);
+  untold_[host] = why;
   tell_deleted();
 }
 
-// Usually the newest entries of the log are enough.
-void RedisStream::look_for_slow_hosts(bool whole_log) {
-  commands_.command({"SLOWLOG", "GET", whole_log ? "-1" : "128"},
-                    [=, this](const Result<Value>& log) {
-                      if (!log.ok()) return;
-                      if (!whole_log && slow_hosts_.has_gap(log.value()))
-                        return look_for_slow_hosts(true);
-                      banish_slow_hosts(log.value());
-                    });
-}
-
-void RedisStream::banish_slow_hosts(const Value& slow_log) {
-  for (const HostId& host : slow_hosts_.take(loop_.now(), slow_log))
-    if (!shut_out_.contains(host)) banish(host, "its commands kept Redis busy");
-  if (const auto unknown = slow_hosts_.unknown(); !unknown.empty())
-    log::warn("slow commands keep Redis busy; they come from {}, but this address may be forged",
-              *unknown.begin());
-}
-
-void RedisStream::look_for_large_commands() {
-  commands_.command({"INFO", "memory"}, [this](const Result<Value>& info) {
-    if (!info.ok() || number_of(info.value(), "mem_clients_normal") <= kMostHeld) return;
-    commands_.command({"CLIENT", "LIST"}, [this](const Result<Value>& clients) {
-      if (clients.ok()) banish_large_users(clients_of(clients.value()));
-    });
-  });
-}
-
-void RedisStream::banish_large_users(const std::vector<Client>& clients) {
-  std::map<std::string, std::int64_t> bytes;
-  for (const Client& client : clients)
-    bytes[client.user] += client.bytes;
-  for (const auto& [user, sum] : bytes) {
-    const HostId host = host_of_user(user);
-    if (sum > kMostHeld && !host.text.empty() && user != settings_.endpoint.user)
-      banish(host, "its connections filled Redis' memory");
-  }
-  if (bytes[kNewcomer] <= kMostHeldToJoin) return;
-  log::warn(
-      "somebody used a password of `nemuri join` to fill Redis; no earlier join command works now");
-  commands_.command({"ACL", "SETUSER", kNewcomer, "resetpass"});
-  commands_.command({"CLIENT", "KILL", "USER", kNewcomer});
-}
-
-void RedisStream::banish(const HostId& host, const std::string& why) {
+void RedisStream::flooded(const HostId& host) {
   const Keys& keys = settings_.keys;
   commands_.command({"UNLINK", keys.stats(host), keys.replies(host), keys.host(host)});
-  deleted(host, why);
+  deleted(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
 }
 
 // Reports deleted data to the listener, but waits until this controller leads. A host that writes
@@ -213,26 +140,6 @@ void RedisStream::tell_deleted() {
   if (!leading_) return;
   for (const auto& [host, why] : std::exchange(untold_, {}))
     listener_.deleted(host, why);
-}
-
-// Disables the host's user for a minute. Called only for nemuri's own Redis, because the operator
-// manages the users of any other Redis. A restart of the controller enables all users again.
-void RedisStream::shut_out(const HostId& host) {
-  shut_out_[host] = loop_.now() + kShutOut;
-  keep_out();
-}
-
-// Disables the users of shut-out hosts again at each look, because the server's users may have been
-// set up again meanwhile. Enables a user when its minute is over.
-void RedisStream::keep_out() {
-  if (!commands_.up()) return;
-  std::erase_if(shut_out_, [this](const auto& one) {
-    const bool over = loop_.now() >= one.second;
-    const std::string user = agent_user(one.first);
-    commands_.command({"ACL", "SETUSER", user, over ? "on" : "off"});
-    if (!over) commands_.command({"CLIENT", "KILL", "USER", user});
-    return over;
-  });
 }
 
 std::string RedisStream::obstacle() const {

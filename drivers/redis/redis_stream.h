@@ -15,11 +15,9 @@
 
 #include "actors/ports/orders.h"
 #include "actors/ports/stream.h"
-#include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/lease.h"
-#include "drivers/redis/slow_hosts.h"
 #include "drivers/redis/stream_reader.h"
 #include "drivers/redis/trimmer.h"
 #include "drivers/settings.h"
@@ -68,21 +66,14 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
  private:
   void set(const Words& words, actors::ports::Done<reactor::Unit> done);
   void get(const std::string& key, actors::ports::Done<std::string> done);
-  void look();
   void look_again();
   std::string obstacle() const;
   template <class Id>
   void write(const std::string& key, std::int64_t most, const Fields& fields,
              actors::ports::Done<Id> done);
   void deleted(const actors::HostId& host, const std::string& why);
-  void look_for_slow_hosts(bool whole_log = false);
-  void banish_slow_hosts(const Value& slow_log);
-  void look_for_large_commands();
-  void banish_large_users(const std::vector<Client>& clients);
-  void banish(const actors::HostId& host, const std::string& why);
+  void flooded(const actors::HostId& host);
   void tell_deleted();
-  void shut_out(const actors::HostId& host);
-  void keep_out();
 
   StreamSettings settings_;
   actors::ports::StreamListener& listener_;
@@ -91,11 +82,8 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   Lease lease_;
   StreamReader reader_;
   Trimmer trimmer_;
-  SlowHosts slow_hosts_;
-  Backoff pauses_;
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
-  std::map<actors::HostId, reactor::Instant> shut_out_;    ///< disabled users, and until when
   std::map<actors::HostId, std::string> untold_;           ///< deletions still to report, and why
   std::map<actors::HostId, reactor::Instant> next_hello_;  ///< earliest next read of a hash
   bool leading_ = false, stopped_ = false;

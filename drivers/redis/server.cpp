@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "drivers/log.h"
-#include "drivers/redis/append_only.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/redis/text.h"
 
@@ -31,14 +30,13 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr Duration kStep{100};
+constexpr Duration kStartLimit{60'000};  ///< long, because Redis first reads its append-only file
 constexpr Duration kAdoptLimit{10'000};  ///< for the answer of a server that already runs
 constexpr Duration kTermLimit{10'000};   ///< then SIGKILL
 constexpr Duration kFirstRestart{100}, kLongestRestart{10'000};
 constexpr const char* kFolder = "/redis";  // in the state folder
 constexpr Duration kTryAgain{500};
 constexpr Duration kSetUpAgain{10'000};
-constexpr Duration kBoundsEvery{1'000};
-constexpr std::uintmax_t kLongestLog = 8 << 20;
 constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
 
 // True if the process is a redis-server whose working folder (its `dir`) is `folder`.
@@ -52,9 +50,8 @@ bool is_server_of(pid_t pid, const std::string& folder) {
   return !error && in_folder && name.starts_with("redis-server");
 }
 
-// Disables HELLO. With HELLO, any client could give itself a very long name, or the name of a host.
 Words command_line(const std::string& program, const std::string& folder) {
-  return with_fields({program, "--rename-command", "HELLO", ""},
+  return with_fields({program},
                      {{"--port", "0"},
                       {"--dir", folder},
                       {"--unixsocket", "redis.sock"},
@@ -66,26 +63,11 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--aclfile", folder + "/users.acl"},
                       {"--appendonly", "yes"},
                       {"--save", ""},
-                      {"--slowlog-log-slower-than", "2000"},  // us; see slow_hosts.h
-                      // To push an entry out of the log, a host must keep Redis busy for 4 s.
-                      {"--slowlog-max-len", "2048"},
                       {"--acllog-max-len", "0"},  // user names in it can be huge
                       {"--maxmemory-policy", "noeviction"},
-                      {"--maxmemory-clients", "64mb"},
                       {"--client-query-buffer-limit", "64mb"},
-                      {"--client-output-buffer-limit", "normal 256mb 0 0"},
-                      // TLS handshakes take long. With few at a time, Redis still
-                      // answers the controller when somebody begins thousands.
-                      {"--tcp-backlog", "16"},
                       // Searching a listpack is slow, and one HSET can cause many searches.
                       {"--hash-max-listpack-entries", "0"}});
-}
-
-/// Empties the log if it is too long. Anybody can fill it: each failed TLS handshake adds a line.
-void keep_short(const std::string& log) {
-  std::error_code none;
-  const std::uintmax_t length = std::filesystem::file_size(log, none);
-  if (!none && length > kLongestLog) std::filesystem::resize_file(log, 0, none);
 }
 
 /// Checks that the server on this connection is process `pid`. Errors: refused.
@@ -176,7 +158,6 @@ Result<Unit> Server::spawn(int lock) {
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);
   auto spawned = process_.spawn(command_line(settings_.program, folder_), log.get(), lock);
-  loading_ = spawned.ok();
   if (spawned.ok()) return spawned;
   return Error{Errc::refused, spawned.error().detail +
                                   "; install redis-server, or set redis.url to one that runs"};
@@ -199,17 +180,13 @@ void Server::step() {
   if (!process_.running() && loop_.now() >= next_try_) bring_up();
   if (phase_ == Phase::starting) watch_start();
   if (set_up_again_ && loop_.now() >= *set_up_again_ && admin_) set_up();
-  if (loop_.now() < next_bounds_ || !admin_ || !admin_->up()) return;
-  next_bounds_ = loop_.now() + kBoundsEvery;
-  keep_in_bounds(*admin_, settings_);
-  keep_short(folder_ + "/redis.log");
 }
 
 void Server::watch_start() {
   const Duration waited = loop_.now() - began_;
   const std::string why =
       admin_ ? admin_->why_down() : "its folder is locked by a process we do not know";
-  if (waited >= settings_.start_limit) return fault({Errc::refused, "no answer: " + why});
+  if (waited >= kStartLimit) return fault({Errc::refused, "no answer: " + why});
   // An adopted server that does not answer or refuses our login must end. If it is still loading
   // its data, it gets more time.
   const bool loading = why.find("LOADING") != std::string::npos;
@@ -231,6 +208,7 @@ bool Server::terminate() {
 // Closes admin_, ends the server, and then calls the `done` of stop() or start(). stop() cannot do
 // this itself, because it may be called from inside a callback of admin_.
 void Server::finish_end() {
+  gate_.reset();
   admin_.reset();
   if (process_.running()) {
     terminate();
@@ -238,14 +216,11 @@ void Server::finish_end() {
   }
   step_.stop();
   if (std::exchange(phase_, Phase::idle) == Phase::stopping) return std::exchange(stopped_, {})();
-  why_ += repair();
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
-// Runs each time the connection is up, because a restarted server has forgotten its port. Does
-// nothing if this server was already set up: a second setup would enable disabled users again.
+// Runs each time the connection is up, because a restarted server has forgotten its memory limit.
 void Server::set_up() {
-  loading_ = false;
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;
   const auto then = [this](auto next) {
@@ -258,12 +233,16 @@ void Server::set_up() {
     };
   };
   const auto last = then([this] { ready(); });
-  const auto listens = then([this, last] { set_listen(*admin_, settings_, last); });
-  const auto users = then([this, listens] { set_users(*admin_, settings_, listens); });
+  const auto users = then([this, last] { set_users(*admin_, settings_, last); });
   check_pid(*admin_, process_.pid(), users);
 }
 
 void Server::ready() {
+  if (phase_ == Phase::starting && !settings_.listen.empty()) {
+    auto gate = Gate::open(settings_.listen, settings_.state_dir + kCertificate, endpoint_);
+    if (!gate.ok()) return fault(gate.error());
+    gate_ = std::move(gate).value();
+  }
   ready_ = loop_.now();
   set_up_pid_ = process_.pid();
   log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
@@ -289,20 +268,7 @@ void Server::ended(const std::string& how) {
   next_try_ = loop_.now() + backoff_.pause();
   if (phase_ == Phase::starting && !adopted_)
     return fault({Errc::refused, "it ended " + how + "; its log: " + last_log_line()});
-  if (!wanted) log::error("own redis-server ended {}; starting it again{}", how, repair());
-}
-
-// If the server has ended before it had loaded its data, a host's commands may be the cause.
-// Returns a text to append to the error. A damaged file is left to the operator.
-std::string Server::repair() {
-  if (!std::exchange(loading_, false) ||
-      last_log_line().find("Bad file format") != std::string::npos)
-    return {};
-  const auto dropped = drop_commands_of_hosts(folder_);
-  if (!dropped.ok()) return "; " + dropped.error().detail;
-  if (!dropped.value()) return {};
-  return "; nemuri has removed commands of hosts from the append-only file, "
-         "so the next start may work";
+  if (!wanted) log::error("own redis-server ended {}; starting it again", how);
 }
 
 std::string Server::last_log_line() const {

@@ -1,8 +1,8 @@
 // Starts and manages nemuri's own redis-server, if conf.yaml names no other one.
 //
-// The server is a child process with a unix socket in the state folder. It also listens on TCP if
-// `listen` is set. Clients need a secret from `state_dir`/secrets. If the controller is killed, the
-// server continues to run, and the next controller adopts it. The server holds a lock on its
+// The server is a child process with a unix socket in the state folder. Agents reach it through
+// the gate (gate.h). Clients need a secret from `state_dir`/secrets. If the controller is killed,
+// the server continues to run, and the next controller adopts it. The server holds a lock on its
 // folder, so two servers never use the same data. If the server dies, it is started again, with
 // pauses of up to 10 s. Source: design.md §5.
 #pragma once
@@ -19,6 +19,7 @@
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
+#include "drivers/redis/gate.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 
@@ -40,8 +41,7 @@ class Server {
 
   /// Starts or adopts the server. `done` gets its address when it takes commands and listens on
   /// `listen`. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
-  /// file). Then the server does not run. If it could not load that file, the hosts' commands
-  /// are removed from it (append_only.h).
+  /// file). Then the server does not run.
   void start(actors::ports::Done<Endpoint> done);
 
   /// Creates users for these hosts and deletes all others. Errors: refused; unreachable or
@@ -69,7 +69,6 @@ class Server {
   void ready();
   void fault(const reactor::Error& error);
   void ended(const std::string& how);
-  std::string repair();
   std::string last_log_line() const;
 
   reactor::Loop& loop_;
@@ -80,16 +79,15 @@ class Server {
   reactor::Timer step_;
   Backoff backoff_;
   std::unique_ptr<Connection> admin_;
+  std::unique_ptr<Gate> gate_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
-  bool loading_ = false;  ///< we have spawned the server, and it has not answered yet
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended
   reactor::Instant began_{}, next_try_{}, ready_{}, signalled_{};
-  pid_t set_up_pid_ = 0;                          ///< the server that has our users and our port
+  pid_t set_up_pid_ = 0;                          ///< the server that has our users
   std::optional<reactor::Instant> set_up_again_;  ///< next try after set_up() was refused
-  reactor::Instant next_bounds_{};
 };
 
 }  // namespace drivers::redis

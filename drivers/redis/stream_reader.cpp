@@ -53,14 +53,12 @@ bool is_one_entry(const redisReply& list) {
          is_stream_id(text_of(*list.element[0]->element[0]));
 }
 
-/// True if the entry is far too long. Counts 100 extra bytes for each word, as hiredis needs them.
-/// A sample of 4 096 VMs then counts as 1.3 MB.
+/// True if the entry is far too long. A host can write one only into a Redis without our gate.
 bool is_flood(const redisReply& words) {
-  constexpr std::size_t kMostBytes = 2 << 20, kEachWord = 100;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < words.elements; ++i)
     bytes += kEachWord + words.element[i]->len;
-  return bytes > kMostBytes;
+  return bytes > kLongestCommand;
 }
 
 }  // namespace

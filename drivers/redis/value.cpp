@@ -4,7 +4,6 @@
 
 #include <charconv>
 #include <optional>
-#include <sstream>
 
 #include "drivers/redis/text.h"
 
@@ -58,27 +57,6 @@ Words with_fields(Words command, const Fields& fields) {
     command.push_back(text);
   }
   return command;
-}
-
-std::int64_t number_of(const Value& info, std::string_view name) {
-  const std::string_view text = info.text;
-  const std::size_t at = text.find("\n" + std::string{name} + ":");
-  if (at == std::string::npos) return 0;
-  const std::size_t begin = at + name.size() + 2;
-  return parse_amount(text.substr(begin, text.find('\r', begin) - begin)).value_or(0);
-}
-
-std::vector<Client> clients_of(const Value& list) {
-  std::vector<Client> clients;
-  std::istringstream words{list.text};
-  for (std::string word; words >> word;) {
-    const std::string_view text = std::string_view{word}.substr(word.find('=') + 1);
-    if (word.starts_with("id=")) clients.emplace_back();
-    if (clients.empty()) continue;
-    if (word.starts_with("tot-mem=")) clients.back().bytes = parse_amount(text).value_or(0);
-    if (word.starts_with("user=")) clients.back().user = text;
-  }
-  return clients;
 }
 
 reactor::Result<std::vector<Entry>> parse_entries(const Value& list) {

@@ -37,19 +37,6 @@ using Words = std::vector<std::string>;  ///< one command
 /// Appends the fields and their texts to the command.
 Words with_fields(Words command, const Fields& fields);
 
-// ---- what Redis reports about itself
-
-/// Finds "NAME:NUMBER" in the answer to INFO. Returns 0 if it is missing.
-std::int64_t number_of(const Value& info, std::string_view name);
-
-struct Client {
-  std::string user;        ///< "default" if it has not logged in
-  std::int64_t bytes = 0;  ///< memory of its buffers and of its unfinished command
-};
-
-/// Parses the answer to CLIENT LIST.
-std::vector<Client> clients_of(const Value& list);
-
 // ---- streams
 
 struct Entry {

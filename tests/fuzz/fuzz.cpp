@@ -19,6 +19,7 @@
 #include "drivers/power/meter_source.h"
 #include "drivers/power/redfish.h"
 #include "drivers/power/wsman.h"
+#include "drivers/redis/protocol.h"
 #include "drivers/redis/wire.h"
 #include "drivers/sim/scenario/trace.h"
 #include "drivers/xml/capabilities_xml.h"
@@ -37,6 +38,18 @@ template <class T>
 void check_again(const reactor::Result<T>& read, drivers::redis::Fields (*encode)(const T&),
                  reactor::Result<T> (*decode)(const drivers::redis::Value&)) {
   if (read.ok()) INVARIANT(decode(drivers::redis::as_value(encode(read.value()))).ok());
+}
+
+// What a client sends to the gate, in pieces.
+void command(Text text) {
+  constexpr std::size_t kPiece = 7;
+  drivers::redis::CommandReader reader;
+  for (std::size_t at = 0; at < text.size(); at += kPiece) {
+    reader.feed(text.substr(at, kPiece));
+    const auto words = reader.next();
+    if (!words.ok()) return;
+    drivers::redis::is_agent_command(words.value());
+  }
 }
 
 // An entry of a stream. The first line is its id, and each other line is a field or a text.
@@ -183,6 +196,7 @@ void xml(Text text) {
 }
 
 const std::map<Text, void (*)(Text)> kTargets{
+    {"command", command},
     {"config", [](Text text) { drivers::config::read(text); }},
     {"journal", journal},
     {"power", power},

@@ -34,10 +34,6 @@ pid_t server_of_a_killed_run(const ServerSettings& settings) {
   return pid;
 }
 
-std::string file_of_commands(const State& state) {
-  return state.path() + "/redis/appendonlydir/appendonly.aof.1.incr.aof";
-}
-
 // While the disk is slow Redis answers before it writes.
 bool has_written_all(Loop& loop, Connection& connection) {
   return run_until(loop, [&] {
@@ -163,72 +159,6 @@ TEST_CASE("own server: killed while we run: started again, data and port are bac
   }
   CHECK(ask(loop, connection, {"XLEN", Keys{"p"}.stats(kHost)}).value().integer == 1);
   stopped(loop, server);
-}
-
-TEST_CASE("own server: a host's commands take too long to load: the next start is without them") {
-  const State state;
-  const Keys keys{"p"};
-  const std::string key = keys.replies(kHost), text = "XADD\r\n*1\r\n$" + key;
-  Loop loop;
-  Server first{loop, state.settings()};
-  Connection controller{loop, started(loop, first).value(), {}, 1};
-  REQUIRE(ask(loop, controller, {"XADD", key, "*", "a", "b"}).ok());
-  REQUIRE(ask(loop, controller, xadd(key, 9, Fields(50'000, {"", ""}))).ok());
-  for (int i = 1; i <= 20'000; ++i) {  // only when loaded, each walks through the long entry
-    controller.command({"xadd", key, "MINID", "~", "0", "LIMIT", "1", "*", "a", "b"});
-    if (i % 500 == 0) REQUIRE(ask(loop, controller, {"PING"}).ok());
-  }
-  REQUIRE(ask(loop, controller, {"XADD", keys.stats(kOther), "*", "a", "b"}).ok());
-  REQUIRE(ask(loop, controller, {"EVAL", with_last_id("last_id(KEYS[1])"), "1", key}).ok());
-  for (const char* field : {"first", "last"})
-    REQUIRE(ask(loop, controller, {"hset", keys.host(kHost), field, "1"}).ok());
-  REQUIRE(ask(loop, controller, {"SET", keys.wakes(kHost), text}).ok());
-  REQUIRE(ask(loop, controller, xadd(keys.journal(), 9, {{key, key}})).ok());
-  stopped(loop, first);
-  std::ofstream{file_of_commands(state), std::ios::app} << "*3\r\n$3\r\nSE";  // as after a crash
-
-  ServerSettings impatient = state.settings();
-  impatient.start_limit = Duration{500};
-  Server second{loop, impatient};
-  CHECK(started(loop, second).error().detail.find("next start may work") != std::string::npos);
-
-  Server third{loop, state.settings()};
-  Connection again{loop, started(loop, third).value(), {}, 1};
-  CHECK(ask(loop, again, {"EXISTS", key, keys.stats(kOther)}).value().integer == 0);
-  CHECK(ask(loop, again, {"GET", keys.wakes(kHost)}).value().text == text);
-  CHECK(ask(loop, again, {"HEXISTS", keys.host(kHost), "first"}).value().integer == 0);
-  CHECK(ask(loop, again, {"HEXISTS", keys.host(kHost), "last"}).value().integer == 1);
-  CHECK(ask(loop, again, {"XLEN", keys.journal()}).value().integer == 1);
-  stopped(loop, third);
-}
-
-TEST_CASE("own server: a host's commands with a NUL in their name do not keep it from starting") {
-  const State state;
-  const std::string key = Keys{"p"}.epoch();
-  Loop loop;
-  Server first{loop, state.settings()}, second{loop, state.settings()};
-  Server third{loop, state.settings()};
-  Connection connection{loop, started(loop, first).value(), {}, 1};
-  REQUIRE(ask(loop, connection, {"SET", key, "7"}).ok());
-  REQUIRE(has_written_all(loop, connection));
-  for (const char last : {'1', '2', '3', '4'})  // Redis accepts such a name by chance (1 in 500)
-    std::ofstream{file_of_commands(state), std::ios::app}
-        << "*4\r\n$6\r\nHSET" << '\0' << last << "\r\n$1\r\nk\r\n$1\r\na\r\n$1\r\nb\r\n";
-  Server* running = &first;
-  SUBCASE("it crashes") {
-    ::kill(first.pid(), SIGKILL);
-  }
-  SUBCASE("the controller restarts") {
-    stopped(loop, first);
-    CHECK(started(loop, second).error().detail.find("next start may work") != std::string::npos);
-    REQUIRE(started(loop, third).ok());
-    running = &third;
-  }
-  CHECK(run_until(loop, [&] {
-    const auto value = ask(loop, connection, {"GET", key});
-    return value.ok() && value.value().text == "7";
-  }));
-  stopped(loop, *running);
 }
 
 TEST_CASE("own server: what can't run says why") {

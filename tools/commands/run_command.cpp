@@ -24,11 +24,13 @@ using reactor::Result;
 namespace {
 
 drivers::redis::ServerSettings server_settings(const Loaded& config) {
+  const drivers::RedisSettings& redis = config.drivers.redis;
   return {.state_dir = config.drivers.state_dir,
           .pool = config.settings.pool,
-          .user = config.drivers.redis.user,
-          .listen = config.drivers.redis.listen,
-          .hosts = host_names(config)};
+          .user = redis.user,
+          .listen = redis.listen,
+          .hosts = host_names(config),
+          .stream_bytes = 2 * redis.keep_bytes + redis.journal_bytes()};
 }
 
 Result<Endpoint> start(reactor::Loop& loop, Server& server) {

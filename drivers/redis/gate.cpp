@@ -1,0 +1,283 @@
+#include "drivers/redis/gate.h"
+
+#include <netdb.h>
+#include <sys/socket.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "drivers/log.h"
+#include "drivers/redis/channel.h"
+#include "drivers/redis/protocol.h"
+
+namespace drivers::redis {
+
+namespace {
+
+using reactor::Duration;
+using reactor::Errc;
+using reactor::Error;
+using reactor::Fd;
+using reactor::Instant;
+using reactor::Result;
+
+/// What one password may send: about 500 KB a second, and 4 MB at once after a rest.
+/// A host with 4 096 VMs needs 350 KB a second.
+constexpr std::size_t kBytesEachMs = 500;
+constexpr Duration kMostCredit{8'000};
+constexpr Duration kMostDebt{1'000};  ///< so a host works again as soon as its flood ends
+constexpr Duration kCostOfCommand{5};
+constexpr Duration kMostCostOfStranger{60};  ///< enough for the TLS handshake and the login
+
+constexpr std::size_t kMostOfAccount = 4;  ///< connections; an agent needs two
+constexpr std::size_t kMostStrangers = 128;
+constexpr std::size_t kMostUnsent = 256 << 10;  ///< bytes of answers that a client has not read
+constexpr int kAcceptedAtOnce = 8;              ///< then the other clients have their turn
+constexpr Duration kListenAgain{100}, kWarnEvery{60'000};
+
+Duration cost_of(std::size_t bytes) {
+  return Duration{1 + bytes / kBytesEachMs};
+}
+
+Result<Fd> listen_on(const Endpoint& at) {
+  addrinfo wanted{}, *found = nullptr;
+  wanted.ai_flags = AI_PASSIVE;
+  wanted.ai_family = at.host.find(':') == std::string::npos ? AF_INET : AF_INET6;
+  const int failed = getaddrinfo(at.host.c_str(), std::to_string(at.port).c_str(), &wanted, &found);
+  if (failed != 0) return Error{Errc::refused, gai_strerror(failed)};
+  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> address{found, freeaddrinfo};
+  Fd fd{socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+  const int on = 1;
+  setsockopt(fd.get(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+  if (address->ai_family == AF_INET6)
+    setsockopt(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
+  if (bind(fd.get(), address->ai_addr, address->ai_addrlen) != 0 ||
+      listen(fd.get(), SOMAXCONN) != 0)
+    return Error{Errc::refused, std::strerror(errno)};
+  return fd;
+}
+
+std::string ip_of(const sockaddr_in6& peer) {
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  uv_ip_name(reinterpret_cast<const sockaddr*>(&peer), text.data(), text.size());
+  return text.data();
+}
+
+}  // namespace
+
+/// One connection from the network, and its connection to Redis. A client either reads a command,
+/// or waits for the answer of Redis, or rests because it has sent too much.
+class Gate::Client {
+ public:
+  Client(Gate& gate, int fd, std::string ip);
+
+  const std::string& ip() const { return ip_; }
+  /// True if somebody had logged in from this address when the client connected.
+  bool has_known_ip() const { return has_known_ip_; }
+
+ private:
+  void heard(std::string_view bytes);
+  void pay(Duration cost);
+  void read_next();
+  void pass_on(const Words& command);
+  void answered(std::string_view bytes);
+  void log_in();
+  void warn(const std::string& what);
+  void close();
+  std::list<Client>& list();
+  std::list<Client>::iterator place();
+
+  Gate& gate_;
+  const std::string ip_;
+  bool has_known_ip_ = false;
+  Channel agent_;
+  std::optional<Channel> redis_;
+  CommandReader commands_;
+  ReplyReader replies_;
+  reactor::Timer rest_;
+  Words login_;                 ///< an AUTH command that Redis has not answered yet
+  Account* account_ = nullptr;  ///< null: a stranger
+  Duration cost_as_stranger_{};
+  std::size_t paid_bytes_ = 0;
+};
+
+/// The clients that have logged in with the same password. They share its limits.
+struct Gate::Account {
+  std::string user, ip;       ///< of the last login
+  std::list<Client> clients;  ///< the first has been idle longest
+  Instant paid_at{};          ///< its clients rest until then
+  Instant next_warning{};
+};
+
+Gate::Client::Client(Gate& gate, int fd, std::string ip)
+    : gate_(gate),
+      ip_(std::move(ip)),
+      has_known_ip_(std::ranges::any_of(gate.accounts_,
+                                        [&](const auto& one) { return one.second->ip == ip_; })),
+      agent_({[this](auto bytes) { heard(bytes); }, [this](const auto&) { close(); }}),
+      rest_(gate.loop_, [this] { read_next(); }) {
+  agent_.accept(gate.loop_, fd, *gate.tls_);
+}
+
+// Counts the encrypted bytes, because a client can send many of them without any content.
+void Gate::Client::heard(std::string_view bytes) {
+  agent_.set_reading(false);
+  commands_.feed(bytes);
+  const std::size_t all = agent_.bytes_received();
+  pay(cost_of(all - std::exchange(paid_bytes_, all)));
+}
+
+// Calls read_next() when the limits allow it, or closes the connection.
+void Gate::Client::pay(Duration cost) {
+  const Instant now = gate_.loop_.now();
+  if (account_ == nullptr) {
+    cost_as_stranger_ += cost;
+    return cost_as_stranger_ > kMostCostOfStranger ? close() : read_next();
+  }
+  list().splice(list().end(), list(), place());
+  account_->paid_at = std::clamp(account_->paid_at, now - kMostCredit, now + kMostDebt) + cost;
+  if (account_->paid_at > now) warn("sends far more than an agent does, so nemuri slows it down");
+  rest_.start(std::max(account_->paid_at - now, Duration::zero()));
+}
+
+void Gate::Client::read_next() {
+  if (agent_.bytes_unsent() > kMostUnsent) return close();
+  const auto command = commands_.next();
+  if (!command.ok()) {
+    warn(command.error().detail + ", so nemuri closed its connection");
+    return close();
+  }
+  const Words& words = command.value();
+  if (words.empty()) return agent_.set_reading(true);
+  if (account_ == nullptr && words.size() == 3 && words[0] == "AUTH") login_ = words;
+  if (!login_.empty() || is_agent_command(words)) return pass_on(words);
+  warn("sent a command that agents do not send, so nemuri refused it");
+  agent_.write("-NOPERM this port takes only the commands of nemuri's agents\r\n");
+  pay(kCostOfCommand);
+}
+
+// Encodes the command again, so that Redis cannot understand it differently than we did.
+void Gate::Client::pass_on(const Words& command) {
+  if (!redis_) {
+    redis_.emplace(
+        ChannelEvents{[this](auto bytes) { answered(bytes); }, [this](const auto&) { close(); }});
+    if (!redis_->connect(gate_.loop_, gate_.redis_, {}, {}).ok()) return close();
+  }
+  redis_->write(in_protocol(command));
+}
+
+void Gate::Client::answered(std::string_view bytes) {
+  agent_.write(bytes);
+  replies_.feed(bytes);
+  const auto reply = replies_.next();
+  if (!reply.ok()) return close();
+  if (!reply.value()) return;
+  const bool accepted = !login_.empty() && to_value(*reply.value()).text == "OK";
+  if (accepted) log_in();
+  login_.clear();
+  pay(kCostOfCommand + (accepted ? cost_as_stranger_ : Duration{}));
+}
+
+// A host that slept or crashed leaves dead connections, so we close the one that is idle longest.
+void Gate::Client::log_in() {
+  auto& account = gate_.accounts_[digest_of(in_protocol(login_))];
+  if (!account) account = std::make_unique<Account>();
+  account->user = login_[1];
+  account->ip = ip_;
+  std::list<Client>& clients = account->clients;
+  if (clients.size() == kMostOfAccount) clients.pop_front();
+  clients.splice(clients.end(), list(), place());
+  account_ = account.get();
+}
+
+// Strangers are not logged, because anybody could fill the log.
+void Gate::Client::warn(const std::string& what) {
+  if (account_ == nullptr || gate_.loop_.now() < account_->next_warning) return;
+  account_->next_warning = gate_.loop_.now() + kWarnEvery;
+  log::warn("Redis user {} at {} {}; check that machine", account_->user, ip_, what);
+}
+
+// Destroys this object.
+void Gate::Client::close() {
+  list().erase(place());
+}
+
+std::list<Gate::Client>& Gate::Client::list() {
+  return account_ == nullptr ? gate_.strangers_ : account_->clients;
+}
+
+std::list<Gate::Client>::iterator Gate::Client::place() {
+  return std::ranges::find(list(), this, [](Client& client) { return &client; });
+}
+
+// ---- the gate
+
+Result<std::unique_ptr<Gate>> Gate::open(const std::string& listen,
+                                         const std::string& certificate_file,
+                                         const Endpoint& redis) {
+  const auto address = parse_url(listen);
+  if (!address.ok()) return address.error();
+  auto tls = tls_of_server(certificate_file);
+  if (!tls.ok()) return tls.error();
+  auto listener = listen_on(address.value());
+  if (!listener.ok())
+    return Error{Errc::refused, "redis.listen " + listen +
+                                    ": taken by another process, or no address of this machine (" +
+                                    listener.error().detail + ")"};
+  return std::make_unique<Gate>(std::move(listener).value(), std::move(tls).value(), redis);
+}
+
+Gate::Gate(Fd listener, TlsContext tls, Endpoint redis)
+    : listener_(std::move(listener)),
+      tls_(std::move(tls)),
+      redis_(std::move(redis)),
+      poll_(new uv_poll_t{}),
+      listen_again_(loop_, [this] { listen(); }) {
+  INVARIANT(uv_poll_init(loop_.uv(), poll_.get(), listener_.get()) == 0);
+  poll_->data = this;
+  listen();
+  thread_ = std::thread{[this] { loop_.run(); }};
+}
+
+Gate::~Gate() {
+  loop_.post([this] { loop_.stop(); });
+  thread_.join();
+}
+
+// We do not use uv_listen(): during a flood, it accepts connections and does nothing else.
+void Gate::listen() {
+  uv_poll_start(poll_.get(), UV_READABLE,
+                [](uv_poll_t* poll, int, int) { static_cast<Gate*>(poll->data)->accept_some(); });
+}
+
+void Gate::accept_some() {
+  for (int i = 0; i < kAcceptedAtOnce; ++i) {
+    sockaddr_in6 peer{};  // large enough for IPv4, too
+    socklen_t size = sizeof(peer);
+    const int fd =
+        accept4(listener_.get(), reinterpret_cast<sockaddr*>(&peer), &size, SOCK_CLOEXEC);
+    if (fd < 0 && (errno == EMFILE || errno == ENFILE)) {
+      uv_poll_stop(poll_.get());
+      listen_again_.start(kListenAgain);
+    }
+    if (fd < 0) return;
+    strangers_.emplace_back(*this, fd, ip_of(peer));
+    if (strangers_.size() > kMostStrangers) close_a_stranger();
+  }
+}
+
+// Closes the oldest stranger of the address that has the most. All unknown addresses count two
+// more, so an attacker with many addresses cannot push out the two connections of a known host.
+void Gate::close_a_stranger() {
+  std::map<std::string_view, int> counts;
+  for (const Client& client : strangers_)
+    ++counts[client.ip()];
+  strangers_.erase(std::ranges::max_element(strangers_, {}, [&](const Client& client) {
+    return counts[client.ip()] + (client.has_known_ip() ? 0 : 2);
+  }));
+}
+
+}  // namespace drivers::redis
