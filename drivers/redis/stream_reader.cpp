@@ -108,6 +108,7 @@ void StreamReader::begin_anew(const HostId& host) {
   for (Source& source : sources_) {
     if (source.host != host) continue;
     source.at = {"0-0"};
+    source.deleted = true;
     source.found.reset();
   }
 }
@@ -151,6 +152,7 @@ void StreamReader::read() {
   for (Source& source : sources_) {
     const bool again = source.found && std::exchange(source.found->may_have_more, false);
     if (reads_in_a_row_ > 0 && !again) continue;
+    source.deleted = false;
     words.push_back(source.key);
     ids.push_back(again ? source.found->last.text : source.at.text);
   }
@@ -179,7 +181,7 @@ void StreamReader::arrived(const redisReply& reply) {
       ++place;
     if (place == sources_.size()) break;
     if (!is_one_entry(*part.element[1])) return failed({Errc::malformed, "entries without ids"});
-    gather(sources_[place], *part.element[1]);
+    if (!sources_[place].deleted) gather(sources_[place], *part.element[1]);
     if (turn != turn_) return;  // the listener called stop(); the entries are read again later
   }
   read();

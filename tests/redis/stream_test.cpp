@@ -347,3 +347,23 @@ TEST_CASE("stream: a host's stream is no stream: it is deleted, and the host is 
   bench.say(1);
   CHECK(bench.has_samples(1));
 }
+
+TEST_CASE("stream: a host's data is deleted during a read: its next entry is read") {
+  StreamBench bench;
+  const std::string key = kKeys.stats(kHost);
+  Connection& connection = bench.connection;
+  StreamReader reader{bench.loop, connection, kKeys, Duration{10'000}, bench.director, {}, {}};
+  bench.director.leading(1);
+  bench.say(1);
+  reader.set_hosts({kHost});
+  reader.start();
+  REQUIRE(bench.has_samples(1));
+  connection.command({"XADD", key, "99999999999999-0", "a", "b"});
+  // The reader's next XREAD waits behind this command.
+  connection.command({"BLPOP", "nothing", "0.3"}, [&](const auto&) {
+    reader.begin_anew(kHost);
+    connection.command({"DEL", key});
+    connection.command(xadd(key, 1'000, encode_stats(sample(2))));
+  });
+  CHECK(bench.has_samples(2));
+}
