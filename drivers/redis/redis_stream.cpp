@@ -25,6 +25,7 @@ using reactor::Unit;
 
 constexpr std::int64_t kOrdersKept = 10;
 constexpr Duration kBetweenLooks{1'000};
+constexpr Duration kReportEvery{60'000};  ///< of deletions, so that no host can fill the tail
 
 /// Returns the pause before a host's hash is read again, so that we read about 32 KB a second. The
 /// director also pauses, but it cannot count unknown fields or malformed hashes.
@@ -123,6 +124,8 @@ void RedisStream::set_hosts(const std::vector<HostId>& hosts) {
 
 void RedisStream::deleted(const HostId& host, const std::string& why) {
   reader_.begin_anew(host);
+  if (loop_.now() < next_report_[host]) return;
+  next_report_[host] = loop_.now() + kReportEvery;
   log::warn("deleted what host {} had written: {}", host.text, why);
   untold_[host] = why;
   tell_deleted();

@@ -84,8 +84,9 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   Trimmer trimmer_;
   reactor::Timer looks_;
   std::set<actors::VmId> to_drop_;
-  std::map<actors::HostId, std::string> untold_;           ///< deletions still to report, and why
-  std::map<actors::HostId, reactor::Instant> next_hello_;  ///< earliest next read of a hash
+  std::map<actors::HostId, std::string> untold_;            ///< deletions still to report, and why
+  std::map<actors::HostId, reactor::Instant> next_hello_;   ///< earliest next read of a hash
+  std::map<actors::HostId, reactor::Instant> next_report_;  ///< earliest next report of a deletion
   bool leading_ = false, stopped_ = false;
   std::int64_t epoch_ = 0;                         ///< the last epoch in which this controller led
   std::string said_;                               ///< the last reason given to listener_.blind()

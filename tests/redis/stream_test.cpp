@@ -367,3 +367,15 @@ TEST_CASE("stream: a host's data is deleted during a read: its next entry is rea
   });
   CHECK(bench.has_samples(2));
 }
+
+TEST_CASE("stream: a host's data is deleted again and again: that is reported once") {
+  StreamBench bench;
+  bench.lead();
+  for (int i = 0; i < 3; ++i) {
+    REQUIRE(bench.ask({"XADD", kKeys.stats(kHost), "99999999999999-0", "a", "b"}).ok());
+    REQUIRE(bench.until([&] {
+      return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0;
+    }));
+  }
+  CHECK(bench.director.deletions.size() == 1);
+}
