@@ -61,8 +61,7 @@ User agent(const ServerSettings& settings, const HostId& host, const std::string
   const Keys keys{settings.pool};
   return {agent_user(host),
           {"on", password_rule(secret), "-@all", "+auth", "+ping", "+time",
-           "(+hset ~" + keys.host(host) + ")",
-           "(+xread +xrange +xrevrange +xlen %R~" + keys.orders(host) + ")",
+           "(+hset ~" + keys.host(host) + ")", "(+xread +xrevrange %R~" + keys.orders(host) + ")",
            "(+xadd %W~" + keys.stats(host) + " %W~" + keys.replies(host) + ")"}};
 }
 
@@ -171,6 +170,7 @@ void set_users(Connection& connection, const ServerSettings& settings, Done<Unit
     if (!users.ok()) return done(users.error());
     Commands commands = commands_for(users.value(), present.value());
     commands.push_back({"CONFIG", "SET", "maxmemory", std::to_string(most_memory(settings))});
+    commands.push_back({"CONFIG", "SET", "tls-port", "0"});  // an older nemuri may have opened it
     run_in_turn(connection, std::move(commands), std::move(done));
   });
 }

@@ -78,6 +78,11 @@ TEST_CASE("own server: our run is killed: the next one adopts the server, with i
   ServerSettings settings = state.settings();
   settings.hosts = {{"h1"}, {"h9"}};
   settings.listen = "127.0.0.1:" + std::to_string(free_port());
+  const std::string pem = state.path() + kCertificate;  // older versions let Redis listen itself
+  REQUIRE(ask_once(state.controller(), {"CONFIG", "SET", "tls-auth-clients", "no", "tls-cert-file",
+                                        pem, "tls-key-file", pem, "bind", "127.0.0.1", "tls-port",
+                                        std::to_string(parse_url(settings.listen).value().port)})
+              .ok());
   Server server{loop, settings};
   REQUIRE(started(loop, server).ok());
   CHECK(server.adopted());
@@ -139,7 +144,7 @@ TEST_CASE("own server: killed, started again: what one script wrote in two comma
   stopped(loop, server);
 }
 
-TEST_CASE("own server: killed while we run: started again, data and port are back") {
+TEST_CASE("own server: killed while we run: started again, data and agents are back") {
   const State state;
   Loop loop;
   const ServerSettings settings = state.listening();
