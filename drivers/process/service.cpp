@@ -2,10 +2,12 @@
 
 #include <grp.h>
 #include <pwd.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <systemd/sd-daemon.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
@@ -15,6 +17,13 @@ namespace drivers::process {
 void report_ready(reactor::Loop& loop) {
   const bool told = sd_notify(0, "READY=1\nWATCHDOG=1") > 0;
   if (told) loop.after(reactor::Duration{10'000}, [&loop] { report_ready(loop); });
+}
+
+void allow_many_files() {
+  rlimit files{};
+  if (getrlimit(RLIMIT_NOFILE, &files) != 0) return;
+  files.rlim_cur = std::clamp<rlim_t>(65'536, files.rlim_cur, files.rlim_max);
+  setrlimit(RLIMIT_NOFILE, &files);
 }
 
 reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir) {

@@ -12,6 +12,10 @@ namespace drivers::process {
 /// loop hangs, systemd restarts the service (WatchdogSec=).
 void report_ready(reactor::Loop& loop);
 
+/// Raises the limit of open files to 65 536 if possible. A shell's 1 024 are too few for a large
+/// pool.
+void allow_many_files();
+
 /// Changes from root to the user `nemuri`, if `state_dir` belongs to this user.
 reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir);
 

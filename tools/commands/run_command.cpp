@@ -144,6 +144,7 @@ int run_simulated(const RunOptions& options) {
 
 int run_controller(const RunOptions& options) {
   drivers::log::to_stderr("nemuri");
+  drivers::process::allow_many_files();
   return options.simulate.empty() ? run_real(options) : run_simulated(options);
 }
 
