@@ -299,7 +299,8 @@ alert:
   # Empty: no alerts.
   command: []
 
-  # The command is killed after this time. [100ms..10m]
+  # The command is killed after this time, but programs that it has started are not. So in a script, start them with
+  # `exec` or `timeout`. [100ms..10m]
   limit: 10s
 
   # An alert is repeated after this time until the problem is solved. [1s..30d]
@@ -324,13 +325,14 @@ redis:
   # the authority that signed its certificate), tcp://HOST:PORT (no TLS) or unix:/PATH. The agents need an
   # address of the same Redis. docs/security.md lists the users that they need. You may switch off its user `default`, but
   # leave it the rights `~* &* +@all`. Without them, Redis 7.0 can lose data when it restarts.
+  # nemuri cannot limit what hosts send to your Redis, so one compromised host can block it.
   url: ""
 
   # User and password file for `url`. The file has mode 0600.
   user: nemuri-controller
   password_file: ""
 
-  # HOST:PORT on which nemuri's own Redis listens for agents (TLS), for example 10.0.0.1:7379. Empty: only this machine.
+  # HOST:PORT on which the controller accepts agents (TLS), for example 10.0.0.1:7379. Empty: only this machine.
   listen: ""
 
   # Samples are kept for this time [1m..30d], up to this size in memory [16MiB..1024GiB]. Each host has the same share of

@@ -428,7 +428,7 @@ void Migrations::came(const Migration& migration) {
   vms_.tell(plan.vm, reactor::Tick{});  // lets the VM report that it is flapping
 }
 
-// No host sleeps while a part of the VM, or a new copy, may be there.
+// Keeps source and target awake, because they may have an incomplete or restarted copy of the VM.
 void Migrations::expect_remains(const MigrationPlan& plan) {
   for (const HostId& end : {plan.source, plan.target})
     if (Host* host = pool_.find(end)) host->passing[plan.vm] = {};

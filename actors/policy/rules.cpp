@@ -132,7 +132,8 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
       if (std::distance(members.begin(), members.lower_bound(vm)) >= rule.at_most)
         return at_most(rule);
     }
-    // Partners do not follow the first VM while a host has a part of it: its place is not certain.
+    // The VMs of a `together` rule move to the host of the rule's first VM. They wait while a host
+    // has an incomplete copy of that VM, because its host is not certain then.
     const VmId& first = group.vms.front();
     if (rule.together && host_of(pool, first, planned) != here && !passes(pool, first))
       return together(rule);

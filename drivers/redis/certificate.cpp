@@ -94,7 +94,7 @@ Result<std::string> own_certificate(const std::string& path) {
   return no_certificate(path);
 }
 
-// Allows nothing that is cheap for a client and expensive for us: no large groups, no new keys.
+// Refuses large key-exchange groups and key updates, because they cost us more CPU than the client.
 Result<TlsContext> tls_of_server(const std::string& path) {
   TlsContext tls{SSL_CTX_new(TLS_server_method()), SSL_CTX_free};
   INVARIANT(tls);

@@ -25,7 +25,7 @@ using reactor::Unit;
 // All channels of a thread share this buffer: libuv fills it and passes it on in the same call.
 thread_local std::array<char, 65'536> bytes_read;
 
-// We read less from the network, because decrypting many tiny TLS records takes long.
+// Reads only 16 KiB at a time from TCP, because decrypting many tiny TLS records takes long.
 void give_buffer(uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
   *buffer = uv_buf_init(bytes_read.data(), handle->type == UV_TCP ? 16'384 : bytes_read.size());
 }

@@ -24,11 +24,11 @@ using reactor::Fd;
 using reactor::Instant;
 using reactor::Result;
 
-/// What one password may send: about 500 KB a second, and 4 MB at once after a rest.
-/// A host with 4 096 VMs needs 350 KB a second.
+/// Costs are waiting times: 500 bytes cost 1 ms, and a command costs 5 ms. An idle account saves up
+/// to 8 s. A host with 4 096 VMs sends 350 KB a second, so it does not wait.
 constexpr std::size_t kBytesEachMs = 500;
 constexpr Duration kMostCredit{8'000};
-constexpr Duration kMostDebt{1'000};  ///< so a host works again as soon as its flood ends
+constexpr Duration kMostDebt{1'000};  ///< the longest wait after a flood has ended
 constexpr Duration kCostOfCommand{5};
 constexpr Duration kMostCostOfStranger{60};  ///< enough for the TLS handshake and the login
 
@@ -139,7 +139,7 @@ void Gate::Client::pay(Duration cost) {
   }
   list().splice(list().end(), list(), place());
   account_->paid_at = std::clamp(account_->paid_at, now - kMostCredit, now + kMostDebt) + cost;
-  if (account_->paid_at > now) warn("sends far more than an agent does, so nemuri slows it down");
+  if (account_->paid_at > now) warn("sends too fast, so nemuri slows it down");
   rest_.start(std::max(account_->paid_at - now, Duration::zero()));
 }
 
@@ -197,7 +197,8 @@ void Gate::Client::log_in() {
 void Gate::Client::warn(const std::string& what) {
   if (account_ == nullptr || gate_.loop_.now() < account_->next_warning) return;
   account_->next_warning = gate_.loop_.now() + kWarnEvery;
-  log::warn("Redis user {} at {} {}; check that machine", account_->user, ip_, what);
+  log::warn("Redis user {} at {} {}; if this repeats, check that machine", account_->user, ip_,
+            what);
 }
 
 // Destroys this object.
@@ -224,9 +225,9 @@ Result<std::unique_ptr<Gate>> Gate::open(const std::string& listen,
   if (!tls.ok()) return tls.error();
   auto listener = listen_on(address.value());
   if (!listener.ok())
-    return Error{Errc::refused, "redis.listen " + listen +
-                                    ": taken by another process, or no address of this machine (" +
-                                    listener.error().detail + ")"};
+    return Error{Errc::refused,
+                 "cannot listen on " + listen + " (redis.listen): " + listener.error().detail +
+                     "; check that the port is free, and that this machine has the address"};
   return std::make_unique<Gate>(std::move(listener).value(), std::move(tls).value(), redis);
 }
 
@@ -269,8 +270,9 @@ void Gate::accept_some() {
   }
 }
 
-// Closes the oldest stranger of the address that has the most. All unknown addresses count two
-// more, so an attacker with many addresses cannot push out the two connections of a known host.
+// Closes the oldest stranger of the address that has the most. An address from which nobody has
+// logged in counts as having two extra connections. So an attacker with many addresses cannot push
+// out the two connections of a known host.
 void Gate::close_a_stranger() {
   std::map<std::string_view, int> counts;
   for (const Client& client : strangers_)

@@ -76,7 +76,8 @@ Result<bool> CommandReader::read_part() {
   if (!amount) return not_a_command();
   const auto number = static_cast<std::size_t>(*amount);
   const std::size_t size = size_ + (first ? number * kEachWord : number);
-  if (size > kLongestCommand) return Error{Errc::malformed, "sent a command of over 2 MiB"};
+  if (size > kLongestCommand)
+    return Error{Errc::malformed, "sent a command of over 2 MiB or about 10 000 fields"};
   const std::size_t word = line + kLineEnd.size();
   const std::size_t end = first ? word : word + number + kLineEnd.size();
   if (rest.size() < end) return false;

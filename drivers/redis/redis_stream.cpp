@@ -76,7 +76,7 @@ Error not_written(const Error& error) {
   return {error.code == Errc::refused ? Errc::unreachable : error.code, error.detail};
 }
 
-// When connections use too much memory, Redis closes the largest ones. Ours must stay.
+// When connections use too much memory, an external Redis may close the largest. Ours must stay.
 void keep_connected(Connection& connection) {
   connection.command({"CLIENT", "NO-EVICT", "ON"});
 }

@@ -219,7 +219,7 @@ void Server::finish_end() {
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
-// Runs each time the connection is up, because a restarted server has forgotten its memory limit.
+// Sets the users and the memory limit, once for each process of the server.
 void Server::set_up() {
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;
@@ -246,13 +246,13 @@ void Server::ready() {
   ready_ = loop_.now();
   set_up_pid_ = process_.pid();
   log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
-            settings_.listen.empty() ? "" : " and ", settings_.listen);
+            settings_.listen.empty() ? "" : "; agents connect to ", settings_.listen);
   if (phase_ != Phase::starting) return;
   phase_ = Phase::running;
   std::exchange(started_, {})(endpoint_);
 }
 
-// An error during the start ends the start. Later errors are only logged.
+// While Redis starts, an error makes start() fail. Later errors are only logged.
 void Server::fault(const Error& error) {
   if (phase_ == Phase::running) log::error("own redis-server: {}", error.detail);
   if (phase_ != Phase::starting) return;

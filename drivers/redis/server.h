@@ -39,8 +39,8 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  /// Starts or adopts the server. `done` gets its address when it takes commands and listens on
-  /// `listen`. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
+  /// Starts or adopts the server. `done` gets its address when it takes commands and the gate
+  /// is open. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
   /// file). Then the server does not run.
   void start(actors::ports::Done<Endpoint> done);
 

@@ -62,7 +62,7 @@ class StreamReader {
     std::string key;
     actors::StreamId at{};  ///< id of the last entry passed on; empty: start not known yet
     std::optional<Found> found{};
-    bool deleted = false;  ///< since we last asked for an entry, so the answer is outdated
+    bool deleted = false;  ///< deleted after our last XREAD, so we ignore that answer
   };
 
   void begin();

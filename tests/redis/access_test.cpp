@@ -131,7 +131,7 @@ TEST_CASE(
   Server second{loop, taken};
   const auto refused = started(loop, second);
   REQUIRE_FALSE(refused.ok());
-  CHECK(refused.error().detail.find("redis.listen " + settings.listen + ": taken") !=
+  CHECK(refused.error().detail.find(settings.listen + " (redis.listen): Address already in use") !=
         std::string::npos);
   CHECK(second.pid() == 0);  // and none is left behind
   CHECK(h1.up());

@@ -1,4 +1,4 @@
-// Attacks on the port of nemuri's own Redis, with a host's password and without.
+// Attacks on the gate, with a host's password and without.
 #include <openssl/ssl.h>
 #include <poll.h>
 
@@ -128,8 +128,8 @@ TEST_CASE_FIXTURE(GateBench, "gate: the sample of a host with the most VMs passe
   CHECK(agent("h1").ask(with_fields({"XADD", keys.stats(kHost), "*"}, vms)).starts_with("$"));
 }
 
-// Each case sends 9 s of the host's limit, and 8 s are its credit. A slow machine only takes
-// longer.
+// Each case sends as much as the gate allows in 9 s. The credit covers 8 s, so it takes 1 s or
+// more.
 TEST_CASE_FIXTURE(GateBench, "gate: a host that sends too much is slowed down") {
   const auto began = std::chrono::steady_clock::now();
   const auto entry = [&](std::size_t bytes) {
