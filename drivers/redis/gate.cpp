@@ -7,6 +7,7 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <set>
 #include <utility>
 
 #include "drivers/log.h"
@@ -32,7 +33,7 @@ constexpr Duration kMostDebt{1'000};  ///< the longest wait after a flood has en
 constexpr Duration kCostOfCommand{5};
 constexpr Duration kMostCostOfStranger{60};  ///< enough for the TLS handshake and the login
 
-constexpr std::size_t kMostOfAccount = 4;  ///< connections; an agent needs two
+constexpr std::size_t kConnectionsOfAgent = 2, kMostOfAccount = 2 * kConnectionsOfAgent;
 constexpr std::size_t kMostStrangers = 128;
 constexpr std::size_t kMostUnsent = 256 << 10;  ///< bytes of answers that a client has not read
 constexpr int kAcceptedAtOnce = 8;              ///< then the other clients have their turn
@@ -75,8 +76,6 @@ class Gate::Client {
   Client(Gate& gate, int fd, std::string ip);
 
   const std::string& ip() const { return ip_; }
-  /// True if somebody had logged in from this address when the client connected.
-  bool has_known_ip() const { return has_known_ip_; }
 
  private:
   void heard(std::string_view bytes);
@@ -92,7 +91,6 @@ class Gate::Client {
 
   Gate& gate_;
   const std::string ip_;
-  bool has_known_ip_ = false;
   Channel agent_;
   std::optional<Channel> redis_;
   CommandReader commands_;
@@ -115,8 +113,6 @@ struct Gate::Account {
 Gate::Client::Client(Gate& gate, int fd, std::string ip)
     : gate_(gate),
       ip_(std::move(ip)),
-      has_known_ip_(std::ranges::any_of(gate.accounts_,
-                                        [&](const auto& one) { return one.second->ip == ip_; })),
       agent_({[this](auto bytes) { heard(bytes); }, [this](const auto&) { close(); }}),
       rest_(gate.loop_, [this] { read_next(); }) {
   agent_.accept(gate.loop_, fd, *gate.tls_);
@@ -270,15 +266,19 @@ void Gate::accept_some() {
   }
 }
 
-// Closes the oldest stranger of the address that has the most. An address from which nobody has
-// logged in counts as having two extra connections. So an attacker with many addresses cannot push
-// out the two connections of a known host.
+// Chooses the address with the most strangers, if it has more than an agent needs. Otherwise
+// prefers addresses that are not those of an account. Closes the oldest stranger from these
+// addresses.
 void Gate::close_a_stranger() {
-  std::map<std::string_view, int> counts;
+  std::map<std::string_view, std::size_t> counts;
   for (const Client& client : strangers_)
     ++counts[client.ip()];
+  std::set<std::string_view> known;
+  for (const auto& [login, account] : accounts_)
+    if (counts.contains(account->ip)) known.insert(account->ip);
   strangers_.erase(std::ranges::max_element(strangers_, {}, [&](const Client& client) {
-    return counts[client.ip()] + (client.has_known_ip() ? 0 : 2);
+    return std::pair{std::max(counts[client.ip()], kConnectionsOfAgent),
+                     !known.contains(client.ip())};
   }));
 }
 

@@ -21,6 +21,8 @@ class Caller {
     uv_ip4_addr("127.0.0.1", port, &to);
     const timeval limit{20, 0};
     setsockopt(fd_.get(), SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+    const int on = 1;
+    setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
     REQUIRE(bind(fd_.get(), reinterpret_cast<sockaddr*>(&own), sizeof(own)) == 0);
     REQUIRE(connect(fd_.get(), reinterpret_cast<sockaddr*>(&to), sizeof(to)) == 0);
     SSL_set_fd(tls(), fd_.get());
@@ -172,6 +174,25 @@ TEST_CASE_FIXTURE(GateBench, "gate: connections without a password keep no host 
   CHECK(flood[100].gets_closed());
   CHECK(first.ask(login("h1")) == "+OK\r\n");
   CHECK(second.ask(login("h1")) == "+OK\r\n");
+}
+
+TEST_CASE_FIXTURE(GateBench,
+                  "gate: a host's idle connections from many addresses keep no host out") {
+  int each = 1;
+  SUBCASE("one from each address") {}
+  SUBCASE("two from each address") {
+    each = 2;
+  }
+  std::vector<Caller> idle;
+  for (int i = 1; idle.size() < 128; ++i) {
+    const std::string from = "127.0.1." + std::to_string(i);
+    REQUIRE(Caller{port, from}.ask(login("h2")) == "+OK\r\n");
+    for (int n = 0; n < each; ++n)
+      idle.emplace_back(port, from);
+  }
+  Caller first{port}, second{port};
+  CHECK(second.ask(login("h1")) == "+OK\r\n");
+  CHECK(first.ask(login("h1")) == "+OK\r\n");
 }
 
 TEST_CASE_FIXTURE(GateBench, "gate: a client without a password can cause only little work") {
