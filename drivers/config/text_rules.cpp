@@ -77,8 +77,8 @@ TextFault bad_redis_url(const std::string& text) {
 }
 
 TextFault bad_listen_address(const std::string& text) {
-  if (text.empty() || is_address(text)) return {};
-  return "'" + text + "' is not an address to listen on; expected HOST:PORT, such as 10.0.0.1:6379";
+  if (text.empty() || (is_address(text) && text.find_first_of("/*") == text.npos)) return {};
+  return "'" + text + "' is not an address to listen on; expected HOST:PORT, such as 10.0.0.1:7379";
 }
 
 TextFault bad_price(const std::string& text) {

@@ -83,6 +83,8 @@ const std::vector<Broken> kSettings{
      "2:8: redis.url: contains a user or a secret"},
     {"address of no Redis", "redis:\n  url: redis.example\n",
      "2:8: redis.url: 'redis.example' is not a Redis address"},
+    {"address that would make `join` work without TLS", "redis:\n  listen: tcp://r:7379\n",
+     "2:11: redis.listen: 'tcp://r:7379' is not an address to listen on"},
     {"two Redises", "redis:\n  url: tcp://r:6379\n  listen: 10.0.0.1:6379\n",
      "3:3: redis.listen: belongs to nemuri's own Redis"},
     {"password of no Redis", "redis:\n  password_file: /etc/nemuri/redis\n",
