@@ -51,7 +51,7 @@ void pidfd_signal(int pidfd, int signum) {
 }
 
 std::string how_ended(std::int64_t status, int signum) {
-  if (signum != 0) return std::string{"by "} + strsignal(signum);
+  if (signum != 0) return "by signal " + std::to_string(signum);
   return "with exit status " + std::to_string(status);
 }
 
@@ -112,7 +112,7 @@ Result<Unit> Process::adopt(pid_t pid, const std::function<bool(pid_t)>& is_it) 
   held_->found.data = held_;
   INVARIANT(uv_poll_init(loop_.uv(), &held_->found, fd) == 0);
   uv_poll_start(&held_->found, UV_READABLE, [](uv_poll_t* poll, int, int) {
-    static_cast<Held*>(poll->data)->owner->end("in a way only its parent was told");
+    static_cast<Held*>(poll->data)->owner->end("for an unknown reason");
   });
   return Unit{};
 }

@@ -189,7 +189,12 @@ int join() {
   endpoint.password = word.substr(token + 1);
   const drivers::redis::Keys keys{word.substr(pool + 1, token - pool - 1)};
   const auto script = drivers::redis::ask_once(endpoint, {"GETDEL", keys.join(endpoint.password)});
-  if (!script.ok()) return fail("agent", script.error().detail);
+  if (!script.ok() && script.error().detail.find("WRONGPASS") == std::string::npos)
+    return fail("agent", script.error().detail);
+  if (!script.ok())
+    return fail("agent",
+                "the controller does not know this command, perhaps because it has restarted; "
+                "`nemuri join` prints a new one");
   if (script.value().text.empty())
     return fail(
         "agent",
