@@ -94,12 +94,14 @@ Result<std::string> own_certificate(const std::string& path) {
   return no_certificate(path);
 }
 
-// Refuses large key-exchange groups and key updates, because they cost us more CPU than the client.
+// Allows only one signature algorithm, small key-exchange groups, and no key updates. Otherwise a
+// client could cause much work with few bytes.
 Result<TlsContext> tls_of_server(const std::string& path) {
   TlsContext tls{SSL_CTX_new(TLS_server_method()), SSL_CTX_free};
   INVARIANT(tls);
   SSL_CTX_set_min_proto_version(tls.get(), TLS1_3_VERSION);
   SSL_CTX_set1_groups_list(tls.get(), "X25519:P-256");
+  SSL_CTX_set1_sigalgs_list(tls.get(), "ecdsa_secp256r1_sha256");
   SSL_CTX_set_num_tickets(tls.get(), 0);
   SSL_CTX_set_info_callback(tls.get(), [](const SSL* ssl, int, int) {
     if (SSL_get_state(ssl) == TLS_ST_SR_KEY_UPDATE)

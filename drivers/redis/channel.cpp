@@ -5,6 +5,7 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cstring>
 #include <utility>
@@ -24,11 +25,6 @@ using reactor::Unit;
 
 // All channels of a thread share this buffer: libuv fills it and passes it on in the same call.
 thread_local std::array<char, 65'536> bytes_read;
-
-// Reads only 16 KiB at a time from TCP, because decrypting many tiny TLS records takes long.
-void give_buffer(uv_handle_t* handle, std::size_t, uv_buf_t* buffer) {
-  *buffer = uv_buf_init(bytes_read.data(), handle->type == UV_TCP ? 16'384 : bytes_read.size());
-}
 
 std::string reason_of(int status) {
   return status == UV_EOF ? "the server closed the connection" : std::strerror(-status);
@@ -149,9 +145,15 @@ void Channel::connected(int status) {
   written(status == 0 ? uv_read_start(stream_, give_buffer, read) : status);
 }
 
+void Channel::give_buffer(uv_handle_t* stream, std::size_t, uv_buf_t* buffer) {
+  const auto& wanted = static_cast<Channel*>(stream->data)->events_.wanted;
+  buffer->base = bytes_read.data();
+  buffer->len = wanted ? std::min(wanted(), bytes_read.size()) : bytes_read.size();
+}
+
 void Channel::read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer) {
   Channel* channel = channel_of(stream);
-  if (channel == nullptr || size == 0) return;
+  if (channel == nullptr || size == 0 || size == UV_ENOBUFS) return;
   if (size < 0) return channel->events_.ended(reason_of(static_cast<int>(size)));
   channel->heard({buffer->base, static_cast<std::size_t>(size)});
 }

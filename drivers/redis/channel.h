@@ -18,10 +18,12 @@
 
 namespace drivers::redis {
 
-/// The owner of a Channel may destroy it inside these calls.
+/// The owner of a Channel may destroy it inside `received` and `ended`.
 struct ChannelEvents {
   std::function<void(std::string_view)> received;     ///< with TLS, the text may be empty
   std::function<void(const std::string& why)> ended;  ///< the connection failed or was closed
+  /// If set, says how many bytes to read now. With 0, the channel asks again in the next turn.
+  std::function<std::size_t()> wanted{};
 };
 
 class Channel {
@@ -54,6 +56,7 @@ class Channel {
   struct Connecting;
   struct Writing;
 
+  static void give_buffer(uv_handle_t* stream, std::size_t, uv_buf_t* buffer);
   static void read(uv_stream_t* stream, ssize_t size, const uv_buf_t* buffer);
   void make_tcp(reactor::Loop& loop);
   void connected(int status);

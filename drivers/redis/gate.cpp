@@ -31,12 +31,16 @@ constexpr std::size_t kBytesEachMs = 500;
 constexpr Duration kMostCredit{8'000};
 constexpr Duration kMostDebt{1'000};  ///< the longest wait after a flood has ended
 constexpr Duration kCostOfCommand{5};
-constexpr Duration kMostCostOfStranger{60};  ///< enough for the TLS handshake and the login
+
+/// These limits of a stranger are enough for the TLS handshake and the login.
+constexpr Duration kMostCostOfStranger{60};
+constexpr std::size_t kMostBytesOfStranger = 4'096;
+constexpr std::size_t kReadAtOnce = 16'384;  ///< bytes; decrypting many tiny records takes long
 
 constexpr std::size_t kConnectionsOfAgent = 2, kMostOfAccount = 2 * kConnectionsOfAgent;
 constexpr std::size_t kMostStrangers = 128;
 constexpr std::size_t kMostUnsent = 256 << 10;  ///< bytes of answers that a client has not read
-constexpr int kAcceptedAtOnce = 8;              ///< then the other clients have their turn
+constexpr int kAcceptedAtOnce = 32;             ///< then the other clients have their turn
 constexpr Duration kListenAgain{100}, kWarnEvery{60'000};
 
 Duration cost_of(std::size_t bytes) {
@@ -78,6 +82,7 @@ class Gate::Client {
   const std::string& ip() const { return ip_; }
 
  private:
+  std::size_t wanted();
   void heard(std::string_view bytes);
   void pay(Duration cost);
   void read_next();
@@ -113,9 +118,15 @@ struct Gate::Account {
 Gate::Client::Client(Gate& gate, int fd, std::string ip)
     : gate_(gate),
       ip_(std::move(ip)),
-      agent_({[this](auto bytes) { heard(bytes); }, [this](const auto&) { close(); }}),
+      agent_({[this](auto bytes) { heard(bytes); }, [this](const auto&) { close(); },
+              [this] { return wanted(); }}),
       rest_(gate.loop_, [this] { read_next(); }) {
   agent_.accept(gate.loop_, fd, *gate.tls_);
+}
+
+std::size_t Gate::Client::wanted() {
+  if (account_ != nullptr) return kReadAtOnce;
+  return gate_.has_time_for_strangers() ? kMostBytesOfStranger - paid_bytes_ : 0;
 }
 
 // Counts the encrypted bytes, because a client can send many of them without any content.
@@ -147,7 +158,8 @@ void Gate::Client::read_next() {
     return close();
   }
   const Words& words = command.value();
-  if (words.empty()) return agent_.set_reading(true);
+  const bool may_send = account_ != nullptr || paid_bytes_ < kMostBytesOfStranger;
+  if (words.empty()) return may_send ? agent_.set_reading(true) : close();
   if (account_ == nullptr && words.size() == 3 && words[0] == "AUTH") login_ = words;
   if (!login_.empty() || is_agent_command(words)) return pass_on(words);
   warn("sent a command that agents do not send, so nemuri refused it");
@@ -235,6 +247,7 @@ Gate::Gate(Fd listener, TlsContext tls, Endpoint redis)
       listen_again_(loop_, [this] { listen(); }) {
   INVARIANT(uv_poll_init(loop_.uv(), poll_.get(), listener_.get()) == 0);
   poll_->data = this;
+  loop_.on_turn_end([this] { strangers_until_ns_ = 0; });
   listen();
   thread_ = std::thread{[this] { loop_.run(); }};
 }
@@ -264,6 +277,14 @@ void Gate::accept_some() {
     strangers_.emplace_back(*this, fd, ip_of(peer));
     if (strangers_.size() > kMostStrangers) close_a_stranger();
   }
+}
+
+// All strangers together get 2 ms of each turn. So slow TLS handshakes hardly delay the hosts, and
+// we keep accepting new connections.
+bool Gate::has_time_for_strangers() {
+  const std::uint64_t now_ns = uv_hrtime();
+  if (strangers_until_ns_ == 0) strangers_until_ns_ = now_ns + 2'000'000;
+  return now_ns < strangers_until_ns_;
 }
 
 // Chooses the address with the most strangers, if it has more than an agent needs. Otherwise

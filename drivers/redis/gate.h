@@ -43,6 +43,7 @@ class Gate {
   void listen();
   void accept_some();
   void close_a_stranger();
+  bool has_time_for_strangers();
 
   reactor::Loop loop_;
   const reactor::Fd listener_;
@@ -52,6 +53,7 @@ class Gate {
   reactor::Timer listen_again_;
   std::list<Client> strangers_;  ///< clients that have not logged in, oldest first
   std::map<std::string, std::unique_ptr<Account>> accounts_;  ///< by the digest of the login
+  std::uint64_t strangers_until_ns_ = 0;  ///< in this turn; 0: no stranger was read yet
   std::thread thread_;
 };
 

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <array>
+#include <future>
 #include <list>
 
 #include "drivers/redis/private_files.h"
@@ -195,6 +196,17 @@ TEST_CASE_FIXTURE(GateBench,
   CHECK(first.ask(login("h1")) == "+OK\r\n");
 }
 
+TEST_CASE_FIXTURE(GateBench, "gate: more handshakes than fit into one turn all succeed") {
+  std::vector<Caller> callers;
+  for (int i = 0; i < 100; ++i)
+    callers.emplace_back(port);
+  std::vector<std::future<std::string>> answers;
+  for (Caller& caller : callers)
+    answers.push_back(std::async(std::launch::async, [&caller] { return caller.ask({"PING"}); }));
+  for (auto& answer : answers)
+    CHECK(answer.get().starts_with("-NOAUTH"));
+}
+
 TEST_CASE_FIXTURE(GateBench, "gate: a client without a password can cause only little work") {
   Caller stranger{port};
   SUBCASE("passwords") {
@@ -209,6 +221,11 @@ TEST_CASE_FIXTURE(GateBench, "gate: a client without a password can cause only l
     CHECK(stranger.ask({"PING"}).starts_with("-NOAUTH"));
     SSL_key_update(stranger.tls(), SSL_KEY_UPDATE_REQUESTED);
     CHECK(stranger.ask({"PING"}).empty());
+  }
+  SUBCASE("a long TLS hello") {
+    const std::vector<unsigned char> protocols(5'000, 1);
+    REQUIRE(SSL_set_alpn_protos(stranger.tls(), protocols.data(), 5'000) == 0);
+    CHECK(SSL_do_handshake(stranger.tls()) != 1);
   }
   SUBCASE("a slow TLS group") {
     SSL_set1_groups_list(stranger.tls(), "ffdhe4096");
