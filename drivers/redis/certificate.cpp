@@ -73,6 +73,18 @@ std::string make_certificate() {
   return {data, static_cast<std::size_t>(size)};
 }
 
+// OpenSSL compares each entry of one list of signature algorithms with each entry of the other.
+int refuse_long_lists(SSL* ssl, int* /*alert*/, void* /*argument*/) {
+  constexpr std::size_t kLongest = 256;  // bytes; usual clients send about 50
+  for (const unsigned list : std::array<unsigned, 2>{TLSEXT_TYPE_signature_algorithms,
+                                                     TLSEXT_TYPE_signature_algorithms_cert}) {
+    std::size_t size = 0;
+    if (SSL_client_hello_get0_ext(ssl, list, nullptr, &size) == 1 && size > kLongest)
+      return SSL_CLIENT_HELLO_ERROR;
+  }
+  return SSL_CLIENT_HELLO_SUCCESS;
+}
+
 Error no_certificate(const std::string& path) {
   return {Errc::malformed, path + ": no certificate; delete this file, and nemuri makes a new one"};
 }
@@ -102,6 +114,7 @@ Result<TlsContext> tls_of_server(const std::string& path) {
   SSL_CTX_set_min_proto_version(tls.get(), TLS1_3_VERSION);
   SSL_CTX_set1_groups_list(tls.get(), "X25519:P-256");
   SSL_CTX_set1_sigalgs_list(tls.get(), "ecdsa_secp256r1_sha256");
+  SSL_CTX_set_client_hello_cb(tls.get(), refuse_long_lists, nullptr);
   SSL_CTX_set_num_tickets(tls.get(), 0);
   SSL_CTX_set_info_callback(tls.get(), [](const SSL* ssl, int, int) {
     if (SSL_get_state(ssl) == TLS_ST_SR_KEY_UPDATE)

@@ -38,7 +38,7 @@ constexpr std::size_t kMostBytesOfStranger = 4'096;
 constexpr std::size_t kReadAtOnce = 16'384;  ///< bytes; decrypting many tiny records takes long
 
 constexpr std::size_t kConnectionsOfAgent = 2, kMostOfAccount = 2 * kConnectionsOfAgent;
-constexpr std::size_t kMostStrangers = 128;
+constexpr std::size_t kMostStrangers = 128, kMostStrangersOfIp = 8;
 constexpr std::size_t kMostUnsent = 256 << 10;  ///< bytes of answers that a client has not read
 constexpr int kAcceptedAtOnce = 32;             ///< then the other clients have their turn
 constexpr Duration kListenAgain{100}, kWarnEvery{60'000};
@@ -274,8 +274,9 @@ void Gate::accept_some() {
       listen_again_.start(kListenAgain);
     }
     if (fd < 0) return;
-    strangers_.emplace_back(*this, fd, ip_of(peer));
-    if (strangers_.size() > kMostStrangers) close_a_stranger();
+    const std::string ip = ip_of(peer);
+    make_room(ip);
+    strangers_.emplace_back(*this, fd, ip);
   }
 }
 
@@ -287,10 +288,13 @@ bool Gate::has_time_for_strangers() {
   return now_ns < strangers_until_ns_;
 }
 
-// Chooses the address with the most strangers, if it has more than an agent needs. Otherwise
-// prefers addresses that are not those of an account. Closes the oldest stranger from these
-// addresses.
-void Gate::close_a_stranger() {
+// Closes an old stranger if `ip` has too many, or if all addresses together have too many. In the
+// second case, it first chooses addresses with more strangers than an agent needs, and last the
+// addresses of accounts.
+void Gate::make_room(const std::string& ip) {
+  if (std::cmp_equal(std::ranges::count(strangers_, ip, &Client::ip), kMostStrangersOfIp))
+    strangers_.erase(std::ranges::find(strangers_, ip, &Client::ip));
+  if (strangers_.size() < kMostStrangers) return;
   std::map<std::string_view, std::size_t> counts;
   for (const Client& client : strangers_)
     ++counts[client.ip()];

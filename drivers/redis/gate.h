@@ -42,7 +42,7 @@ class Gate {
 
   void listen();
   void accept_some();
-  void close_a_stranger();
+  void make_room(const std::string& ip);
   bool has_time_for_strangers();
 
   reactor::Loop loop_;

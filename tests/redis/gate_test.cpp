@@ -172,7 +172,7 @@ TEST_CASE_FIXTURE(GateBench, "gate: connections without a password keep no host 
   std::vector<Caller> flood;
   for (int i = 0; i < 300; ++i)
     flood.emplace_back(port, "127.0.1." + std::to_string(1 + i % addresses));
-  CHECK(flood[100].gets_closed());
+  CHECK(flood[addresses == 1 ? 290 : 100].gets_closed());
   CHECK(first.ask(login("h1")) == "+OK\r\n");
   CHECK(second.ask(login("h1")) == "+OK\r\n");
 }
@@ -199,7 +199,7 @@ TEST_CASE_FIXTURE(GateBench,
 TEST_CASE_FIXTURE(GateBench, "gate: more handshakes than fit into one turn all succeed") {
   std::vector<Caller> callers;
   for (int i = 0; i < 100; ++i)
-    callers.emplace_back(port);
+    callers.emplace_back(port, "127.0.1." + std::to_string(1 + i));
   std::vector<std::future<std::string>> answers;
   for (Caller& caller : callers)
     answers.push_back(std::async(std::launch::async, [&caller] { return caller.ask({"PING"}); }));
@@ -226,6 +226,13 @@ TEST_CASE_FIXTURE(GateBench, "gate: a client without a password can cause only l
     const std::vector<unsigned char> protocols(5'000, 1);
     REQUIRE(SSL_set_alpn_protos(stranger.tls(), protocols.data(), 5'000) == 0);
     CHECK(SSL_do_handshake(stranger.tls()) != 1);
+  }
+  SUBCASE("a long list of signature algorithms") {
+    std::vector<int> list;
+    for (int i = 0; i < 500; ++i)
+      list.insert(list.end(), {NID_sha256, EVP_PKEY_EC});
+    REQUIRE(SSL_set1_sigalgs(stranger.tls(), list.data(), std::ssize(list)) == 1);
+    CHECK(stranger.ask({"PING"}).empty());
   }
   SUBCASE("a slow TLS group") {
     SSL_set1_groups_list(stranger.tls(), "ffdhe4096");
