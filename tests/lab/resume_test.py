@@ -10,7 +10,7 @@ from lab import BUSY, IDLE, fault, mentions, until
 from pool import PoolTest
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
-SWITCH_MBIT = 6     # the switch then takes about 2 s, so a fault can begin before the resume
+SWITCH_MBIT = 6     # the switch then takes about 1 s
 DIRTY_MIB_S, WSS_MIB = 20, 24
 # A break right after the resume may hang QEMU (libvirt.md C6). So this share of the memory arrives first.
 IN_ITS_STRIDE = 0.3
@@ -175,12 +175,14 @@ class NobodyCanSave(PoolTest):
     def is_started_anew(self, kind, host, seconds, settings=None):
         self.run_pool({"migration": {**SETTINGS["migration"], "on_lost": "restart", **(settings or {})}})
         self.settled()
-        self.slow_link("h1", SWITCH_MBIT)
-        kill = self.begin_fault(kind, host, "--for", str(seconds), "--when", "vm0", "switched")
+        heal = self.slow_link("h1", SWITCH_MBIT // 3)
         switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
+        self.wait_for_last_call()
+        with fault(self.lab, kind, host):
+            time.sleep(seconds)
+        heal()
         clearing = self.wait(actor="migration", name="vm0", to="clearing", after=switched)
         anew = self.wait(actor="migration", name="vm0", to="stayed", after=clearing)
-        self.assertEqual(kill.wait(60), 0)
         self.assertEqual(self.tail.find(after=switched, actor="migration", to="resumed"), [])
         self.report(f"started anew {(anew['t_ms'] - switched['t_ms']) / 1000:.1f} s after the switch")
         self.assertEqual(self.lab("where", "vm0"), "h1")
@@ -189,6 +191,11 @@ class NobodyCanSave(PoolTest):
         self.assertEqual(len(self.processes_of("vm0")), 1)
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
         self.replay()
+
+    def wait_for_last_call(self):
+        """Waits until the source has called "finish" on the target. An earlier break ends differently (libvirt.md C8)."""
+        status = f"{self.lab.folder}/hosts/h2/run/libvirt/qemu/vm0.xml"
+        until(lambda: mentions(status, b"phase='finish3'"), 30, "the target got the call")
 
     def ran_for(self):
         """Seconds, by the guest's own count; None as long as it does not answer."""
