@@ -73,7 +73,7 @@ std::string make_certificate() {
   return {data, static_cast<std::size_t>(size)};
 }
 
-// OpenSSL compares each entry of one list of signature algorithms with each entry of the other.
+// OpenSSL needs much time for a hello with long lists of signature algorithms.
 int refuse_long_lists(SSL* ssl, int* /*alert*/, void* /*argument*/) {
   constexpr std::size_t kLongest = 256;  // bytes; usual clients send about 50
   for (const unsigned list : std::array<unsigned, 2>{TLSEXT_TYPE_signature_algorithms,

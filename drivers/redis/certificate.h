@@ -19,7 +19,7 @@ namespace drivers::redis {
 /// and writes it there, with its key. Errors: refused, malformed.
 reactor::Result<std::string> own_certificate(const std::string& path);
 
-using TlsContext = std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)>;
+using TlsContext = std::shared_ptr<SSL_CTX>;
 
 /// Returns the TLS settings of a server that uses the file of own_certificate(). Errors: malformed.
 reactor::Result<TlsContext> tls_of_server(const std::string& path);

@@ -257,6 +257,13 @@ Gate::~Gate() {
   thread_.join();
 }
 
+Result<reactor::Unit> Gate::use_certificate(const std::string& file) {
+  const auto tls = tls_of_server(file);
+  if (!tls.ok()) return tls.error();
+  loop_.post([this, context = tls.value()] { tls_ = context; });
+  return reactor::Unit{};
+}
+
 // We do not use uv_listen(): during a flood, it accepts connections and does nothing else.
 void Gate::listen() {
   uv_poll_start(poll_.get(), UV_READABLE,

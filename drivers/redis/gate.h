@@ -36,6 +36,9 @@ class Gate {
   Gate(const Gate&) = delete;
   Gate& operator=(const Gate&) = delete;
 
+  /// New connections get the certificate that is in this file now. Errors: malformed.
+  reactor::Result<reactor::Unit> use_certificate(const std::string& file);
+
  private:
   class Client;
   struct Account;
@@ -47,7 +50,7 @@ class Gate {
 
   reactor::Loop loop_;
   const reactor::Fd listener_;
-  const TlsContext tls_;
+  TlsContext tls_;
   const Endpoint redis_;
   reactor::Owned<uv_poll_t> poll_;
   reactor::Timer listen_again_;

@@ -131,7 +131,9 @@ Result<Unit> Server::prepare() {
   if (!path.ok()) return path.error();
   const auto users = users_file(settings_);
   if (!users.ok()) return users.error();
-  return write_private_file(folder_ + "/users.acl", users.value());
+  auto written = write_private_file(folder_ + "/users.acl", users.value());
+  if (!written.ok() || !gate_) return written;
+  return gate_->use_certificate(settings_.state_dir + kCertificate);  // it may be a new one
 }
 
 // The server inherits the lock as descriptor 3 and holds it while it lives. So if the lock is free,

@@ -3,6 +3,7 @@
 #include <poll.h>
 
 #include <array>
+#include <filesystem>
 #include <future>
 #include <list>
 
@@ -249,6 +250,13 @@ TEST_CASE_FIXTURE(GateBench, "gate: a host that does not read its answers is dis
   CHECK(run_until(loop, [&] {
     return ask_redis({"CLIENT", "LIST"}).text.find("agent-h1") == std::string::npos;
   }));
+}
+
+TEST_CASE_FIXTURE(GateBench, "gate: a reload replaces a deleted certificate") {
+  REQUIRE(std::filesystem::remove(settings.state_dir + kCertificate));
+  server.set_hosts(settings.hosts, [](const Result<Unit>& set) { CHECK(set.ok()); });
+  Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
+  CHECK(run_until(loop, [&] { return h1.up(); }));
 }
 
 TEST_CASE_FIXTURE(GateBench, "gate: Redis itself has no port, and has a memory limit") {
