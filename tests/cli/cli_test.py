@@ -4,6 +4,7 @@ import grp
 import itertools
 import json
 import os
+import resource
 import shutil
 import signal
 import socket
@@ -279,6 +280,18 @@ class Controller(unittest.TestCase):
         self.until(lambda: self.status()["state"] == "paused")
         self.assertEqual(nemuri("resume", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
+
+    def test_it_raises_a_low_limit_of_open_files(self):
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (512, limits[1]))
+        self.assertGreater(resource.prlimit(self.start().pid, resource.RLIMIT_NOFILE)[0], 512)
+
+    def test_an_outdated_join_command_says_how_to_get_a_new_one(self):
+        self.start()
+        joined = nemuri("agent", "--join", input=f"unix:{self.state}/redis/redis.sock/cli/outdated")
+        self.assertEqual(joined.returncode, 1)
+        self.assertIn("does not know this command", joined.stderr)
 
     def test_the_socket_is_for_owner_and_group(self):
         self.start()
