@@ -6,8 +6,8 @@ namespace {
 
 constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
 
-// False if the sample shows that our hello is outdated or wrong. A host that has said goodbye sends
-// no samples. If it still does, the agent of another host may have written the goodbye.
+// False if the sample contradicts the stored hello, in which the agent describes its host. A
+// stopped agent sends no samples. If some arrive, another host's agent may have reported the stop.
 bool fits_hello(const Host& host, const ports::HostSample& sample) {
   const auto& hello = host.hello;
   if (!hello || hello->boot != sample.boot || hello->revision < sample.revision) return false;

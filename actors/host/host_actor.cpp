@@ -193,7 +193,8 @@ HostActor::Next HostActor::on_awake(Turn& turn) {
   return Step{suspending, *std::move(why)};
 }
 
-// A requested drill overrides a person's use of the host, because it is the newer request.
+// True while the host stays awake because somebody has used it. `nemuri power test` overrides this,
+// because it is the newer request.
 bool HostActor::in_hands(Instant now) const {
   return hand_ && now < *hand_->clears_at && !drill_;
 }

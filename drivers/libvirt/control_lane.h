@@ -71,8 +71,8 @@ class ControlLane {
     std::string what;
     std::optional<reactor::Errc> late;
     std::function<void(reactor::Error)> fail;
-    /// Gives the call to a thread. The function may hold the last reference to a connection.
-    /// Closing a connection can take long, so never destroy this function on the loop.
+    /// Gives the call to a thread. This closure may hold the last reference to a connection.
+    /// Closing a connection can take long, so never free the closure on the loop's thread.
     std::function<bool()> start;
     bool begun = false;
     bool overdue = false;

@@ -1,7 +1,5 @@
-// What one VM costs for one simulated second through the whole of it: models, samples, director
-// and actors, the referee's checks after each turn; the journal off.
-//
-// An item is a VM-second, of process CPU. Goal: below 1 us, at any number of hosts.
+// Measures the CPU time to simulate one VM for one second. This includes the models, the actors and
+// the checks after each turn, but not the journal. Goal: below 1 us, for any number of hosts.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
@@ -30,7 +28,7 @@ std::int64_t resident_bytes() {
 
 void day(benchmark::State& state) {
   const auto hosts = static_cast<int>(state.range(0));
-  malloc_trim(0);  // what an earlier run left is none of this one's
+  malloc_trim(0);  // do not count memory that an earlier run has freed
   const std::int64_t before = resident_bytes();
   const auto scenario = fleet::scenario(hosts, kLength);
   Simulation simulation{scenario, {.journal = false}};
