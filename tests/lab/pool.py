@@ -108,6 +108,7 @@ class PoolTest(unittest.TestCase):
         cls.lab = Lab()
         cls.addClassCleanup(lambda: cls.lab.down())
         atexit.register(cls.doClassCleanups)  # unittest does not clean up after Ctrl-C
+        signal.signal(signal.SIGTERM, signal.default_int_handler)  # so SIGTERM cleans up, too
         cls.lab.up(cls.hosts, cls.guests, cls.host_options, cls.guest_options)
 
     def run(self, result=None):
