@@ -47,9 +47,10 @@ Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool en
   found.reason_ = {.code = how == Found::under_way ? Code::adopted : Code::adopted_kept,
                    .about = found.plan_.source.text,
                    .detail = found.plan_.target.text};
-  found.detail_ = how == Found::nowhere
-                      ? "it ended, or its guest did, while no controller was there"
-                      : "the migration that was found under way has ended";
+  found.detail_ =
+      how == Found::nowhere
+          ? "it ended, or its guest did, while no controller was there"
+          : "this controller did not begin the migration, so it does not know the cause";
   found.doubt(now);
   return found;
 }
