@@ -116,8 +116,9 @@ void Migration::judge(Turn& turn) {
   if (under_way && runs && on_its_way(source, target)) doubt_since_ = turn.now;
   if (call_ended_ && phase_ == copying && source_job_) switch_unwatched(turn);
   if (ran_on_ && phase_ == stranded && are_halves(source, target)) return refuse_repair(turn);
+  const bool unsure = endings_.target_unheard() || recovery_.tries() > 0;
   // In an adopted migration, a working copy on the target may belong to another source.
-  const BothEnds ends{source, target, source_job_, endings_.target_unheard() && !adopted_};
+  const BothEnds ends{source, target, source_job_, unsure && !adopted_};
   if (is_apart(phase_)) take_step(recovery_.looked(turn.now, turn.settings, ends), turn);
 }
 

@@ -80,7 +80,7 @@ RecoveryStep Recovery::resume(Instant now) {
   waits_since_.reset();
   waits_told_ = late_told_ = goes_on_ = false;
   resuming_since_ = now;
-  half_open_.resumed = true;
+  half_open_.resumed = half_open_.since.has_value();
   return RecoveryStep::resume;
 }
 
@@ -91,12 +91,12 @@ RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
   return RecoveryStep::end_incoming;
 }
 
-// A libvirtd that has restarted never reports that its incoming postcopy broke (libvirt.md §2 C9).
+// After its restart or a failed resume, libvirtd may not report a break (libvirt.md §2 C9).
 // So if the agent's order has changed nothing, resume once anyway. libvirt refuses if the target
 // still waits. Keep one attempt for the time after an operator has closed the connection.
 bool Recovery::may_hide_failure(Instant now, const MigrationSettings& settings,
                                 const BothEnds& ends) const {
-  return ends.target_unheard && order_failed(now, settings) && !half_open_.resumed &&
+  return ends.target_unsure && order_failed(now, settings) && !half_open_.resumed &&
          tries_ + 1 < settings.resume_tries;
 }
 

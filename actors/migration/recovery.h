@@ -30,8 +30,8 @@ enum class RecoveryStep {
 /// The VM's state on both hosts.
 struct BothEnds {
   ports::DomainState source, target;
-  bool job = false;             ///< libvirt on the source has an active migration job
-  bool target_unheard = false;  ///< the target's libvirtd may have restarted during the migration
+  bool job = false;            ///< libvirt on the source has an active migration job
+  bool target_unsure = false;  ///< libvirt on the target may not report a failure
 };
 
 class Recovery {

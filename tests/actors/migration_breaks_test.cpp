@@ -76,6 +76,22 @@ TEST_CASE("migration: half open: its agent ends the connection, said once, and i
   CHECK(life.phase() == recovering);
 }
 
+TEST_CASE("migration: after a failed resume, the target hides its failure: it is resumed again") {
+  constexpr auto kFailed = DomainState::paused_postcopy_failed;
+  Life life = stranded_one(resumed_one());
+  life.look(kFailed, DomainState::running_postcopy_failed);
+  life.on(ResumeEnded{kBroken});
+  for (const Duration time : {Duration{}, life.settings.half_open_after}) {
+    life.after(time, Tick{});
+    life.look(kFailed, DomainState::running_postcopy);
+  }
+  CHECK(life.phase() == stranded);
+  life.on(IncomingEnded{"no connection"});
+  life.on(Tick{});
+  CHECK(life.look(kFailed, DomainState::running_postcopy).effects ==
+        std::vector{MigrationEffect::resume});
+}
+
 TEST_CASE("migration: half open, and the agent says no: why, then a person is told") {
   Life life = half_open_one();
   CHECK(codes_of(life.on(IncomingEnded{"no connection"})) == Codes{ReasonCode::not_ended});

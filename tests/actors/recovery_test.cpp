@@ -23,11 +23,11 @@ struct Life {
   MigrationSettings settings{
       .resume_tries = 2, .resume_wait = 5s, .resume_limit = 100s, .half_open_after = 20s};
   Instant now{1h};
-  bool target_unheard = false;
+  bool target_unsure = false;
 
   RecoveryStep after(Duration time, DomainState source, DomainState target, bool job = false) {
     now += time;
-    return recovery.looked(now, settings, {source, target, job, target_unheard});
+    return recovery.looked(now, settings, {source, target, job, target_unsure});
   }
   void fail() { recovery.failed(now, settings, true); }
 };
@@ -162,7 +162,7 @@ TEST_CASE("recovery: the agent refuses, or its order is lost: a person is told a
 }
 
 TEST_CASE("recovery: the target's libvirtd has restarted, and shows no failure: resumed once") {
-  Life life{.target_unheard = true};
+  Life life{.target_unsure = true};
   life.after(0s, kSourceFailed, kRuns);
   CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
   CHECK(life.after(1s, kSourceFailed, kRuns) == wait);

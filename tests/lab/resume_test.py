@@ -88,6 +88,22 @@ class Broken(HalfWay):
         with fault(self.lab, "connection-broken", "h1"):
             self.is_resumed()
 
+    # libvirt gives up before the late data arrives, and then reports no more failures (libvirt.md C9).
+    def test_data_of_the_first_resume_comes_late(self):
+        def tc(line):
+            subprocess.run(["tc", *line.split()], check=True)
+
+        tc("qdisc add dev lab-h2 root handle 1: htb")
+        tc("class add dev lab-h2 parent 1: classid 1:1 htb rate 1mbit")
+        tc("qdisc add dev lab-h2 parent 1:1 pfifo limit 0")  # drops all packets to the migration ports but SYN
+        tc("filter add dev lab-h2 parent 1: protocol ip u32 match ip dport 49152 0xffc0 match u8 0 0x02 at 33 flowid 1:1")
+        self.lab.end_connection("h2", "sport")
+        self.wait(actor="migration", name="vm0", to="recovering", after=self.resumed)
+        time.sleep(0.2)
+        tc("qdisc del dev lab-h2 root")
+        time.sleep(3)  # the link stays slow, so that the migration does not complete yet
+        self.is_resumed()
+
     # The target may ask the source for a page, and so notice by itself that nobody is there; else its
     # host's agent ends the connection.
     def test_link_is_lost_and_comes_back(self):
