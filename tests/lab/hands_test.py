@@ -380,6 +380,9 @@ class Ends(ByHand):
         self.wait(actor="migration", name="vm0", to="stayed", text="old saved memory")
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
+        # nemuri may have seen the definition just before libvirt removed it without an event (by-hand.md).
+        self.lab("restart-libvirtd", "h1")
+        until(lambda: self.seen() is None, 60, "nemuri knows no definition")
         self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen() or {}).get("start"), 60, "status says how to start it")
         run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
