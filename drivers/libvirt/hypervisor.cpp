@@ -15,7 +15,9 @@ using actors::VmId;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::DomainNews;
+using actors::ports::DomainState;
 using actors::ports::Done;
+using actors::ports::Ending;
 using actors::ports::MigrateCall;
 using actors::ports::MigrationMode;
 using actors::ports::MigrationStats;
@@ -32,6 +34,7 @@ namespace {
 constexpr Duration kSwitchRetry{40};
 constexpr Duration kSwitchRetryLongest{250};  // for a migration that begins slowly
 constexpr int kTriesUntilSlower = 80;
+constexpr Duration kRemovalPause{250}, kRemovalPauseLongest{16'000};
 
 Duration switch_pause(int tries) {
   return std::min((1 + tries / kTriesUntilSlower) * kSwitchRetry, kSwitchRetryLongest);
@@ -102,7 +105,32 @@ void Hypervisor::call(const HostId& host, const std::string& what, std::optional
 
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) {
   call<DomainLook>(host, "looking at VM " + vm.text(), Errc::unreachable,
-                   about(libvirt::look_up, vm), std::move(done));
+                   about(libvirt::look_up, vm),
+                   [this, host, vm, done = std::move(done)](const Result<DomainLook>& look) {
+                     if (look.ok() && look.value().ending == Ending::migrated)
+                       await_removal(host, vm, kRemovalPause);
+                     done(look);
+                   });
+}
+
+// After a migration, the source shows the VM as shut off for a moment. With `--undefinesource`,
+// libvirt then removes the definition without an event. So if we have reported such a definition,
+// check it a few more times, and add the missing event when it is gone.
+void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration pause) {
+  if (pause > kRemovalPauseLongest || !awaited_removals_.emplace(host, vm).second) return;
+  const auto checked = [this, host, vm, pause](const Result<DomainLook>& look) {
+    awaited_removals_.erase({host, vm});
+    const auto link = links_.find(host);
+    if (!link) return;  // the next link lists all domains
+    if (!look.ok() || look.value().ending == Ending::migrated)
+      await_removal(host, vm, 2 * pause);
+    else if (look.value().state == DomainState::absent)
+      links_.hear(host, link->owner, LifecycleEvent{vm, VIR_DOMAIN_EVENT_UNDEFINED});
+  };
+  scope_.after(pause, [this, host, vm, checked] {
+    call<DomainLook>(host, "looking at VM " + vm.text(), Errc::unreachable,
+                     about(libvirt::look_up, vm), checked);
+  });
 }
 
 void Hypervisor::describe(const HostId& host, const VmId& vm, Done<std::string> done) {

@@ -15,7 +15,9 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/ports/hypervisor.h"
@@ -69,6 +71,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   template <class T>
   void call(const actors::HostId& host, const std::string& what, std::optional<reactor::Errc> late,
             std::function<reactor::Result<T>(const Conn&)> run, actors::ports::Done<T> done);
+  void await_removal(const actors::HostId& host, const actors::VmId& vm, reactor::Duration pause);
   LinkEvents link_events();
   void announced(const actors::HostId& host, const Announcement& announcement);
   void on_pass(const actors::HostId& source, const PassBegun& pass);
@@ -95,6 +98,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   /// late abort is refused.
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
   std::map<actors::HostId, NewsReader> readers_;
+  std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_;
   Links links_;
   ControlLane lane_;
   reactor::Pool migrate_pool_;

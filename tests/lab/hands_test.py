@@ -380,13 +380,23 @@ class Ends(ByHand):
         self.wait(actor="migration", name="vm0", to="stayed", text="old saved memory")
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
-        # nemuri may have seen the definition just before libvirt removed it without an event (by-hand.md).
-        self.lab("restart-libvirtd", "h1")
         until(lambda: self.seen() is None, 60, "nemuri knows no definition")
         self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen() or {}).get("start"), 60, "status says how to start it")
         run(NEMURI, "start", "vm0", "--socket", self.controller.socket)
         self.assertIn("booted", self.virsh("h1", "domstate", "--reason", "vm0"))
+
+    # With --undefinesource, a migration removes the definition a moment after the VM has left, without an event.
+    # Two migrations do these two steps here, so that nemuri always sees the state between them.
+    def test_definition_is_removed_just_after_the_vm_has_left(self):
+        self.run_pool({"dry_run": True})
+        self.all_have_answered()
+        self.virsh("h1", "migrate", "--live", "--p2p", "vm0", self.lab("uri", "h2"), limit=120)
+        self.virsh("h2", "destroy", "vm0")
+        until(lambda: (self.seen() or {}).get("state") == "shut_off", 10, "nemuri has seen the definition")
+        self.virsh("h1", "migrate", "--offline", "--persistent", "--undefinesource", "vm0", self.lab("uri", "h2"))
+        self.virsh("h2", "undefine", "vm0")
+        until(lambda: self.seen() is None, 30, "nemuri knows no definition")
 
     def is_started_without_its_memory(self, host):
         self.run_pool({"power": {"never_sleep": ["h2"]}})
