@@ -98,8 +98,7 @@ class Broken(HalfWay):
         tc("qdisc add dev lab-h2 parent 1:1 pfifo limit 0")  # drops all packets to the migration ports but SYN
         tc("filter add dev lab-h2 parent 1: protocol ip u32 match ip dport 49152 0xffc0 match u8 0 0x02 at 33 flowid 1:1")
         self.lab.end_connection("h2", "sport")
-        self.wait(actor="migration", name="vm0", to="recovering", after=self.resumed)
-        time.sleep(0.2)
+        self.wait(actor="migration", name="vm0", text="attempt 1 of 5 to resume the migration failed", after=self.resumed)
         tc("qdisc del dev lab-h2 root")
         time.sleep(3)  # the link stays slow, so that the migration does not complete yet
         self.is_resumed()
