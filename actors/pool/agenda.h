@@ -22,8 +22,8 @@ class Agenda {
   void begin(reactor::Instant now);
   /// Adds a host to this turn, or to the next one if this turn has already taken its hosts.
   void touch(Host& host);
-  /// Call this before the desks and the policy read this turn's hosts. From then on, touch() also
-  /// adds a host to the next turn, so that they see its change.
+  /// Call this before the admission desks and the policy read hosts(). They could miss a later
+  /// change in this turn, so from now on touch() adds the host to the next turn, too.
   void begin_looks() { looking_ = true; }
   /// Adds the host to the first turn at or after `when`.
   void touch_at(reactor::Instant when, Host& host);

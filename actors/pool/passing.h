@@ -31,7 +31,8 @@ std::vector<HostId> hosts_where(const Pool& pool, const VmId& vm,
                                 bool (*is_so)(ports::DomainState));
 /// True if the hosts have both parts of a postcopy migration. Left-over parts count, too.
 bool has_both_parts(const Pool& pool, const VmId& vm);
-/// Returns a host other than `ends` that has the VM or a part of it. Left-over parts count, too.
+/// Returns a host that has a copy of the VM, but is neither the source nor the target in `ends`.
+/// An incomplete copy counts too, even if an earlier migration left it there.
 std::optional<HostId> third_copy_on(const Pool& pool, const VmId& vm, const Ends& ends);
 /// A second host that also runs a copy of the VM.
 std::optional<HostId> also_runs_on(const Pool& pool, const VmId& vm);

@@ -56,7 +56,7 @@ bool is_small_json(std::string_view text);
 template <class T>
 void clean_texts(T& value);
 
-/// Visits the fields of a struct. XML is not cleaned, because it must go back to libvirt unchanged.
+/// Cleans each text field of a struct, except XML: libvirt must get that back unchanged.
 struct TextCleaner {
   template <class T>
   TextCleaner& operator()(std::string_view key, T& value) {

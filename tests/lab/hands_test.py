@@ -387,7 +387,7 @@ class Ends(ByHand):
         self.assertIn("booted", self.virsh("h1", "domstate", "--reason", "vm0"))
 
     # With --undefinesource, a migration removes the definition a moment after the VM has left, without an event.
-    # Two migrations do these two steps here, so that nemuri always sees the state between them.
+    # Here a live migration moves the VM, and an offline one removes the definition. So nemuri sees the state between.
     def test_definition_is_removed_just_after_the_vm_has_left(self):
         self.run_pool({"dry_run": True})
         self.all_have_answered()
