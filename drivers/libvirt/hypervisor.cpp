@@ -120,12 +120,11 @@ void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration paus
   if (pause > kRemovalPauseLongest || !awaited_removals_.emplace(host, vm).second) return;
   const auto checked = [this, host, vm, pause](const Result<DomainLook>& look) {
     awaited_removals_.erase({host, vm});
-    const auto link = links_.find(host);
-    if (!link) return;  // the next link lists all domains
+    if (!links_.find(host)) return;  // the next link lists all domains
     if (!look.ok() || look.value().ending == Ending::migrated)
       await_removal(host, vm, 2 * pause);
     else if (look.value().state == DomainState::absent)
-      links_.hear(host, link->owner, LifecycleEvent{vm, VIR_DOMAIN_EVENT_UNDEFINED});
+      links_.add_event(host, {vm, VIR_DOMAIN_EVENT_UNDEFINED});
   };
   scope_.after(pause, [this, host, vm, checked] {
     call<DomainLook>(host, "looking at VM " + vm.text(), Errc::unreachable,

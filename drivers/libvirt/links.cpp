@@ -69,6 +69,10 @@ std::string Links::why_down(const HostId& host) const {
   return found == links_.end() ? std::string{} : found->second.why_down;
 }
 
+void Links::add_event(const HostId& host, const LifecycleEvent& event) {
+  if (find(host)) hear(host, links_.at(host).attempt, event);
+}
+
 void Links::connect(const HostId& host) {
   Link& link = links_.at(host);
   link.attempt = ++last_owner_;

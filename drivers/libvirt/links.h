@@ -58,8 +58,9 @@ class Links {
   std::optional<OpenLink> find(const actors::HostId& host) const;
   /// Why the last attempt to connect failed. Empty: none has failed, or the link is up.
   std::string why_down(const actors::HostId& host) const;
-  /// Counts the event against the host's limits, and passes it on. `attempt` is OpenLink::owner.
-  void hear(const actors::HostId& host, Owner attempt, const Announcement& announcement);
+  /// Handles the event as if the host had sent it, which can close the link. So the caller must not
+  /// hold an OpenLink: the connection would then close on the loop, and block it.
+  void add_event(const actors::HostId& host, const LifecycleEvent& event);
 
  private:
   enum class State { connecting, up, waiting };
@@ -86,6 +87,7 @@ class Links {
   Looks connect_and_look(const std::string& uri, Owner attempt, const Hear& hear);
   void looked(const actors::HostId& host, Owner attempt, const Looks& looks);
   void settle(const actors::HostId& host, Owner attempt, const Looks& looks);
+  void hear(const actors::HostId& host, Owner attempt, const Announcement& announcement);
   bool floods(Link& link) const;
   void cut_off(const actors::HostId& host, Link& link, const std::string& why);
   void lose(const actors::HostId& host, Link& link, const std::string& why);

@@ -2,6 +2,7 @@
 // functions of libraries are replaced here, because only another machine could cause this.
 #include <dlfcn.h>
 #include <doctest/doctest.h>
+#include <libvirt/virterror.h>
 #include <netdb.h>
 
 #include <atomic>
@@ -49,6 +50,7 @@ class FalseDaemon {
     kControlInfo = 229,
     kListDomains = 273,
     kListen = 316,
+    kLifecycleEvent = 318,
     kHearClose = 360,
     kStopHearingClose = 361,
     kClosedEvent = 362
@@ -80,6 +82,12 @@ class FalseDaemon {
   std::string uri() const { return port_.uri(); }
   /// A client has left after the false event.
   bool client_left() const { return client_left_; }
+  /// At the next look-up, it sends events about `count` other VMs, and says that this VM is gone.
+  void remove_vm_after_events(std::uint32_t count) { events_ = count; }
+  /// Waits until a client begins to close its connection.
+  bool sees_close() const {
+    return tests::World{}.until([this] { return closing_.load(); });
+  }
 
  private:
   static constexpr std::uint32_t kProgram = 0x20008086, kReply = 1, kEvent = 2;
@@ -96,14 +104,23 @@ class FalseDaemon {
   }
 
   void answer(int fd, Call call, std::uint32_t serial) {
-    const Words error{1, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0};
+    if (call == kLookUp && events_ > 0) return remove_vm(fd, serial);
+    if (call == kStopHearingClose) closing_ = true;
     const bool known = answers_.contains(call);
-    say(fd, {call, kReply, serial, known ? 0U : 1U}, known ? answers_.at(call) : error);
+    say(fd, {call, kReply, serial, known ? 0U : 1U}, known ? answers_.at(call) : error(1));
     if (call != kStopHearingClose || known) return;
     std::this_thread::sleep_for(100ms);  // the client believes by now that it has stopped listening
     say(fd, {kClosedEvent, kEvent, 0, 0}, {1});
     sent_event_ = true;
   }
+
+  void remove_vm(int fd, std::uint32_t serial) {
+    for (std::uint32_t n = events_.exchange(0); n > 0; --n)  // callback, name, UUID, id, event
+      say(fd, {kLifecycleEvent, kEvent, 0, 0}, {1, 4, 0x61616161, n, 0, 0, 0, 7, 0, 0});
+    say(fd, {kLookUp, kReply, serial, 1}, error(VIR_ERR_NO_DOMAIN));
+  }
+
+  static Words error(std::uint32_t code) { return {code, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0}; }
 
   static void say(int fd, const Words& head, const Words& body) {
     Words all{static_cast<std::uint32_t>(4 * (3 + head.size() + body.size())), kProgram, 1};
@@ -117,6 +134,8 @@ class FalseDaemon {
   tests::Mute port_;
   bool sent_event_ = false;
   std::atomic<bool> client_left_ = false;
+  std::atomic<std::uint32_t> events_ = 0;
+  std::atomic<bool> closing_ = false;
   std::jthread thread_;
 };
 
@@ -206,6 +225,25 @@ TEST_CASE("false host: it is asked for one VM, and answers with another: no answ
   };
   CHECK(answers({1, 2}));
   CHECK_FALSE(answers({1, 3}));
+}
+
+// If the loop closed the connection, the host could freeze the controller by never answering.
+TEST_CASE("false host: a removed definition exceeds its limit of VMs: a thread closes the link") {
+  tests::World world;
+  tests::Heard heard;
+  FalseDaemon daemon{
+      {{FalseDaemon::kListDomains, {0, 0}},
+       {FalseDaemon::kLookUp, {4, 0x61616161, 0, 1, 0, 2, 7}},
+       {FalseDaemon::kDomainState, {VIR_DOMAIN_SHUTOFF, VIR_DOMAIN_SHUTOFF_MIGRATED}},
+       {FalseDaemon::kDomainInfo, {1, 0, 1, 0, 1, 1, 0, 1}},
+       {FalseDaemon::kStopHearingClose, {}}}};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_limit = 4min}, heard};
+  hypervisor.open({"false"}, daemon.uri());
+  REQUIRE(world.until([&] { return heard.links == 1; }));
+  heard.on_unlinked = [&] { CHECK(daemon.sees_close()); };  // the loop does not run meanwhile
+  hypervisor.look_up({"false"}, {1, 2}, [&](auto) { daemon.remove_vm_after_events(4'096); });
+  REQUIRE(world.until([&] { return !heard.lost.empty(); }, 60s));
+  CHECK(heard.lost.at({"false"}).find("many new VMs") != std::string::npos);
 }
 
 // During a precopy, libvirt often has a command running. It then reports the age of the migration.

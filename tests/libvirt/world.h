@@ -99,6 +99,7 @@ struct Heard final : actors::ports::HypervisorListener {
   void unlinked(const HostId& host, std::string why) override {
     up.erase(host);
     lost[host] = std::move(why);
+    if (on_unlinked) on_unlinked();
   }
   void news(actors::ports::DomainNews one) override { all.push_back(std::move(one)); }
   void stats(actors::ports::MigrationStats one) override { costs.push_back(std::move(one)); }
@@ -113,6 +114,7 @@ struct Heard final : actors::ports::HypervisorListener {
   std::vector<actors::ports::DomainNews> all;
   std::vector<actors::ports::MigrationStats> costs;
   int links = 0;
+  std::function<void()> on_unlinked;
 };
 
 }  // namespace tests
