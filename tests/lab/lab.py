@@ -19,6 +19,7 @@ SCRATCH = "nemuri-lab-test."
 REDIS_PORT = 7379
 LAB_IS_FREE_WITHIN = int(os.environ.get("NEMURI_LAB_WAIT", "60"))  # s; one machine has one lab
 ADDRESS = "10.77.0.254"
+STORAGE_ADDRESS, SHARED = "10.77.0.60", "/srv/shared"  # of a lab with --storage
 BUSY, IDLE = 70, 2  # % of a vCPU: above and below both thresholds, whatever the noise
 
 WINDOW_S = 4
@@ -96,6 +97,11 @@ class Lab(RunningLab):
         elif vm in self.busy:
             self.busy.remove(vm)
             self.worked_at = time.monotonic()
+
+    def verify(self, vm):
+        """Fails if the guest's memory, disk or TCP connection was ever damaged. Returns the guest's figures."""
+        words = (word.split("=") for word in self("verify", vm).split())
+        return {key: int(value) if value.isdigit() else value for key, value in words}
 
     def calm_down(self):
         """Agents keep their samples until a controller starts. Waits until its first window has no earlier work."""

@@ -99,7 +99,7 @@ def replay(lab, *options):
 
 class PoolTest(unittest.TestCase):
     hosts, guests = 2, ["vm0", "vm1"]
-    host_options, guest_options = (), ()  # of `tools/lab up` and `tools/lab guest`
+    host_options, guest_options = (), ()  # of `tools/lab up` (such as --storage) and `tools/lab guest`
     spoilt = False  # by a test that failed: one of its guests may hang
 
     @classmethod
@@ -168,6 +168,16 @@ class PoolTest(unittest.TestCase):
         heal = functools.partial(self.lab, "slow", host, "off")
         self.addCleanup(heal)
         return heal
+
+    def break_storage(self, host, how):
+        """`how`: unmounted, read-only or hung. For the rest of the test; returns what ends it sooner."""
+        def mend():
+            self.lab("wake", host)
+            self.lab("storage", host, "mend")
+
+        self.lab("storage", host, how)
+        self.addCleanup(mend)
+        return mend
 
     def hook_on(self, host, script):
         """Makes the host's libvirtd run this shell script at each step of a VM's life. Returns its file."""

@@ -221,7 +221,7 @@ class OtherRedis(RedisTest):
         self.addCleanup(lambda: self.server and self.kill_server())
         self.socket = self.secrets.parent / "redis" / "redis.sock"  # where tests look for it
         self.socket.parent.mkdir()
-        self.lab.environment["REDIS"] = f"tcp://{ADDRESS}:{REDIS_PORT}"
+        self.lab.environment["LAB_REDIS"] = f"tcp://{ADDRESS}:{REDIS_PORT}"
         for host in self.lab.names:
             self.lab("agent", host, "stop")
             self.lab("agent", host, "start")

@@ -36,8 +36,8 @@ group_folders() {
 # The hosts that have a group, be their folder there or not.
 grouped_hosts() {
   local folder
-  for folder in "$CPU_ROOT"/nemuri-lab.h* "$USAGE_ROOT"/nemuri-lab.h* \
-    "$FREEZER_ROOT"/nemuri-lab.h* "$MEMORY_ROOT"/nemuri-lab.h*; do
+  for folder in "$CPU_ROOT"/nemuri-lab.* "$USAGE_ROOT"/nemuri-lab.* \
+    "$FREEZER_ROOT"/nemuri-lab.* "$MEMORY_ROOT"/nemuri-lab.*; do
     echo "${folder##*.}"
   done | sort -u
 }

@@ -16,7 +16,7 @@ bad_usage() {
 
 need_root() { [ "$(id -u)" = 0 ] || die "must be root: namespaces, cgroups and bridges are made"; }
 
-number_of() { echo "${1#h}"; }
+number_of() { if [ "$1" = storage ]; then echo 60; else echo "${1#h}"; fi; }
 address_of() { echo "$SUBNET.$(number_of "$1")"; }
 uri_of() { echo "qemu+tcp://$(address_of "$1")/system"; }
 home_of() { echo "$LAB/hosts/$1"; }

@@ -1,4 +1,4 @@
-# Guests: tiny, without a disk, transient, their only program the workload generator.
+# Guests: tiny, and their only program is tools/workload. In a lab with storage, they have a disk and a network card.
 # shellcheck shell=bash
 
 readonly CONSOLE_LIMIT=180 # s; a guest boots in 5 s, in 15 s on a busy machine
@@ -13,27 +13,73 @@ uuid_of() {
 }
 
 lab_guest() {
-  local host=${1:-} name=${2:-} memory=128
-  case $# in
-    2) ;;
-    4) [[ "$3 $4" =~ ^--memory\ [1-9][0-9]*$ ]] || bad_usage; memory=$4 ;;
-    *) bad_usage ;;
-  esac
+  [ $# -ge 2 ] || bad_usage
+  local host=$1 name=$2 memory=128 rate=2 disk=default nic=default devices='' persistent=''
+  shift 2
+  while [ $# -gt 0 ]; do
+    [ "$1" = --persistent ] && { persistent=1; shift; continue; }
+    case $1 in
+      --memory) memory=${2:-} ;;
+      --io-rate) rate=${2:-} ;;
+      --disk) disk=${2:-} ;;
+      --nic) nic=${2:-} ;;
+      --device) devices+=${2:-} ;;
+      *) bad_usage ;;
+    esac
+    shift 2 || bad_usage
+  done
+  [[ "$memory $rate" =~ ^[1-9][0-9]*\ [1-9][0-9]*$ ]] || bad_usage
   [ "$memory" -ge 96 ] || die "a guest does not boot with less than 96 MiB"
   need_host "$host"
   need_awake "$host"
   need_guest_name "$name"
-  local there
+  local there settings
   there=$(host_of "$name") && die "$name runs on $there already"
-  create_guest "$host" "$name" "$memory" && wait_for_guest "$host" "$name"
+  [ "$disk" != default ] || disk=$(new_disk "$host" "$name") || exit 1
+  [ "$nic" != default ] || nic=$(bridged_nic "$name")
+  settings=$(io_settings "$name" "$rate") || exit 1
+  guest_xml "$name" "$memory" "$disk$nic$devices" "$settings" >"$(home_of "$host")/run/$name.xml"
+  create_guest "$host" "$name" "$persistent" && wait_for_guest "$host" "$name"
 }
 
 create_guest() {
-  local host=$1 name=$2 home
-  home=$(home_of "$host")
-  rm -f "$home/log/$name.console"
-  guest_xml "$name" "$3" >"$home/run/$name.xml"
-  virsh_in "$host" create "/run/$name.xml" >/dev/null
+  local host=$1 name=$2 persistent=$3
+  rm -f "$(home_of "$host")/log/$name.console"
+  if [ -n "$persistent" ]; then
+    virsh_in "$host" define "/run/$name.xml" && virsh_in "$host" start "$name"
+  else
+    virsh_in "$host" create "/run/$name.xml"
+  fi >/dev/null
+}
+
+# Makes an empty image, and prints its XML. A host that crashed may still have a lock on the old file.
+new_disk() {
+  has_storage || return 0
+  local image=$SHARED/$2.qcow2
+  in_host "$1" rm -f "$image" && in_host "$1" qemu-img create -q -f qcow2 "$image" 1G || return 1
+  echo "<disk type='file' device='disk'><driver name='qemu' type='qcow2' cache='none'/>" \
+    "<source file='$image'/><target dev='vda' bus='virtio'/></disk>"
+}
+
+bridged_nic() {
+  has_storage || return 0
+  echo "<interface type='bridge'><mac address='$(printf '52:54:00:ab:01:%02x' "$(guest_number "$1")")'/>" \
+    "<source bridge='br0'/><model type='virtio'/><rom enabled='no'/></interface>"
+}
+
+# The last part of a guest's addresses. A name keeps its number as long as the lab is up.
+guest_number() {
+  grep -qsxF "$1" "$LAB/guests" || echo "$1" >>"$LAB/guests"
+  echo $((100 + $(grep -nxFm1 "$1" "$LAB/guests" | cut -d: -f1)))
+}
+
+# io_settings NAME RATE: words for the kernel's command line, which tools/workload reads.
+io_settings() {
+  has_storage || return 0
+  local number
+  number=$(guest_number "$1")
+  [ "$number" -le 250 ] || die "a lab has addresses for only 150 guests"
+  echo " ipv6.disable=1 ADDRESS=$SUBNET.$number PEER=$(address_of storage) IO_RATE=$2"
 }
 
 guest_is_ready() { grep -aqs 'workload: ready' "$1"; }
@@ -53,7 +99,7 @@ emulation_features() {
 
 # Without no_timer_check, a kernel that is emulated on a busy machine may miss timer ticks and panic.
 guest_xml() {
-  local name=$1 memory=$2 uuid
+  local name=$1 memory=$2 devices=$3 settings=$4 uuid
   uuid=$(uuid_of "$name")
   cat <<XML
 <domain type='$(accelerator)'>
@@ -63,9 +109,9 @@ guest_xml() {
   <vcpu>1</vcpu>
   <os>
     <type arch='x86_64' machine='pc'>hvm</type>
-    <kernel>$CACHE/vmlinux</kernel>
+    <kernel>$KERNEL/vmlinux</kernel>
     <initrd>$(initrd_path)</initrd>
-    <cmdline>console=ttyS0 quiet panic=-1 no_timer_check tsc=reliable SEED=$((0x${uuid:0:8}))</cmdline>
+    <cmdline>console=ttyS0 quiet panic=-1 no_timer_check tsc=reliable SEED=$((0x${uuid:0:8}))$settings</cmdline>
   </os>
   <features><acpi/>$(emulation_features)</features>
   <on_poweroff>destroy</on_poweroff>
@@ -74,6 +120,7 @@ guest_xml() {
   <devices>
     <emulator>/usr/bin/qemu-system-x86_64</emulator>
     <controller type='usb' model='none'/>
+    $devices
     <serial type='file'>
       <source path='/var/log/libvirt/$name.console'/><target port='0'/>
     </serial>
@@ -129,7 +176,7 @@ lab_verify() {
   [ $# = 1 ] || bad_usage
   reply=$(order "$1" verify) || exit 1
   echo "$reply"
-  [[ "$reply" == *bad_pages=0* ]]
+  [[ ! "$reply" =~ (bad_pages|bad_blocks|disk_errors|broken_connections)=[1-9]|tcp=down ]]
 }
 
 lab_off() {

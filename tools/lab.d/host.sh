@@ -42,7 +42,7 @@ in_host() (
 
 lab_in() {
   [ $# -ge 2 ] || bad_usage
-  need_host "$1"
+  { [ "$1" = storage ] && has_storage; } || need_host "$1"
   need_awake "$1"
   in_host "$@"
 }
@@ -64,17 +64,24 @@ pid_by_file() {
   return 1
 }
 
-# As after a power-on: /run is empty, the disk (var, log) as it was.
-boot_host() {
+# As after a power-on: /run is empty, the disk (var, log, srv) as it was.
+boot_machine() {
   local host=$1 home
   home=$(home_of "$host")
   rm -rf "$home/run" "$home/init.pid" "$home/asleep"
   mkdir -p "$home"/{etc,run,var,cache,log,power} || return 1
-  cp -r "$CACHE/capabilities/." "$home/cache/" 2>/dev/null # else QEMU is probed anew: seconds
-  make_groups "$host" "$(cat "$home/capacity")" && write_config "$host" || return 1
+  ! has_storage || mkdir -p "$home$SHARED" || return 1
+  make_groups "$host" "$(cat "$home/capacity")" || return 1
   start_init "$host"
   wait_until 10 init_pid "$host" >/dev/null || { say "$host: see $home/log/init.log"; return 1; }
-  make_link "$host" "$(init_pid "$host")" && start_libvirtd "$host"
+  make_link "$host" "$(init_pid "$host")"
+}
+
+boot_host() {
+  boot_machine "$1" && write_config "$1" || return 1
+  cp -r "$CACHE/capabilities/." "$(home_of "$1")/cache/" 2>/dev/null # else QEMU is probed anew: seconds
+  ! has_storage || mount_shared "$1" || return 1
+  start_libvirtd "$1"
 }
 
 start_init() {

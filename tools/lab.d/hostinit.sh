@@ -7,6 +7,8 @@ HOST=$1 HOME_DIR=$2 ACCELERATOR=$3 USAGE=$4 MEMORY=$5
 # /proc is still that of the root side: it shows our PID there.
 read -r ROOT_PID _ </proc/self/stat
 
+has_storage() { [ -d "$HOME_DIR/srv" ]; }
+
 # What the host uses, to be read from inside; bound before the cgroups go out of sight. v1 has CPU and
 # memory in two folders.
 bind_cgroup() {
@@ -49,6 +51,7 @@ make_dev() {
   ln -s /proc/self/fd "$dev/fd"
   mount -t devpts -o newinstance,ptmxmode=0666,mode=620 devpts "$dev/pts"
   mount -t tmpfs shm "$dev/shm"
+  umount -l /dev # libvirt cannot make a mount namespace for QEMU if two /dev are mounted
   mount --move "$dev" /dev
   rmdir "$dev"
 }
@@ -60,7 +63,7 @@ make_etc() {
   etc=$(mktemp -d /run/etc.XXXX)
   mount -t tmpfs -o mode=755 etc "$etc"
   for file in nsswitch.conf ld.so.cache ld.so.conf ld.so.conf.d localtime protocols services \
-    machine-id alternatives ssl ca-certificates.conf; do
+    machine-id alternatives ssl ca-certificates.conf glusterfs; do
     [ -e "/etc/$file" ] && cp -a "/etc/$file" "$etc/"
   done
   { grep -v ^libvirt-qemu: /etc/passwd; echo libvirt-qemu:x:64055:64055::/:/usr/sbin/nologin; } \
@@ -81,14 +84,39 @@ fill_host_names() {
   echo "$HOST" >"$1/hostname"
 }
 
-# The QEMU driver alone: no network, storage and device drivers, which want dnsmasq and udev.
-keep_one_driver() {
-  local folder
+# Each driver slows the start of libvirtd, and some need udev.
+keep_drivers() {
+  local folder driver
   for folder in /usr/lib/*/libvirt/connection-driver; do
     mkdir -p /run/drivers
-    cp "$folder/libvirt_driver_qemu.so" /run/drivers/
+    for driver; do cp "$folder/libvirt_driver_$driver.so" /run/drivers/; done
     mount --bind /run/drivers "$folder"
   done
+}
+
+equip_for_storage() {
+  mkdir -p /dev/net /run/gluster
+  mknod -m 666 /dev/net/tun c 10 200
+  mknod -m 666 /dev/fuse c 10 229
+  ln -s /proc/self/mounts /etc/mtab
+  mount --bind "$HOME_DIR/srv" /srv
+}
+
+set_up_storage_server() {
+  cp -r /var/lib/glusterd/groups "$HOME_DIR/var/"
+  mount --bind "$HOME_DIR/var" /var/lib/glusterd
+  mount --bind "$HOME_DIR/log" /var/log
+  mkdir -p /var/log/glusterfs
+  # With the real gsyncd, glusterd needs seconds to set up geo-replication, which the lab does not use.
+  printf '#!/bin/sh\necho gsyncd\n' >/run/gsyncd && chmod +x /run/gsyncd
+  find /usr/libexec/glusterfs /usr/lib/*/glusterfs -name gsyncd -exec mount --bind /run/gsyncd {} \;
+}
+
+set_up_hypervisor() {
+  if has_storage; then keep_drivers qemu network storage secret; else keep_drivers qemu; fi
+  install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
+  echo 5 >/proc/sys/net/ipv4/tcp_retries2 # of this network namespace: a dead peer shows within 14 s
+  echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat # a page that a guest needs must not wait long: libvirt.md §2
 }
 
 mount --make-rprivate /
@@ -97,10 +125,8 @@ bind_folders
 mount_kernel_folders
 make_dev
 make_etc
-keep_one_driver
-install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
-echo 5 >/proc/sys/net/ipv4/tcp_retries2 # of this network namespace: a dead peer shows within 14 s
-echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat # a page that a guest needs must not wait long: libvirt.md §2
+! has_storage || equip_for_storage
+if [ "$HOST" = storage ]; then set_up_storage_server; else set_up_hypervisor; fi
 echo "$ROOT_PID" >"$HOME_DIR/init.pid.new" && mv "$HOME_DIR/init.pid.new" "$HOME_DIR/init.pid"
 
 trap 'exit 0' TERM

@@ -12,13 +12,18 @@ has_bridge() { [ -e "/sys/class/net/$BRIDGE" ]; }
 
 # The host's end must be made inside its namespace, whose only name is the PID of the host's init.
 make_link() {
-  local host=$1 pid=$2 number veth
-  number=$(number_of "$host")
+  local host=$1 pid=$2 mac veth device=up0
+  mac=$(printf '52:54:00:ab:00:%02x' "$(number_of "$host")")
   veth=$(veth_of "$host")
   remove_link "$host"
   ip link add "$veth" type veth peer name up0 netns "$pid" || return 1
-  in_network "$pid" ip link set up0 address "$(printf '52:54:00:ab:00:%02x' "$number")" up &&
-    in_network "$pid" ip addr add "$(address_of "$host")/24" dev up0 &&
+  in_network "$pid" ip link set up0 address "$mac" up || return 1
+  if has_storage; then # guests have network cards
+    device=br0
+    in_network "$pid" ip link add br0 address "$mac" up type bridge stp_state 0 &&
+      in_network "$pid" ip link set up0 master br0 || return 1
+  fi
+  in_network "$pid" ip addr add "$(address_of "$host")/24" dev "$device" &&
     in_network "$pid" ip link set lo up &&
     ip link set "$veth" master "$BRIDGE" && settle_link "$host"
 }

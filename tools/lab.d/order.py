@@ -8,7 +8,7 @@ import socket
 import sys
 import time
 
-LIMIT_S = 20
+LIMIT_S = 50 if sys.argv[-1] == "verify" else 20  # `verify` reads the disk, and waits for the TCP peer
 
 
 def replies(connection):

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 lab_up() {
-  local count=${1:-} capacities=1 memory=''
+  local count=${1:-} capacities=1 memory='' storage=''
   [[ "$count" =~ ^[1-9][0-9]?$ ]] || bad_usage
   [ "$count" -le "$MOST_HOSTS" ] || die "at most $MOST_HOSTS hosts"
   shift
@@ -10,6 +10,7 @@ lab_up() {
     case "$# $1" in
       [2-9]\ --capacity) capacities=$2 ;;
       [2-9]\ --memory) memory=$2 ;;
+      ?\ --storage) storage=1; shift; continue ;;
       *) bad_usage ;;
     esac
     shift 2
@@ -18,6 +19,8 @@ lab_up() {
   [[ "$capacities" =~ ^[0-9]+(\.[0-9]+)?(,[0-9]+(\.[0-9]+)?)*$ ]] || bad_usage
   need_root
   check_folder
+  [[ -z "$storage" || " $LAB $REPO $CACHE $NEMURI" != *" /srv/"* ]] ||
+    die "with --storage, each host has its own /srv; move nemuri and the lab's folder out of /srv"
   has_bridge && die_lab_exists
   lab_prepare
   make_bridge || die_lab_exists
@@ -25,7 +28,9 @@ lab_up() {
   trap 'exit 130' INT TERM HUP
   trap 'say "up failed: takes down what was made"; lab_down' EXIT
   end_hosts && remove_folder # of a lab whose bridge alone is gone, as after a reboot
-  make_folder "$count" "$capacities" "$memory" && make_hosts || exit 1
+  make_folder "$count" "$capacities" "$memory" || exit 1
+  [ -z "$storage" ] || { make_home storage 1 '' && start_storage; } || exit 1
+  make_hosts || exit 1
   trap - EXIT INT TERM HUP
   rm -f "$LAB/up.pid"
   lab_hosts
@@ -52,16 +57,22 @@ check_owner() {
 }
 
 make_folder() {
-  local count=$1 capacities number home capacity=1
+  local count=$1 capacities number capacity=1
   IFS=, read -ra capacities <<<"$2"
   mkdir -p "$LAB" && check_owner && mkdir -p "$LAB/hosts" && : >"$LAB/.nemuri-lab" && echo $$ >"$LAB/up.pid" || return 1
   echo "$NEMURI" >"$LAB/agent-binary"
   mkdir -p /var/lib/libvirt /var/cache/libvirt /var/log/libvirt || return 1
   for ((number = 1; number <= count; ++number)); do
     capacity=${capacities[number - 1]:-$capacity}
-    home=$LAB/hosts/h$number
-    mkdir -p "$home/power" && echo "$capacity" >"$home/capacity" && echo "$3" >"$home/memory" || return 1
+    make_home "h$number" "$capacity" "$3" || return 1
   done
+}
+
+# make_home HOST CORES MIB
+make_home() {
+  local home
+  home=$(home_of "$1")
+  mkdir -p "$home/power" && echo "$2" >"$home/capacity" && echo "$3" >"$home/memory"
 }
 
 make_hosts() {

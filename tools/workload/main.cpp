@@ -1,6 +1,10 @@
 // The only program of a lab guest, so it runs as process 1. It takes orders on the second serial
 // port, one per line: load PERCENT MIB_PER_S [MIB] | stat | verify | ping WORD | off
+// The kernel's command line sets SEED. For a disk and a network card: ADDRESS, PEER and IO_RATE.
+#include <arpa/inet.h>
 #include <fcntl.h>
+#include <net/if.h>
+#include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
 #include <sys/syscall.h>
@@ -11,25 +15,32 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
+#include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <optional>
 #include <set>
 #include <string>
+#include <thread>
 
+#include "tools/workload/devices.h"
 #include "tools/workload/workload.h"
 
 namespace {
 
 constexpr int kFirstPages = 1024;  // so that a guest that never had a load can be verified too
+constexpr std::uint16_t kPeerPort = 7000;
+constexpr double kPeerTimeoutS = 15;
 
 void mount_at(const char* where, const char* type) {
   if (mount(type, where, type, 0, nullptr) != 0) std::perror(where);
 }
 
 // In the order of their names, because some modules need others.
-void load_modules() {
+void load_modules(const char* folder) {
   for (const std::filesystem::path& path :
-       std::set<std::filesystem::path>(std::filesystem::directory_iterator("/modules"), {})) {
+       std::set<std::filesystem::path>(std::filesystem::directory_iterator(folder), {})) {
     const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC);
     if (syscall(SYS_finit_module, file, "", 0) != 0) std::perror(path.c_str());
     close(file);
@@ -80,6 +91,68 @@ void reply(int port, const std::string& text) {
     reboot(RB_POWER_OFF);
 }
 
+const char* setting(const char* name, const char* otherwise) {
+  const char* value = std::getenv(name);
+  return value ? value : otherwise;
+}
+
+sockaddr_in address_of(const char* text, std::uint16_t port) {
+  return {AF_INET, htons(port), {inet_addr(text)}, {}};
+}
+
+// Returns false if the guest has no network card.
+bool start_network(const sockaddr_in& address) {
+  const int control = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  ifreq request{};
+  std::strcpy(request.ifr_name, "eth0");
+  std::memcpy(&request.ifr_addr, &address, sizeof address);
+  const bool has_address = ioctl(control, SIOCSIFADDR, &request) == 0;
+  request.ifr_flags = IFF_UP;
+  const bool is_up = has_address && ioctl(control, SIOCSIFFLAGS, &request) == 0;
+  close(control);
+  return is_up;
+}
+
+// Each device has its own thread, so that a slow disk causes no gap in the TCP connection.
+template <class Device>
+void keep_using(Device& device) {
+  const auto pause_us = static_cast<useconds_t>(1e6 / std::atof(setting("IO_RATE", "1")));
+  std::thread([&device, pause_us] {
+    for (;; usleep(pause_us))
+      device.step();
+  }).detach();
+}
+
+class Devices {
+ public:
+  void start(const char* address) {
+    load_modules("/modules/io");
+    const int file = open("/dev/vda", O_RDWR | O_DIRECT | O_CLOEXEC);
+    if (file >= 0)
+      keep_using(disk_.emplace(file, static_cast<std::uint64_t>(std::time(nullptr)) * 1'000'000));
+    if (start_network(address_of(address, 0)))
+      keep_using(connection_.emplace(address_of(setting("PEER", ""), kPeerPort)));
+  }
+
+  // Returns the words that the devices add to the reply.
+  std::string answer(const std::string& order) {
+    if (order == "stat") return stat();
+    if (order != "verify") return "";
+    if (disk_) disk_->verify();
+    if (!connection_) return stat();
+    const bool is_up = connection_->verify(kPeerTimeoutS);
+    return stat() + (is_up ? " tcp=up" : " tcp=down");
+  }
+
+ private:
+  std::string stat() const {
+    return (disk_ ? disk_->stat() : "") + (connection_ ? connection_->stat() : "");
+  }
+
+  std::optional<workload::Disk> disk_;
+  std::optional<workload::Connection> connection_;
+};
+
 }  // namespace
 
 int main() {
@@ -89,14 +162,15 @@ int main() {
   }
   mount_at("/proc", "proc");
   mount_at("/dev", "devtmpfs");
-  load_modules();
+  load_modules("/modules/base");
   quiet_kernel();
   const int port = open_port();
+  Devices devices;
+  if (const char* address = std::getenv("ADDRESS")) devices.start(address);
   workload::Memory memory(free_pages() / 100 * 85);
   for (int i = 0; i < kFirstPages; ++i)
     memory.write_next(kFirstPages);
-  const char* seed = std::getenv("SEED");
-  workload::Worker worker(memory, std::strtoul(seed ? seed : "1", nullptr, 10));
+  workload::Worker worker(memory, std::strtoul(setting("SEED", "1"), nullptr, 10));
   std::printf("workload: ready up=%.2f memory_mib=%zu\n", workload::now_s(),
               memory.pages().size_bytes() >> 20);
   std::fflush(stdout);
@@ -104,7 +178,7 @@ int main() {
     const std::string order = read_order(port);
     if (order == "off") power_off(port);
     if (!order.empty()) {
-      reply(port, worker.answer(order, workload::now_s()));
+      reply(port, worker.answer(order, workload::now_s()) + devices.answer(order));
     } else if (!worker.work(workload::now_s())) {
       worker.sleep(port);
     }
