@@ -22,16 +22,18 @@ start_servers() {
   in_host storage setsid -f /usr/bin/python3 "$LAB_PARTS/peer.py" "$address" &&
     in_host storage glusterd &&
     gluster_volume create "$address:/srv/brick" force &&
+    gluster_volume set performance.stat-prefetch off &&
     gluster_volume start
 }
 gluster_volume() { in_host storage gluster --mode=script volume "$1" "$VOLUME" "${@:2}"; }
 
-# mount_shared HOST [OPTION...]
+# mount_shared HOST [OPTION...]. Neither the kernel (attribute-timeout) nor GlusterFS (stat-prefetch) may
+# cache the size of a file. Otherwise a guest that has just migrated reads its newest blocks as zeros.
 mount_shared() {
   local log
   log=$(home_of "$1")/log/glusterfs.log
   in_host "$1" glusterfs --volfile-server="$(address_of storage)" --volfile-id="$VOLUME" \
-    --log-file="$log" "${@:2}" "$SHARED" </dev/null >>"$log" 2>&1 &&
+    --attribute-timeout=0 --log-file="$log" "${@:2}" "$SHARED" </dev/null >>"$log" 2>&1 &&
     wait_until 20 shared_answers "$1" && return 0
   say "$1 cannot mount $SHARED: $(tail -n 5 "$log")"
   return 1
