@@ -39,6 +39,7 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   revision_ = sample.revision;
   latest_ = sample.use.cpu;
   memory_ = sample.use.memory;
+  io_ = sample.use.io;
   window_.add(sample.t, sample.dt, sample.use.cpu, settings.window);
   take_vms(sample, settings, capacity);
   const Kib rest = memory_without_vms();
@@ -61,6 +62,7 @@ void HostLoad::take_vms(const ports::HostSample& sample, const Settings& setting
     VmLoad& load = vms_[i];
     load.latest = vms[i].use.cpu;
     load.memory = vms[i].use.memory;
+    load.io = vms[i].use.io;
     load.window.add(sample.t, sample.dt, load.latest, settings.window);
     if (!capacity || load.latest + load.latest <= *capacity) load.learn(sample.dt);
     load.learn_wait(sample.dt, vms[i].use.cpu_wait);
@@ -171,6 +173,11 @@ Mcores HostLoad::cpu_wait() const {
   for (const VmLoad& load : vms_)
     ucores += load.wait_ucores;
   return {ucores / kUcoresPerMcore};
+}
+
+ports::Io HostLoad::io(const VmId& vm) const {
+  const VmLoad* load = find(vm);
+  return load ? load->io : ports::Io{};
 }
 
 void HostLoad::came(const VmId& vm, Mcores usual) {

@@ -48,6 +48,9 @@ class HostLoad {
   Mcores cpu_wait(const VmId& vm) const;
   /// The sum of cpu_wait() for all VMs here.
   Mcores cpu_wait() const;
+  /// I/O in the last sample. Only for people, like cpu_wait().
+  ports::Io io() const { return io_; }
+  ports::Io io(const VmId& vm) const;
   /// Memory in use in the last sample, by the whole host or by one VM.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
@@ -79,6 +82,7 @@ class HostLoad {
     std::int64_t usual_ucores = 0;  ///< a slow average, in millionths of a core
     reactor::Duration learnt{};     ///< time that `usual_ucores` covers, up to an hour
     std::int64_t wait_ucores = 0;   ///< see cpu_wait()
+    ports::Io io{};
 
     void learn(reactor::Duration dt);
     void learn_wait(reactor::Duration dt, Mcores latest_wait);
@@ -104,6 +108,7 @@ class HostLoad {
   Window window_;
   Mcores latest_, needed_;
   Kib memory_;
+  ports::Io io_;
   std::optional<Kib> programs_;
   std::vector<VmLoad> vms_;
 };

@@ -14,11 +14,26 @@ namespace actors::ports {
 
 using namespace std::string_view_literals;
 
+/// Network and disk I/O of a VM or host, in bytes per second. 0 can also mean "not measured".
+struct Io {
+  std::int64_t net_in = 0, net_out = 0, disk_read = 0, disk_write = 0;
+  friend bool operator==(const Io&, const Io&) = default;
+};
+struct IoKind {
+  const char* name;
+  std::int64_t Io::*field;
+};
+inline constexpr std::array<IoKind, 4> kIoKinds{{{"net_in", &Io::net_in},
+                                                 {"net_out", &Io::net_out},
+                                                 {"disk_read", &Io::disk_read},
+                                                 {"disk_write", &Io::disk_write}}};
+
 /// What one VM or host used during one sample.
 struct Use {
   Mcores cpu;
   Kib memory;
   Mcores cpu_wait{};  ///< only for VMs: CPU that the VM wanted and had to wait for
+  Io io{};            ///< an average over several samples
   friend bool operator==(const Use&, const Use&) = default;
 };
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "actors/ports/json_text.h"
 
 namespace actors {
@@ -90,6 +92,37 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
       text.line(label(*host), thousandths(took->count()));
 }
 
+void add_host_io(Text& text, const Pool& pool) {
+  text.metric("nemuri_host_io_bytes_per_second", "gauge",
+              "Network and disk I/O; 0 if the host is not awake.");
+  for (const Host* host : pool.in_order()) {
+    const ports::Io io = host->actor.state() == HostState::awake ? host->load.io() : ports::Io{};
+    for (const auto& [kind, field] : ports::kIoKinds)
+      text.line(label(*host) + ',' + label("kind", kind), std::to_string(io.*field));
+  }
+}
+
+// Lists only the busiest VMs, because Prometheus is slow with thousands of names.
+void add_vm_io(Text& text, const Pool& pool) {
+  constexpr std::ptrdiff_t kBusiest = 20;
+  text.metric("nemuri_vm_io_bytes_per_second", "gauge",
+              "Network and disk I/O of the 20 busiest VMs of each kind.");
+  std::vector<std::pair<VmId, ports::Io>> vms;
+  for (const auto& [name, host] : pool.hosts)
+    if (host.actor.state() == HostState::awake)
+      for (const VmId& vm : host.use.residents)
+        vms.emplace_back(vm, host.load.io(vm));
+  const auto end = vms.begin() + std::min(kBusiest, std::ssize(vms));
+  for (const ports::IoKind& kind : ports::kIoKinds) {
+    const auto rate = [&](const auto& vm) { return vm.second.*kind.field; };
+    std::ranges::partial_sort(vms, end, std::greater{}, rate);
+    for (auto vm = vms.begin(); vm != end; ++vm)
+      text.line(label("id", vm->first.text()) + ',' + label("name", pool.name_of_vm(vm->first)) +
+                    ',' + label("kind", kind.name),
+                std::to_string(rate(*vm)));
+  }
+}
+
 void add_energy(Text& text, const EnergyBooks& books) {
   const ports::Joules energy = books.sum();
   text.metric("nemuri_meter_up", "gauge",
@@ -155,6 +188,8 @@ std::string metrics_of(const Controller& controller, const EnergyBooks& books,
   add_migrations(text, controller);
   add_alerts(text, director.alerts());
   add_hosts(text, pool, books);
+  add_host_io(text, pool);
+  add_vm_io(text, pool);
   add_energy(text, books);
   return text.take();
 }

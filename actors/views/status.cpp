@@ -22,6 +22,14 @@ void add_load(Json& out, const std::optional<Mcores>& average) {
   if (average) out["cpu_mcores"] = average->count;
 }
 
+// The last sample of a host that is not awake is old.
+void add_io(Json& out, const Host& host, const ports::Io& io) {
+  if (host.actor.state() != HostState::awake || io == ports::Io{}) return;
+  Json& rates = out["io_bytes_per_s"];
+  for (const auto& [name, field] : ports::kIoKinds)
+    rates[name] = io.*field;
+}
+
 Json desk_status(const Host& host) {
   const Load promised = host.desk.promised();
   Json out = Json::object();
@@ -81,6 +89,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["capacity_mcores"] = pool.capacity(host).count;
   add_load(out, host.load.average(pool.settings));
   out["cpu_wait_mcores"] = host.load.cpu_wait().count;
+  add_io(out, host, host.load.io());
   if (const auto pct = pool.load_pct(host)) out["load_pct"] = *pct;
   out["memory_kib"] = host.hello ? host.hello->memory.count : 0;
   out["booked_kib"] = host.use.memory.count;
@@ -118,6 +127,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
   const auto host = pool.hosts.find(vm.actor.host());
   const bool known = host != pool.hosts.end();
   if (known) out["cpu_wait_mcores"] = host->second.load.cpu_wait(id).count;
+  if (known) add_io(out, host->second, host->second.load.io(id));
   if (!vm.actor.target().text.empty())
     out["target"] = vm.actor.target().text;
   else if (const auto ends = ends_of(pool, id))  // somebody else migrates it

@@ -139,6 +139,7 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, std::string uri)
       uri_(std::move(uri)),
       pause_(kFirstPause),
       counters_(loop),
+      io_(loop),
       inventory_(loop),
       residents_(loop),
       waiting_(loop) {
@@ -148,6 +149,10 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, std::string uri)
 
 void LocalLibvirt::counters(Duration limit, Done<DomainList> done) {
   ask<DomainList>(counters_, limit, read_counters, std::move(done));
+}
+
+void LocalLibvirt::io(Duration limit, Done<VmIoCounters> done) {
+  ask<VmIoCounters>(io_, limit, read_vm_io, std::move(done));
 }
 
 void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {

@@ -21,6 +21,7 @@
 
 #include "actors/ports/done.h"
 #include "drivers/agent/counters.h"
+#include "drivers/agent/io_counters.h"
 #include "reactor/loop.h"
 #include "reactor/pool.h"
 
@@ -45,6 +46,9 @@ class LocalLibvirt {
 
   /// The counters of all active domains.
   void counters(reactor::Duration limit, Done<DomainList> done);
+
+  /// The network and disk counters of all active domains.
+  void io(reactor::Duration limit, Done<VmIoCounters> done);
 
   /// All active domains with their properties. The controller itself asks libvirt for domains that
   /// are only defined.
@@ -93,7 +97,7 @@ class LocalLibvirt {
   Connection connection_;  ///< mutex_ protects this and the next two members
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
-  Lane counters_, inventory_, residents_, waiting_;  ///< last: their threads use the others
+  Lane counters_, io_, inventory_, residents_, waiting_;  ///< last: their threads use the others
 };
 
 }  // namespace drivers::agent

@@ -17,6 +17,8 @@ using actors::ports::Use;
 using actors::ports::VmSample;
 using Span = reactor::Duration;
 
+constexpr int kIoEvery = 5;  ///< samples
+
 /// One microsecond of CPU time per millisecond is a thousandth of a core.
 actors::Mcores mcores(std::int64_t cpu_us, Span dt) {
   const std::int64_t ms = dt.count();
@@ -153,6 +155,8 @@ Sampling::Sampling(reactor::Loop& loop, const AgentSettings& settings, LocalLibv
 void Sampling::start() {
   ++run_;
   sampler_.forget();
+  host_io_ = {};
+  vm_io_.clear();
   read();
   schedule(loop_.now() + settings_.interval);
 }
@@ -213,7 +217,29 @@ void Sampling::finish(Reading reading, const reactor::Result<DomainList>& domain
     else
       log::warn("VMs' CPU is read from /proc meanwhile: {}", domains.error().detail);
   }
-  if (auto sample = sampler_.take(reading)) events_.sample(std::move(*sample));
+  auto sample = sampler_.take(reading);
+  if (!sample) return;
+  if (sample->seq % kIoEvery == 1) read_io();
+  add_io(*sample);
+  events_.sample(std::move(*sample));
+}
+
+void Sampling::read_io() {
+  host_io_.add(read_host_io(settings_.sys));
+  libvirt_.io(settings_.interval * kIoEvery, [this, run = run_](const auto& vms) {
+    if (run != run_ || !vms.ok()) return;
+    std::erase_if(vm_io_, [&](const auto& known) { return !vms.value().contains(known.first); });
+    for (const auto& [vm, counters] : vms.value())
+      vm_io_[vm].add(counters);
+  });
+}
+
+void Sampling::add_io(HostSample& sample) const {
+  const Span oldest = sample.t - settings_.interval * kIoEvery * 3;
+  sample.use.io = host_io_.if_newer_than(oldest);
+  for (VmSample& vm : sample.vms)
+    if (const auto rate = vm_io_.find(vm.vm); rate != vm_io_.end())
+      vm.use.io = rate->second.if_newer_than(oldest);
 }
 
 }  // namespace drivers::agent

@@ -74,6 +74,9 @@ struct SamplingEvents {
 /// `dt` of the next sample is longer. The host's counters are read on the loop, which takes
 /// microseconds. libvirt is asked on another thread. If it does not answer within 40 % of the
 /// interval, the sample is made without it.
+///
+/// I/O is read only after every fifth sample, because it costs a call to each QEMU. No sample waits
+/// for it: samples repeat the last rates.
 class Sampling {
  public:
   Sampling(reactor::Loop& loop, const AgentSettings& settings, LocalLibvirt& libvirt,
@@ -87,6 +90,8 @@ class Sampling {
   void read();
   void finish(Reading reading, const reactor::Result<DomainList>& domains);
   void take_late(const DomainList& domains);
+  void read_io();
+  void add_io(actors::ports::HostSample& sample) const;
 
   reactor::Loop& loop_;
   const AgentSettings& settings_;
@@ -94,6 +99,8 @@ class Sampling {
   SamplingEvents events_;
   Sampler sampler_;
   ProcessReader processes_;
+  IoRate host_io_;
+  std::map<actors::VmId, IoRate> vm_io_;
   DomainList domains_;  ///< libvirt's last answer
   int run_ = 0;         ///< counts starts and stops; answers for an earlier run are ignored
   bool libvirt_late_ = false, host_unreadable_ = false;

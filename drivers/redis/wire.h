@@ -20,10 +20,11 @@ inline constexpr std::int64_t kMostVcpus = 65'536;  ///< most vCPUs of a VM or a
 inline constexpr std::int64_t kLongestDtMs = 3'600'000;
 
 /// An entry of `stats`, version 1, has these fields in this order: `v 1 host H boot B seq N inv REV
-/// t_ms T wall_ms W dt_ms D cpu_mcores .. mem_kib .. rx 0 tx 0 rd 0 wr 0`. Then it has one field
-/// for each VM: `<uuid>` -> `cpu_mcores vcpus mem_kib 0 0 0 0 r cpu_wait_mcores`, where the last
-/// number may be missing, and newer agents may add more. The zeros and the `r` are unused fields of
-/// older versions. VMs are sorted by UUID, so no VM can be there twice.
+/// t_ms T wall_ms W dt_ms D cpu_mcores .. mem_kib .. rx .. tx .. rd .. wr ..`. Then it has one
+/// field for each VM: `<uuid>` -> `cpu_mcores vcpus mem_kib rx tx rd wr r cpu_wait_mcores`, where
+/// the last number may be missing, and newer agents may add more. `rx tx rd wr` are the rates of
+/// ports::Io; older agents send zeros. The `r` is unused. VMs are sorted by UUID, so no VM can be
+/// there twice.
 Fields encode_stats(const actors::ports::HostSample& sample);
 
 /// `fields` is the entry's array of field, text, field, text... The second function reads hiredis'

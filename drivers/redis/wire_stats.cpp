@@ -42,7 +42,7 @@ struct ReplyFields {
   }
 };
 
-/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, and four unused numbers.
+/// The upper limits of the numbers in a VM's field: CPU, vCPUs, memory, and four I/O rates.
 constexpr std::array<std::int64_t, kVmNumbers> kVmMost{
     kMostMcores, kMostVcpus, kMostAmount, kMostAmount, kMostAmount, kMostAmount, kMostAmount};
 
@@ -74,7 +74,7 @@ bool read_wait(std::string_view text, Mcores& wait) {
 bool read_vm(std::string_view text, VmSample& vm) {
   std::array<std::int64_t, kVmNumbers> n{};
   if (!read_numbers(text, n) || n[1] < 1) return false;
-  vm.use = {{n[0]}, {n[2]}};
+  vm.use = {{n[0]}, {n[2]}, {}, {n[3], n[4], n[5], n[6]}};
   vm.vcpus = static_cast<std::int32_t>(n[1]);
   const std::size_t space = std::min(text.find(' '), text.size());
   return space == 1 && read_wait(text.substr(space), vm.use.cpu_wait);
@@ -107,7 +107,7 @@ class StatsDecoder {
 
   bool header() {
     std::string_view version, host, boot;
-    std::int64_t t = 0, wall = 0, dt = 0, unused = 0;
+    std::int64_t t = 0, wall = 0, dt = 0;
     Use& use = sample_.use;
     if (!text("v", version)) return false;
     if (version != kVersion) return fail("unknown version", version);
@@ -115,8 +115,9 @@ class StatsDecoder {
                       number("inv", sample_.revision) && number("t_ms", t) &&
                       number("wall_ms", wall) && number("dt_ms", dt, 1, kLongestDtMs) &&
                       number("cpu_mcores", use.cpu.count, 0, kMostMcores) &&
-                      number("mem_kib", use.memory.count) && number("rx", unused) &&
-                      number("tx", unused) && number("rd", unused) && number("wr", unused);
+                      number("mem_kib", use.memory.count) && number("rx", use.io.net_in) &&
+                      number("tx", use.io.net_out) && number("rd", use.io.disk_read) &&
+                      number("wr", use.io.disk_write);
     if (!read) return false;
     if (!is_word(host)) return fail("host", host);
     if (!is_word(boot)) return fail("boot", boot);
@@ -195,7 +196,9 @@ std::string vm_text(const VmSample& vm) {
   std::string text;
   for (const std::int64_t number : {vm.use.cpu.count, std::int64_t{vm.vcpus}, vm.use.memory.count})
     text.append(std::to_string(number)).append(" ");
-  text.append("0 0 0 0 r");
+  for (const IoKind& kind : kIoKinds)
+    text.append(std::to_string(vm.use.io.*kind.field)).append(" ");
+  text.append("r");
   if (vm.use.cpu_wait > Mcores{}) text.append(" ").append(std::to_string(vm.use.cpu_wait.count));
   return text;
 }
@@ -215,10 +218,10 @@ Fields encode_stats(const HostSample& sample) {
                 {"dt_ms", number(sample.dt.count())},
                 {"cpu_mcores", number(use.cpu.count)},
                 {"mem_kib", number(use.memory.count)},
-                {"rx", "0"},
-                {"tx", "0"},
-                {"rd", "0"},
-                {"wr", "0"}};
+                {"rx", number(use.io.net_in)},
+                {"tx", number(use.io.net_out)},
+                {"rd", number(use.io.disk_read)},
+                {"wr", number(use.io.disk_write)}};
   for (const VmSample& vm : sample.vms)
     fields.emplace_back(vm.vm.text(), vm_text(vm));
   std::sort(fields.begin() + static_cast<std::ptrdiff_t>(kHeader), fields.end());

@@ -168,6 +168,19 @@ TEST_CASE("host load: one VM twice in a sample: nothing breaks") {
   CHECK(load.average(kB, kSettings) == Mcores{200});
 }
 
+TEST_CASE("host load: I/O is that of the last sample, and changes no snapshot") {
+  HostLoad quiet, busy;
+  auto one = sample(1s, 700, {{kA, 300}, {kB, 200}});
+  take(quiet, one);
+  one.use.io.net_in = 1;
+  one.vms[1].use.io.disk_write = 2;
+  take(busy, one);
+  CHECK(busy.io() == one.use.io);
+  CHECK(busy.io(kA) == ports::Io{});
+  CHECK(busy.io(kB) == one.vms[1].use.io);
+  CHECK(to_json(busy) == to_json(quiet));
+}
+
 TEST_CASE("host load: snapshot: goes on as the live one does") {
   HostLoad live;
   for (int second = 1; second <= 30; ++second) {

@@ -89,6 +89,7 @@ class Waiting(unittest.TestCase):
         """Sends one list of lines on each connection of the command. Returns its exit code and output."""
         with tempfile.TemporaryDirectory(prefix="nm-") as folder, socket.socket(socket.AF_UNIX) as server:
             server.bind(f"{folder}/s.commands")
+            os.symlink("s.commands", f"{folder}/s")
             server.listen()
             server.settimeout(60)
             with subprocess.Popen([NEMURI, *words, "--socket", f"{folder}/s"],
@@ -105,6 +106,12 @@ class Waiting(unittest.TestCase):
         change = {"type": "change", "actor": "vm", "id": "1", "name": "a", "host": "h2", "from": "moving",
                   "reason": {"code": "", "text": "", "detail": ""}, **last}
         return self.play(words, [{"type": words[0], "id": "1", "host": "h1", "to": "h2"}, change])[0]
+
+    def test_status_shows_io_in_short_figures(self):
+        io = {"net_in": 999, "net_out": 999_600, "disk_read": 9_960, "disk_write": 10**15}
+        _, said = self.play(["status"], [{"type": "status", "hosts": [], "migrations": [],
+                                          "vms": [{"name": "a", "io_bytes_per_s": io}, {"name": "b"}]}])
+        self.assertRegex(said, r"\na .* 999/1\.0M +10k/1\.0P *\nb .*MiB +- +- *\n")
 
     def test_maintenance_waits_for_a_host_that_seems_empty_but_cannot_be_asked(self):
         answers = [[{"type": "status", "vms": [], "hosts": [{"name": "h1", "state": "awake", "libvirt": link}]}]

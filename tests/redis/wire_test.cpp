@@ -169,14 +169,18 @@ TEST_CASE("stats: VMs in any order: written ascending") {
 }
 
 TEST_CASE("stats: an entry reads as design.md §5 has it") {
-  const Fields fields = encode_stats(sample_of(1));
+  HostSample sample = sample_of(1);
+  sample.use.io = {1, 2, 3, 4};
+  sample.vms[0].use.io = {5, 6, 7, 8};
+  const Fields fields = encode_stats(sample);
+  CHECK(same(decode_stats(as_value(fields)).value(), sample));
   std::string line;
   for (const auto& [name, text] : fields)
     line.append(name).append("=").append(text).append(";");
   CHECK(line ==
         "v=1;host=wh1;boot=6b1ad6a5-3f0c-4b5e-9d3e-0a1b2c3d4e5f;seq=17;inv=81234;t_ms=90000;"
-        "wall_ms=1700000000000;dt_ms=1003;cpu_mcores=1650;mem_kib=8388608;rx=0;tx=0;rd=0;wr=0;"
-        "00000001-0000-4000-8000-000000000001=800 1 2097152 0 0 0 0 r;");
+        "wall_ms=1700000000000;dt_ms=1003;cpu_mcores=1650;mem_kib=8388608;rx=1;tx=2;rd=3;wr=4;"
+        "00000001-0000-4000-8000-000000000001=800 1 2097152 5 6 7 8 r;");
 }
 
 TEST_CASE("stats: garbage: malformed, and the error says where") {
@@ -221,6 +225,7 @@ TEST_CASE("stats: garbage: malformed, and the error says where") {
       {"VM two blanks", vm_text("1  1 1 1 1 1 1 r"), "VM 00000001-"},
       {"VM negative", vm_text("1 1 -1 1 1 1 1 r"), "VM 00000001-"},
       {"VM huge", vm_text("1 1 " + huge + " 1 1 1 1 r"), "VM 00000001-"},
+      {"VM huge I/O", vm_text("1 1 1 1 1 1 " + huge + " r"), "VM 00000001-"},
       {"VM overflow", vm_text("1 1 " + overflow + " 1 1 1 1 r"), "VM 00000001-"},
       {"VM no vCPU", vm_text("1 0 1 1 1 1 1 r"), "VM 00000001-"},
       {"VM a million vCPUs", vm_text("1 1000000 1 1 1 1 1 r"), "VM 00000001-"},

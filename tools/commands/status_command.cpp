@@ -23,6 +23,26 @@ std::string cores(const Json& in, const char* key) {
   return fmt::format("{:.2f}", in[key].get<double>() / 1000);
 }
 
+// At most four characters: 999, 1.2k, 34M.
+std::string short_bytes(double bytes) {
+  constexpr std::array kPrefixes{"", "k", "M", "G", "T", "P"};
+  std::size_t prefix = 0;
+  for (; bytes >= 999.5 && prefix + 1 < kPrefixes.size(); ++prefix)
+    bytes /= 1'000;
+  return fmt::format("{:.{}f}{}", bytes, prefix > 0 && bytes < 9.95 ? 1 : 0, kPrefixes[prefix]);
+}
+
+constexpr auto kIoHeading = "NET IN/OUT  DISK R/W";
+
+std::string io_columns(const Json& in) {
+  const auto io = in.find("io_bytes_per_s");
+  const auto both = [&](const char* first, const char* second) -> std::string {
+    if (io == in.end()) return "-";
+    return short_bytes(io->value(first, 0.0)) + '/' + short_bytes(io->value(second, 0.0));
+  };
+  return fmt::format("{:>10} {:>9}", both("net_in", "net_out"), both("disk_read", "disk_write"));
+}
+
 std::string reason_text(const Json& wait) {
   if (wait.is_string()) return wait.get<std::string>();
   std::string out = wait.value("why", "");
@@ -44,8 +64,9 @@ void print_hosts(const Json& status) {
   const Json& hosts = status["hosts"];
   const bool roles = std::ranges::any_of(hosts, [](const Json& h) { return h.contains("role"); });
   const int wide = roles ? 11 : 0;
-  fmt::print("{:<14}{:<{}}{:<12}{:>8}  {:>11} {:>5} {:>4}  {:<20}{}\n", "HOST", roles ? "ROLE" : "",
-             wide, "STATE", "SINCE", "CORES", "LOAD", "VMS", "TICKETS", "WAITS FOR");
+  fmt::print("{:<14}{:<{}}{:<12}{:>8}  {:>11} {:>5} {:>4}  {}  {:<20}{}\n", "HOST",
+             roles ? "ROLE" : "", wide, "STATE", "SINCE", "CORES", "LOAD", "VMS", kIoHeading,
+             "TICKETS", "WAITS FOR");
   for (const Json& host : hosts) {
     const std::string load =
         host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
@@ -53,10 +74,11 @@ void print_hosts(const Json& status) {
     if (host.contains("desk"))
       desk = fmt::format("{}/{} out, {} wait", host["desk"]["tickets_out"].get<int>(),
                          host["desk"]["tickets"].get<int>(), host["desk"]["waiting"].get<int>());
-    fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {:<20}{}\n",
+    fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
-               cores(host, "capacity_mcores"), load, host.value("vms", 0), desk, waits(host));
+               cores(host, "capacity_mcores"), load, host.value("vms", 0), io_columns(host), desk,
+               waits(host));
   }
 }
 
@@ -104,15 +126,15 @@ std::size_t column(const Json& list, std::size_t least) {
 
 void print_vms(const Json& status) {
   const std::size_t wide = column(status["vms"], 20);
-  fmt::print("\n{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {:<14}{}\n", "VM", wide, "HOST", "STATE",
-             "SINCE", "CORES", "MEMORY", "GOES TO", "WAITS FOR");
+  fmt::print("\n{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {}  {:<14}{}\n", "VM", wide, "HOST", "STATE",
+             "SINCE", "CORES", "MEMORY", kIoHeading, "GOES TO", "WAITS FOR");
   for (const Json& vm : status["vms"]) {
     const std::string memory =
         fmt::format("{} MiB", vm.value("max_memory_kib", std::int64_t{0}) / 1024);
-    fmt::print("{:<{}}{:<13} {:<11}{:>8}  {:>6} {:>8}  {:<13} {}\n", shown_name(vm), wide,
+    fmt::print("{:<{}}{:<13} {:<11}{:>8}  {:>6} {:>8}  {}  {:<13} {}\n", shown_name(vm), wide,
                vm.value("host", ""), vm.value("state", ""),
                age_text(vm.value("for_ms", std::int64_t{0})), cores(vm, "cpu_mcores"), memory,
-               vm.value("target", ""), waits(vm));
+               io_columns(vm), vm.value("target", ""), waits(vm));
   }
 }
 
