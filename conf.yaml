@@ -57,6 +57,7 @@ exclude: []
 #   at_most    how many of them may run on one host. 1 keeps them apart
 #   together   true: all of them run on the same host
 #   postcopy   false: they move by precopy only. This is slower, but they survive a broken network better
+#   allow      networks and devices that do not keep them from moving, such as [default, /dev/drbd*] (docs/doctor.md)
 #
 # A VM can also bring its own rules, as labels such as `apart=db` (docs/by-hand.md).
 #
@@ -142,7 +143,8 @@ warehouse:
   # How many VMs may wait for tickets of one host. [1..100000]
   queue_limit: 1000
 
-  # A VM loses its ticket if its migration has not started after this time. [1s..1d]
+  # A VM loses its ticket if its migration has not started after this time. For three quarters of it, the VM waits
+  # for the storage and networks of a host that has just woken. [1s..1d]
   ticket_expiry: 60s
 
 # --------------------------------------------------------------------------------------------------
@@ -150,7 +152,8 @@ warehouse:
 
 migration:
   # postcopy: the VM continues on the new host at once, and its memory follows. This is fast even for busy VMs. If a
-  #   host or the network fails during the migration, the VM may be lost.
+  #   host or the network fails during the migration, the VM may be lost. nemuri uses precopy between hosts that are
+  #   unsafe for postcopy (docs/doctor.md).
   # precopy: first copies the memory, then the VM continues on the new host. If the new host or the network fails, the
   #   VM stays where it is; in rare cases it runs twice (README, Limits). nemuri aborts a migration that takes too
   #   long, which happens with busy VMs. Never use precopy for guests without KVM.
@@ -190,8 +193,8 @@ migration:
   # target closes the connection, so that nemuri can resume the migration. [1s..1h]
   half_open_after: 20s
 
-  # Before a migration, nemuri checks that the new host can run the VM. If that host has just woken, nemuri waits
-  # this long for the answer, then migrates anyway. [0s, or 100ms..1m]
+  # After a wake, nemuri asks libvirt for its versions and machine types. It waits this long for the answer, then
+  # uses the previous one. [0s, or 100ms..1m]
   preflight_wait: 1s
 
   # What to do when a migration has lost a VM, so that no host has a complete copy:

@@ -15,14 +15,18 @@ using namespace std::string_view_literals;
 
 /// Why a VM is to move, the strongest reason first.
 enum class Motive {
-  asked,     ///< an operator moves it
-  overload,  ///< its host has too little CPU for all its VMs
-  idle,      ///< the VM's load is low, so it asks to leave its host
-  drain,     ///< its host is emptied, so that it can sleep
-  found      ///< not known: this controller did not begin the migration
+  asked,       ///< an operator moves it
+  overload,    ///< its host has too little CPU for all its VMs
+  idle,        ///< the VM's load is low, so it asks to leave its host
+  evacuation,  ///< it leaves for a maintenance, for a rule, or to make room for a start
+  drain,       ///< its host is emptied, so that it can sleep
+  found        ///< not known: this controller did not begin the migration
 };
 constexpr auto names(Motive) {
-  return std::array{"asked"sv, "overload"sv, "idle"sv, "drain"sv, "found"sv};
+  return std::array{"asked"sv, "overload"sv, "idle"sv, "evacuation"sv, "drain"sv, "found"sv};
+}
+constexpr bool saves_power(Motive motive) {
+  return motive == Motive::idle || motive == Motive::drain;
 }
 
 enum class ReasonCode {

@@ -166,9 +166,10 @@ struct VmRule {
   std::int64_t at_most = 0;          ///< at most this many of these VMs on one host; 0: no limit
   bool together = false;             ///< all on one host
   bool postcopy = true;              ///< false: they move by precopy only
+  std::vector<std::string> allow{};  ///< networks and devices that the operator vouches for
   static void fields(auto& archive, auto& self) {
     archive("vms", self.vms)("hosts", self.hosts)("at_most", self.at_most);
-    archive("together", self.together)("postcopy", self.postcopy);
+    archive("together", self.together)("postcopy", self.postcopy)("allow", self.allow);
   }
 };
 

@@ -368,6 +368,10 @@ void Controller::carry_out(const effect::GiveOrder& effect) {
   });
 }
 
+void Controller::carry_out(const effect::Probe& effect) {
+  ports_.orders.give(effect.host, effect.order, [](const Result<OrderId>&) {});
+}
+
 void Controller::carry_out(const effect::WakeHost& effect) {
   ports_.wake.wake(effect.host, static_cast<int>(effect.way),
                    [this, effect](const Result<Unit>& result) {

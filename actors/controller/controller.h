@@ -105,6 +105,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void carry_out(const effect::KeepRecord& effect);
   void carry_out(const effect::ReadRecord& effect);
   void carry_out(const effect::GiveOrder& effect);
+  void carry_out(const effect::Probe& effect);
   void carry_out(const effect::WakeHost& effect);
   void carry_out(const effect::SendAlert& effect);
   void refuse(const Effect& effect, const reactor::Error& why);

@@ -66,7 +66,8 @@ bool Alerts::take_step(Instant now, const AlertSettings& settings, Open& one) {
 }
 
 void Alerts::dropped(const HostId& host) {
-  clear(AlertKind::faulty, host.text, {.code = no_longer_named});
+  for (const AlertKind kind : {AlertKind::faulty, AlertKind::not_ready})
+    clear(kind, host.text, {.code = no_longer_named});
 }
 
 void Alerts::take(Instant now, const AlertSettings& settings, const Change& change) {
@@ -109,6 +110,10 @@ void Alerts::take_migration(Instant now, const Change& change) {
 // If a faulty host becomes `asleep`, `waking` or `silent`, nemuri is only retrying it. So the alert
 // continues.
 void Alerts::take_host(Instant now, const Change& change) {
+  const ReasonCode code = change.reason.code;
+  if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
+  if (code == host_ready || code == host_tried_again)
+    clear(AlertKind::not_ready, change.id, change.reason);
   if (change.from == change.to) return;
   const auto faulty = name_of(HostState::faulty);
   const bool slept = change.to == name_of(HostState::asleep) && change.from != faulty;

@@ -9,9 +9,10 @@
 
 namespace actors {
 
-enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong };
+enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong, not_ready };
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv, "lost"sv, "twice"sv, "faulty"sv, "held"sv, "ping_pong"sv};
+  return std::array{"stranded"sv, "lost"sv,      "twice"sv,    "faulty"sv,
+                    "held"sv,     "ping_pong"sv, "not_ready"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

@@ -43,6 +43,7 @@ void Director::settle() {
   if (guard_.may_act()) moves_.start_ready();
   if (stage_.pool.hosts.size() > stage_.pool.settings.hosts.size()) drop_unplanned();
   feed_hosts();
+  checks_.end_turn();
   guard_.weigh_silence();
   tell_people();
   for (const HostId& id : std::exchange(stage_.changed_records, {}))
@@ -71,6 +72,7 @@ void Director::feed_hosts() {
   for (Host* host : stage_.agenda.take_hosts()) {
     if (const auto until = host->record.maintenance_until(); until && stage_.now >= *until)
       take(input::MaintenanceAsked{host->plan.name, false});
+    if (!blind()) checks_.recheck(*host);
     hosts_.feed(*host);
     commands_.go_on(*host);
     surveys_.ask_again(*host);
@@ -95,6 +97,7 @@ void Director::note_due(Host& host) {
   const Settings& settings = stage_.pool.settings;
   at(host.actor.due(host.plan, settings.power));
   at(host.desk.due());
+  if (stage_.now < host.rejections.awake_until()) at(host.rejections.awake_until());
   at(host.record.maintenance_until());
   if (host.reading_hello) at(host.read_hello_again);
   if (!host.passing.empty()) at(host.look_again);
@@ -153,8 +156,10 @@ void Director::take(const input::NewSettings& event) {
   stage_.touch_all();
   guard_.hosts_changed();
   stage_.say_pool("running", "running", {.code = settings_read, .detail = event.difference});
-  for (const auto& [id, host] : stage_.pool.hosts)
+  for (auto& [id, host] : stage_.pool.hosts) {
+    checks_.reset(host);
     surveys_.judge_residents(id);
+  }
 }
 
 void Director::warn_of_vms_left() {

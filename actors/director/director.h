@@ -44,6 +44,7 @@ class Director {
   void take(const input::Deleted& event) { samples_.take(event); }
   void take(const input::Hello& event);
   void take(const input::AgentReply& event) {
+    if (event.reply.probe) return checks_.take(event.reply.host, *event.reply.probe);
     event.reply.vm ? migrations_.take(event) : hosts_.take(event);
   }
   void take(const input::OrderDone& event) {
@@ -130,7 +131,8 @@ class Director {
   Migrations migrations_{stage_, vms_, surveys_};
   Sightings sightings_{stage_, guard_, vms_, surveys_, migrations_};
   KeptMoves kept_moves_{stage_, guard_, sightings_};
-  Moves moves_{stage_, vms_, surveys_, migrations_, readiness_};
+  TargetChecks checks_{stage_, vms_};
+  Moves moves_{stage_, vms_, surveys_, checks_, migrations_, readiness_};
   Alerts alerts_;
   bool alert_failing_ = false;
   bool ticked_ = false;  ///< this turn has a tick among its inputs

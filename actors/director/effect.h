@@ -176,6 +176,12 @@ struct GiveOrder {
   static void fields(auto& archive, auto& self) { archive("host", self.host)("order", self.order); }
 };
 
+/// An order that only asks. If it gets lost, the next one follows.
+struct Probe : GiveOrder {
+  static constexpr auto kKind = "probe"sv;
+  static constexpr bool kConsequences = false;
+};
+
 /// Does not wait for the journal, because one more awake host does no harm (design.md §8, 5).
 struct WakeHost {
   static constexpr auto kKind = "wake"sv;
@@ -204,7 +210,7 @@ using Effect =
                  effect::Search, effect::Survey, effect::ReadPower, effect::KeepDefinition,
                  effect::MarkDefinition, effect::DropDefinition, effect::ReadMoves, effect::Migrate,
                  effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
-                 effect::KeepRecord, effect::ReadRecord, effect::GiveOrder, effect::WakeHost,
-                 effect::SendAlert>;
+                 effect::KeepRecord, effect::ReadRecord, effect::GiveOrder, effect::Probe,
+                 effect::WakeHost, effect::SendAlert>;
 
 }  // namespace actors

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/ports/json_text.h"
+
 namespace actors {
 
 namespace {
@@ -13,12 +15,13 @@ constexpr Duration kForeignAgain{10'000};  // perhaps only the hello is outdated
 constexpr Duration kAgentReports{10'000};  // an agent that runs sends a sample within this time
 
 /// Returns the pause before the next hello is read. The journal stores each hello, so we read at
-/// most about 32 KB a second. That is a pause of 4 s for 1 000 VMs.
+/// most about 32 KB a second. That is a pause of 6 s for 1 000 VMs.
 Duration pause_after(const ports::HostHello& hello) {
   constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
   std::size_t length = kOfHost;
   for (const ports::InventoryVm& vm : hello.vms)
-    length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0);
+    length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0) +
+              (vm.attachments ? json_text(*vm.attachments).size() : 0);
   return Duration{length / kEachMs};
 }
 

@@ -137,7 +137,7 @@ std::optional<VmId> pushed_out(const Pool& pool, const ports::KeptMove& next) {
 
 }  // namespace
 
-void Migrations::begin(const VmId& vm, const HostId& target) {
+void Migrations::begin(const VmId& vm, const HostId& target, ports::MigrationMode mode) {
   INVARIANT(pool_.migration_of(vm) == nullptr);
   Vm& known = pool_.vms.at(vm);
   known.usual = pool_.hosts.at(known.actor.host()).load.usual(vm);
@@ -145,7 +145,7 @@ void Migrations::begin(const VmId& vm, const HostId& target) {
                      .vm = vm,
                      .source = known.actor.host(),
                      .target = target,
-                     .mode = pool_.mode_of(vm),
+                     .mode = mode,
                      .memory = known.max_memory,
                      .source_boot = pool_.hosts.at(known.actor.host()).boot(),
                      .target_boot = pool_.hosts.at(target).boot()};
@@ -362,6 +362,7 @@ void Migrations::finish(const Migration& migration, Reason why) {
   if (Host* source = pool_.find(plan.source);
       source && !arrived && fills_memory(pool_.vms.at(plan.vm)))
     source->filled_at = stage_.now;  // see why_must_stay()
+  pool_.vms.at(plan.vm).last_error = stayed ? std::optional{to_text(why)} : std::nullopt;
   close_definition(migration);
   if (arrived) {
     came(migration);

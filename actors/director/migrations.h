@@ -26,7 +26,7 @@ class Migrations {
   /// not call it for the source or the target of an active migration.
   void runs_elsewhere(const VmId& vm, const HostId& host);
   /// Starts a migration of the VM.
-  void begin(const VmId& vm, const HostId& target);
+  void begin(const VmId& vm, const HostId& target, ports::MigrationMode mode);
   /// Follows a migration that an earlier controller started, and tells its VM.
   void adopt(const VmId& vm, const Ends& ends, Found found);
   /// Returns whether the host is the source or the target of the VM's migration. Returns nothing if

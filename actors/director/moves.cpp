@@ -109,6 +109,8 @@ void Moves::follow(const Move& move) {
   if (vm->second.actor.fixed(stage_.now) || vm->second.actor.host() == move.to) return;
   const bool asked = vm->second.actor.state() == VmState::asking;
   auto why = why_none_leaves(pool_, vm->second.actor.host());
+  if (!why && saves_power(move.motive) && vm->second.attachments.console_open)
+    why = Reason{.code = console_open};
   if (!why) why = budget_.spent(stage_.now, pool_);
   if (!why && !asked) why = to->desk.refusal(to->terms.desk, pool_.need_of(move.vm));
   if (why && asked) return vms_.tell(move.vm, Refused{*why});
@@ -140,7 +142,8 @@ void Moves::forget_said(Host& host) const {
 
 // Starts the waiting migrations whose hosts are ready, those with the strongest motive first.
 void Moves::start_ready() {
-  for (const Motive motive : {Motive::asked, Motive::overload, Motive::idle, Motive::drain}) {
+  for (const Motive motive :
+       {Motive::asked, Motive::overload, Motive::idle, Motive::evacuation, Motive::drain}) {
     const std::set<VmId> waiting = pool_.waiting();
     for (const VmId& vm : waiting) {
       const auto found = pool_.vms.find(vm);
@@ -177,16 +180,16 @@ void Moves::start_or_refuse(const VmId& id) {
   if (auto rule = rule_against(pool_, id, there, Partners::follow); rule && !why)
     why = Reason{.code = forbidden, .about = target.text, .detail = *std::move(rule)};
   if (why) return vms_.tell(id, Refused{*std::move(why)});
-  start(id);
+  if (const auto mode = checks_.check(id)) start(id, *mode);
 }
 
-void Moves::start(const VmId& id) {
+void Moves::start(const VmId& id, ports::MigrationMode mode) {
   const VmActor& vm = pool_.vms.at(id).actor;
   const HostId target = vm.target();
   vms_.tell_desk(target, Starting{id});
   if (vm.state() != VmState::waiting) return;  // the ticket is gone
   budget_.begun(stage_.now, pool_.settings.flapping);
-  migrations_.begin(id, target);
+  migrations_.begin(id, target, mode);
 }
 
 // A dry run ends here, before a host is woken.
@@ -195,7 +198,9 @@ void Moves::only_say(const VmId& id) {
   if (vm.state() != VmState::waiting) return;
   const HostId target = vm.target();
   const Host* to = pool_.find(target);
-  std::string way{name_of(pool_.mode_of(id))};
+  const auto move = to ? pool_.move_to(*to, id) : std::nullopt;
+  std::string way{
+      name_of(move && why_precopy(*move) ? ports::MigrationMode::precopy : pool_.mode_of(id))};
   if (to && to->actor.state() == HostState::asleep) way += ", once it is awake";
   vms_.tell(id, Stayed{{.code = dry_run_only, .about = target.text, .detail = way}});
 }

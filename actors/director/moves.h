@@ -1,5 +1,5 @@
 // Starts migrations. The policy's proposals go to the actors, which may refuse them. An accepted
-// migration starts when both hosts are awake. In a dry run, the tail only shows it.
+// migration starts when its target has passed a check. In a dry run, the tail only shows it.
 #pragma once
 
 #include <memory>
@@ -7,6 +7,7 @@
 #include "actors/director/migrations.h"
 #include "actors/director/readiness.h"
 #include "actors/director/surveys.h"
+#include "actors/director/target_checks.h"
 #include "actors/policy/move_budget.h"
 #include "actors/policy/policy.h"
 
@@ -14,11 +15,13 @@ namespace actors {
 
 class Moves {
  public:
-  Moves(Stage& stage, Vms& vms, Surveys& surveys, Migrations& migrations, Readiness& readiness)
+  Moves(Stage& stage, Vms& vms, Surveys& surveys, TargetChecks& checks, Migrations& migrations,
+        Readiness& readiness)
       : stage_(stage),
         pool_(stage.pool),
         vms_(vms),
         surveys_(surveys),
+        checks_(checks),
         migrations_(migrations),
         readiness_(readiness) {}
 
@@ -49,13 +52,14 @@ class Moves {
 
   bool ready(const VmActor& vm) const;
   void start_or_refuse(const VmId& id);
-  void start(const VmId& id);
+  void start(const VmId& id, ports::MigrationMode mode);
   void only_say(const VmId& id);
 
   Stage& stage_;
   Pool& pool_;
   Vms& vms_;
   Surveys& surveys_;
+  TargetChecks& checks_;
   Migrations& migrations_;
   Readiness& readiness_;
   std::unique_ptr<Policy> policy_;

@@ -8,6 +8,7 @@ void Director::fields(auto& archive, auto& self) {
   Stage::fields(archive, self.stage_);
   Migrations::fields(archive, self.migrations_);
   PoolGuard::fields(archive, self.guard_);
+  TargetChecks::fields(archive, self.checks_);
   Moves::fields(archive, self.moves_);
   Readiness::fields(archive, self.readiness_);
   archive("alerts", self.alerts_)("alert_failing", self.alert_failing_);

@@ -38,6 +38,7 @@ void look_up(const Host* host, const VmId& id, Vm& vm) {
   if (found == host->hello->vms.end()) return;
   vm.listed = true;
   vm.unmovable = found->unmovable;
+  vm.attachments = found->attachments.value_or(ports::Attachments{});
 }
 
 std::optional<Reason> why_unmovable(const Pool& pool, const VmId& id, const Vm& vm) {
@@ -114,7 +115,8 @@ void Surveys::ask_again(Host& host) {
   const auto blocks = [](const ports::DefinedDomain& one) { return one.saved || !one.persistent; };
   const auto is_unread = [this](const VmId& vm) { return !pool_.vms.at(vm).needs; };
   const bool blocked = host.offers && std::ranges::any_of(host.offers->defined, blocks);
-  if (!host.linked || (!blocked && std::ranges::none_of(host.use.residents, is_unread))) return;
+  const bool unread = !host.offers || std::ranges::any_of(host.use.residents, is_unread);
+  if (!host.linked || (!blocked && !unread)) return;
   const reactor::Instant due =
       blocked ? host.survey_again : std::max(host.survey_again, host.next_survey_at);
   if (stage_.now < due) return stage_.agenda.look_again(host, due);
@@ -194,7 +196,8 @@ void Surveys::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus) {
 }
 
 bool Surveys::answered(const HostId& host) const {
-  return stage_.now >= pool_.hosts.at(host).surveying_until;
+  const Host& known = pool_.hosts.at(host);
+  return known.offers && stage_.now >= known.surveying_until;
 }
 
 // A VM stays `unknown` until an agent has reported whether it can move, and a survey has brought

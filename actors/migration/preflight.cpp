@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
+#include "actors/migration/resources.h"
 #include "actors/ports/text.h"
 
 namespace actors::preflight {
 
+using enum Severity;
 using ports::CpuFit;
 using ports::HostFacts;
 using ports::TieKind;
@@ -16,26 +19,37 @@ using ports::VmNeeds;
 
 namespace {
 
-constexpr std::int64_t kResumes = 8'005'000;       // first libvirt with VIR_MIGRATE_POSTCOPY_RESUME
-constexpr std::int64_t kQemuRecovers = 3'000'000;  // first version with migrate-recover
-constexpr std::int64_t kMinor = 1'000;             // libvirt's version numbers: 8.5.0 is 8005000
+constexpr std::int64_t kResumes = 8'005'000;  // first libvirt with VIR_MIGRATE_POSTCOPY_RESUME
+// In these versions, each resume crashes the target's libvirtd (libvirt.md §2).
+constexpr std::int64_t kResumeCrashes = 11'002'000, kResumeRepaired = 11'004'000;
+constexpr std::int64_t kEmulatedPrecopy = 10'000'000;  // QEMU 7.2 loses writes without KVM
+constexpr std::int64_t kQemuRecovers = 3'000'000;      // first version with migrate-recover
+constexpr std::int64_t kMinor = 1'000;  // libvirt's version numbers: 8.5.0 is 8005000
 constexpr Kib kUsualHugePage{2'048};
 constexpr reactor::Duration kClocksApart{1'000};
 
-/// Collects the findings. With `only_no`, it skips warnings, which is faster.
+bool precopy_is_safe(const Move& move) {
+  const ports::HostOffers* source = move.source.offers;
+  return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
+}
+
+/// Collects the findings of at least one severity. It skips the texts of others, which is faster.
 class Report {
  public:
-  explicit Report(bool only_no) : only_no_(only_no) {}
+  Report(const Move& move, Severity least) : move_(move), least_(least) {}
 
   template <class... Args>
-  void no(Check check, std::string_view mend, fmt::format_string<Args...> what, Args&&... args) {
-    add(check, Severity::no, std::string{mend}, fmt::format(what, std::forward<Args>(args)...));
+  void add(Severity severity, Check check, std::string_view mend, fmt::format_string<Args...> what,
+           Args&&... args) {
+    if (weigh(severity) < least_) return;
+    add({check, severity, fmt::format(what, std::forward<Args>(args)...), std::string{mend}});
   }
-  template <class... Args>
-  void warn(Check check, std::string_view mend, fmt::format_string<Args...> what, Args&&... args) {
-    if (only_no_) return;
-    add(check, Severity::warning, std::string{mend},
-        fmt::format(what, std::forward<Args>(args)...));
+  void add(Finding finding) {
+    const auto severity = weigh(finding.severity);
+    if (!severity || severity < least_) return;
+    if (std::exchange(finding.severity, *severity) != severity)
+      finding.what += "; a precopy is unsafe, too, because the VM runs without KVM";
+    found_.push_back(std::move(finding));
   }
   bool said(std::string_view what) const {
     return std::ranges::count(found_, what, &Finding::what) > 0;
@@ -44,17 +58,17 @@ class Report {
   const std::vector<Finding>& found() const { return found_; }
 
  private:
-  void add(Check check, Severity severity, std::string mend, std::string what) {
-    found_.push_back({check, severity, std::move(what), std::move(mend)});
+  /// None: the finding does not matter for this migration.
+  std::optional<Severity> weigh(Severity severity) const {
+    if (severity != precopy) return severity;
+    if (!may_be_postcopy(move_.mode)) return std::nullopt;
+    return precopy_is_safe(move_) ? precopy : no;
   }
 
-  bool only_no_;
+  const Move& move_;
+  Severity least_;
   std::vector<Finding> found_;
 };
-
-bool postcopy(const Move& move) {
-  return may_be_postcopy(move.mode);
-}
 
 std::string version(std::int64_t number) {
   return fmt::format("{}.{}.{}", number / 1'000'000, number / kMinor % kMinor, number % kMinor);
@@ -82,9 +96,7 @@ TieText text_of(TieKind kind) {
     case TieKind::vhost_user:
       return {Check::device, "use a bridged interface or a disk of QEMU's own"};
     case TieKind::local_disk:
-      return {Check::disk,
-              "put it on storage that all hosts have (NFS, Ceph, iSCSI), and mark it <shareable/> "
-              "if it is a block device"};
+      return {Check::disk, "give the VM a <disk> on storage that all hosts share"};
     case TieKind::host_folder:
       return {Check::device, "remove the folder from the VM, or mount it in the guest by NFS"};
     case TieKind::shared_memory: return {Check::memory_kind, "remove it from the VM"};
@@ -96,6 +108,7 @@ TieText text_of(TieKind kind) {
       return {Check::memory_kind, "not possible with this QEMU; leave the VM where it is"};
     case TieKind::cpu_not_migratable:
       return {Check::cpu, "remove this setting from the VM, and restart it"};
+    case TieKind::not_migratable: return {Check::device, "change this in the VM, and restart it"};
     case TieKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};
@@ -103,110 +116,112 @@ TieText text_of(TieKind kind) {
 
 void ties(const Move& move, Report& report) {
   for (const ports::Tie& tie : move.vm.ties)
-    report.no(text_of(tie.kind).check, text_of(tie.kind).mend, "{}", tie.what);
+    report.add(allows_precopy(tie.kind) ? precopy : no, text_of(tie.kind).check,
+               text_of(tie.kind).mend, "{}", tie.what);
 }
 
-const char* mend_of(const std::string& by_agent) {
-  if (by_agent == ports::kHasSnapshots)
-    return "delete them with virsh snapshot-delete, because libvirt does not migrate them";
-  if (by_agent.find("local disk") != by_agent.npos) return text_of(TieKind::local_disk).mend;
-  return "remove this from the VM, or leave the VM on its host";
-}
-
-// Only the agent of the VM's host knows whether a file is on shared storage, and whether the VM
-// still has snapshots.
-void disks(const Move& move, Report& report) {
-  const auto* by_agent = listed(move);
-  if (by_agent && by_agent->unmovable && !report.said(*by_agent->unmovable))
-    report.no(Check::disk, mend_of(*by_agent->unmovable), "its host says: {}",
-              in_quotes(*by_agent->unmovable));
-  if (by_agent) return;
-  for (const std::string& file : move.vm.files)
-    report.warn(Check::disk, "start `nemuri-agent` there",
-                "{} may not be on shared storage; only the agent of {} can tell", as_name(file),
-                move.source.host.text);
+// A probe has just read the VM's definition. The hello may be older, and has only local resources.
+void resources(const Move& move, Report& report) {
+  const auto add = [&](const std::optional<std::string>& unmovable,
+                       const std::vector<ports::ResourceStatus>& statuses) {
+    if (unmovable && !report.said(*unmovable))
+      report.add(no, Check::device, "remove this from the VM, or leave the VM on its host",
+                 "its host says: {}", in_quotes(*unmovable));
+    for (const ports::ResourceStatus& status : statuses)
+      if (auto finding = examine(move, status)) report.add(*std::move(finding));
+  };
+  if (const ports::ProbeResult* probe = move.source.probe) {
+    if (json_text(resources_of(*probe)).size() <= ports::kLongestProbe)
+      return add(probe->unmovable, probe->resources);
+    return report.add(no, Check::disk, "shorten its backing chains with `virsh blockcommit`",
+                      "it has too many disks and backing files to check them all");
+  }
+  if (const ports::InventoryVm* vm = listed(move))
+    vm->attachments ? add(vm->unmovable, vm->attachments->local) : add(vm->unmovable, {});
 }
 
 void libvirt(const Move& move, Report& report) {
   for (const HostSide* side : {&move.source, &move.target}) {
-    if (!side->offers || side->offers->libvirt_version >= kResumes || !postcopy(move)) continue;
-    report.no(Check::libvirt,
-              "upgrade libvirt of " + side->host.text + ", or set migration.mode: precopy",
-              "libvirt {} on {}: resuming a broken postcopy needs 8.5.0 or later",
-              version(side->offers->libvirt_version), side->host.text);
+    if (!side->offers || side->offers->libvirt_version >= kResumes) continue;
+    report.add(precopy, Check::libvirt, "upgrade libvirt of " + side->host.text,
+               "libvirt {} on {}: resuming a broken postcopy needs 8.5.0 or later",
+               version(side->offers->libvirt_version), side->host.text);
   }
+  const std::int64_t there = move.target.offers ? move.target.offers->libvirt_version : 0;
+  if (there < kResumeCrashes || there >= kResumeRepaired) return;
+  report.add(precopy, Check::libvirt,
+             "install libvirt 11.4 or later there; on Debian 13, enable backports and type "
+             "`apt install -t trixie-backports libvirt-daemon-system libvirt-clients`",
+             "libvirt {} on {} crashes when it resumes a broken postcopy", version(there),
+             move.target.host.text);
 }
 
 void qemu(const Move& move, Report& report) {
   for (const HostSide* side : {&move.source, &move.target}) {
-    if (!side->offers || side->offers->qemu_version >= kQemuRecovers || !postcopy(move)) continue;
-    report.no(Check::qemu, "upgrade QEMU of " + side->host.text,
-              "QEMU {} on {}: resuming a broken postcopy needs 3.0.0 or later",
-              version(side->offers->qemu_version), side->host.text);
+    if (!side->offers || side->offers->qemu_version >= kQemuRecovers) continue;
+    report.add(precopy, Check::qemu, "upgrade QEMU of " + side->host.text,
+               "QEMU {} on {}: resuming a broken postcopy needs 3.0.0 or later",
+               version(side->offers->qemu_version), side->host.text);
   }
   if (!move.source.offers || !move.target.offers) return;
   const auto from = move.source.offers->qemu_version, to = move.target.offers->qemu_version;
   if (to / kMinor < from / kMinor)
-    report.warn(Check::qemu, "upgrade QEMU of the target",
-                "QEMU {} on {} is older than {} on {}: works only as long as the VM uses nothing "
-                "newer",
-                version(to), move.target.host.text, version(from), move.source.host.text);
+    report.add(precopy, Check::qemu, "upgrade QEMU of the target",
+               "QEMU {} on {} is older than {} on {}, and may reject the VM", version(to),
+               move.target.host.text, version(from), move.source.host.text);
 }
 
+// A definition that has never run may leave architecture and machine type to libvirt.
 void guest_kind(const Move& move, Report& report) {
   if (!move.target.offers) return;
   const VmNeeds& vm = move.vm;
   const auto& guests = move.target.offers->guests;
-  const auto kind = std::ranges::find_if(
-      guests, [&](const auto& one) { return one.virt == vm.virt && one.arch == vm.arch; });
+  const auto kind = std::ranges::find_if(guests, [&](const auto& one) {
+    return one.virt == vm.virt && (one.arch == vm.arch || vm.arch.empty());
+  });
   const std::string& host = move.target.host.text;
   if (kind == guests.end())
-    return report.no(Check::guest_kind,
-                     "enable virtualization in the firmware, load the kvm modules, or install "
-                     "QEMU for this architecture",
-                     "{} runs no {} guests of {}", host, as_name(vm.virt), as_name(vm.arch));
-  if (!std::ranges::binary_search(kind->machines, vm.machine))
-    report.no(Check::machine,
-              "upgrade QEMU of " + host + ", or restart the VM with a machine type that both have",
-              "machine type {} is not known to QEMU {} of {}", as_name(vm.machine),
-              version(move.target.offers->qemu_version), host);
+    return report.add(no, Check::guest_kind,
+                      "enable virtualization in the firmware, load the kvm modules, or install "
+                      "QEMU for this architecture",
+                      "{} runs no {} guests of {}", host, as_name(vm.virt), as_name(vm.arch));
+  if (!vm.machine.empty() && !std::ranges::binary_search(kind->machines, vm.machine))
+    report.add(no, Check::machine,
+               "upgrade QEMU of " + host + ", or restart the VM with a machine type that both have",
+               "machine type {} is not known to QEMU {} of {}", as_name(vm.machine),
+               version(move.target.offers->qemu_version), host);
 }
 
 void cpu(const Move& move, Report& report) {
   if (!move.cpu) return;
   const std::string& host = move.target.host.text;
   if (!move.fit || move.fit->fit == CpuFit::unknown) {
-    report.warn(Check::cpu, "see `virsh hypervisor-cpu-compare` there",
-                "it is not known whether its CPU fits {}{}{}", host, move.fit ? ": " : "",
-                move.fit ? in_quotes(move.fit->why) : "");
+    report.add(warning, Check::cpu, "see `virsh hypervisor-cpu-compare` there",
+               "it is not known whether its CPU fits {}{}{}", host, move.fit ? ": " : "",
+               move.fit ? in_quotes(move.fit->why) : "");
   } else if (move.fit->fit == CpuFit::incompatible) {
-    report.no(Check::cpu,
-              "give the VM a CPU model that all hosts have (`virsh hypervisor-cpu-baseline`), and "
-              "restart it",
-              "its CPU does not fit {}: {}", host, in_quotes(move.fit->why));
+    report.add(no, Check::cpu,
+               "give the VM a CPU model that all hosts have (`virsh hypervisor-cpu-baseline`), and "
+               "restart it",
+               "its CPU does not fit {}: {}", host, in_quotes(move.fit->why));
   } else if (move.cpu->of_host && move.fit->fit == CpuFit::superset) {
-    report.warn(Check::cpu, "use a named CPU model instead of host-passthrough",
-                "it uses exactly the CPU of {}, but {} has another one", move.source.host.text,
-                host);
+    report.add(warning, Check::cpu, "use a named CPU model instead of host-passthrough",
+               "it uses exactly the CPU of {}, but {} has another one", move.source.host.text,
+               host);
   }
 }
 
 void userfaultfd(const Move& move, Report& report) {
   const HostFacts* facts = facts_of(move.target);
-  if (!facts || !postcopy(move)) return;
+  if (!facts) return;
   const std::string& host = move.target.host.text;
   if (facts->userfaultfd == ports::Userfaultfd::none)
-    return report.no(Check::userfaultfd, "run a kernel with CONFIG_USERFAULTFD",
-                     "the kernel of {} has no userfaultfd, which postcopy needs", host);
+    return report.add(precopy, Check::userfaultfd, "run a kernel with CONFIG_USERFAULTFD",
+                      "the kernel of {} has no userfaultfd, which postcopy needs", host);
   if (facts->userfaultfd == ports::Userfaultfd::everybody || facts->qemu_user == "root") return;
-  constexpr auto kMend = "set vm.unprivileged_userfaultfd=1 there, in /etc/sysctl.d";
-  if (facts->qemu_user.empty())
-    report.warn(Check::userfaultfd, kMend,
-                "on {} only root may use userfaultfd, and the user of its QEMU is not known", host);
-  else
-    report.no(Check::userfaultfd, kMend,
-              "on {} only root may use userfaultfd, but its QEMU runs as {}", host,
-              as_name(facts->qemu_user));
+  report.add(precopy, Check::userfaultfd,
+             "set vm.unprivileged_userfaultfd=1 there, in /etc/sysctl.d",
+             "on {} only root may use userfaultfd, which postcopy needs", host);
 }
 
 void huge_pages(const Move& move, Report& report) {
@@ -219,10 +234,11 @@ void huge_pages(const Move& move, Report& report) {
     const std::int64_t wanted = move.vm.memory.count / size.count;
     const auto mend = fmt::format("reserve {} pages there (vm.nr_hugepages)", wanted);
     if (pages == there.end())
-      report.no(Check::memory_kind, mend, "{} has no huge pages of {} KiB", host, size.count);
+      report.add(no, Check::memory_kind, mend, "{} has no huge pages of {} KiB", host, size.count);
     else if (pages->free < wanted)
-      report.warn(Check::memory_kind, mend, "{} has {} huge pages of {} KiB free, the VM needs {}",
-                  host, pages->free, size.count, wanted);
+      report.add(warning, Check::memory_kind, mend,
+                 "{} has {} huge pages of {} KiB free, the VM needs {}", host, pages->free,
+                 size.count, wanted);
   }
 }
 
@@ -232,12 +248,12 @@ void memory(const Move& move, Report& report) {
   const Kib total = to.hello ? std::min(to.hello->memory, to.offers->memory) : to.offers->memory;
   const std::int64_t need = move.vm.memory.count / 1024;
   if (total < move.vm.memory)
-    report.no(Check::memory, "give the VM less memory, or the host more",
-              "it needs {} MiB, but {} has {} MiB in all", need, to.host.text, total.count / 1024);
+    report.add(no, Check::memory, "give the VM less memory, or the host more",
+               "it needs {} MiB, but {} has {} MiB in all", need, to.host.text, total.count / 1024);
   else if (to.offers->free < move.vm.memory)
-    report.warn(Check::memory, "nothing to do if caches use the rest",
-                "it needs {} MiB, but {} has {} MiB free", need, to.host.text,
-                to.offers->free.count / 1024);
+    report.add(warning, Check::memory, "nothing to do if caches use the rest",
+               "it needs {} MiB, but {} has {} MiB free", need, to.host.text,
+               to.offers->free.count / 1024);
 }
 
 // A definition with the same name and the same UUID is the VM's own. libvirt replaces it.
@@ -247,13 +263,14 @@ void name(const Move& move, Report& report) {
     for (const ports::DefinedDomain& other : domains) {
       const bool name = other.name == move.vm.name, uuid = other.vm == move.vm.vm;
       if (running && uuid)
-        report.no(Check::name, "if it migrates, wait; else decide which copy is right",
-                  "it runs on {}, too, or migrates to or from there now", host);
+        report.add(no, Check::name, "if it migrates, wait; else decide which copy is right",
+                   "it runs on {}, too, or migrates to or from there now", host);
       if (name == uuid || (running && uuid)) continue;
       const auto taken = uuid ? "UUID " + other.vm.text() : "name " + as_name(other.name);
-      report.no(Check::name, uuid ? "decide which of the two is right" : "rename one of the two",
-                "the {} is taken on {}, by a domain that {}", taken, host,
-                running ? "runs" : "is defined");
+      report.add(no, Check::name,
+                 uuid ? "decide which of the two is right" : "rename one of the two",
+                 "the {} is taken on {}, by a domain that {}", taken, host,
+                 running ? "runs" : "is defined");
     }
   };
   if (move.target.offers) look(move.target.offers->defined, false);
@@ -266,8 +283,8 @@ void half_started(const Move& move, Report& report) {
   if (!move.target.offers) return;
   for (const ports::DefinedDomain& left : move.target.offers->defined)
     if (left.vm == move.vm.vm && !left.persistent)
-      report.no(Check::name, "restart libvirtd there; its VMs continue",
-                "libvirt of {} still waits for an earlier start of it", move.target.host.text);
+      report.add(no, Check::name, "restart libvirtd there; its VMs continue",
+                 "libvirt of {} still waits for an earlier start of it", move.target.host.text);
 }
 
 // libvirt would load an old managedsave image at the VM's next start on the target. That memory
@@ -276,30 +293,31 @@ void saved_before(const Move& move, Report& report) {
   if (!move.target.offers) return;
   for (const ports::DefinedDomain& left : move.target.offers->defined)
     if (left.vm == move.vm.vm && left.saved)
-      report.no(Check::name, "if nobody needs that memory, type `virsh managedsave-remove` there",
-                "{} still has saved memory of a VM with its UUID", move.target.host.text);
+      report.add(no, Check::name,
+                 "if nobody needs that memory, type `virsh managedsave-remove` there",
+                 "{} still has saved memory of a VM with its UUID", move.target.host.text);
 }
 
 void same_host(const Move& move, Report& report) {
   if (!move.source.offers || !move.target.offers) return;
   const std::string& uuid = move.source.offers->uuid;
   if (uuid.empty() || uuid != move.target.offers->uuid) return;
-  report.no(Check::same_host, "give each host its own host_uuid in libvirtd.conf",
-            "libvirt takes {} and {} for the same host: both have UUID {}", move.source.host.text,
-            move.target.host.text, as_name(uuid));
+  report.add(no, Check::same_host, "give each host its own host_uuid in libvirtd.conf",
+             "libvirt takes {} and {} for the same host: both have UUID {}", move.source.host.text,
+             move.target.host.text, as_name(uuid));
 }
 
 void address(const Move& move, Report& report) {
   const HostSide& to = move.target;
   const HostFacts* facts = facts_of(to);
   if (facts && facts->address_here == false)
-    report.no(Check::address, "correct --migration-address of its agent",
-              "the migration address {} is on no interface of {}", to.hello->migration_address,
-              to.host.text);
+    report.add(no, Check::address, "correct --migration-address of its agent",
+               "the migration address {} is on no interface of {}", to.hello->migration_address,
+               to.host.text);
   if (!to.silent_port) return;
   const HostFacts ports = facts ? *facts : HostFacts{};
-  report.warn(
-      Check::address,
+  report.add(
+      warning, Check::address,
       fmt::format("open ports {} to {} between the hosts", ports.first_port, ports.last_port),
       "the migration address of {}, port {}, does not answer this machine", to.host.text,
       *to.silent_port);
@@ -309,31 +327,43 @@ void clock(const Move& move, Report& report) {
   constexpr auto kMend = "run chrony or systemd-timesyncd on all hosts";
   const HostFacts* facts = facts_of(move.target);
   if (facts && facts->clock == ports::ClockState::free_running)
-    report.warn(Check::clock, kMend, "the clock of {} is not synchronized", move.target.host.text);
+    report.add(warning, Check::clock, kMend, "the clock of {} is not synchronized",
+               move.target.host.text);
   const auto &from = move.source.clock_ahead, &to = move.target.clock_ahead;
   if (!from || !to || (*to - *from < kClocksApart && *from - *to < kClocksApart)) return;
-  report.warn(Check::clock, kMend, "the clock of {} is {} ms ahead of that of {}",
-              move.target.host.text, (*to - *from).count(), move.source.host.text);
+  report.add(warning, Check::clock, kMend, "the clock of {} is {} ms ahead of that of {}",
+             move.target.host.text, (*to - *from).count(), move.source.host.text);
 }
 
 void agent(const Move& move, Report& report) {
-  const std::string& host = move.target.host.text;
-  if (!move.target.hello)
-    report.warn(Check::agent, "start `nemuri-agent` there",
-                "no report from the agent of {}: userfaultfd, ports and clock are not known", host);
-  else if (!facts_of(move.target))
-    report.warn(Check::agent, "upgrade `nemuri-agent` there",
-                "the agent of {} is too old to report userfaultfd, ports and clock", host);
+  constexpr std::int64_t kAnswersProbes = 2;
+  for (const HostSide* side : {&move.source, &move.target})
+    if (const HostFacts* facts = facts_of(*side); facts && facts->version < kAnswersProbes)
+      report.add(no, Check::agent, "upgrade `nemuri-agent` there",
+                 "the agent of {} is too old to check disks and networks", side->host.text);
+    else if (!side->probe)
+      report.add(warning, Check::agent, "start the controller, and `nemuri-agent` there",
+                 "no answer from the agent of {}: disks and networks are not checked",
+                 side->host.text);
 }
 
-constexpr std::array kChecks{ties,        disks,      libvirt, qemu, guest_kind,   cpu,
+constexpr std::array kChecks{ties,        resources,  libvirt, qemu, guest_kind,   cpu,
                              userfaultfd, huge_pages, memory,  name, half_started, saved_before,
                              same_host,   address,    clock,   agent};
+
+std::optional<Finding> first_finding(const Move& move, Severity least) {
+  Report report{move, least};
+  for (const auto check : kChecks) {
+    check(move, report);
+    if (!report.found().empty()) return report.found().front();
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
 std::vector<Finding> examine(const Move& move) {
-  Report report{false};
+  Report report{move, warning};
   for (const auto check : kChecks)
     check(move, report);
   std::vector<Finding> out = std::move(report).take();
@@ -342,12 +372,11 @@ std::vector<Finding> examine(const Move& move) {
 }
 
 std::optional<Finding> obstacle(const Move& move) {
-  Report report{true};
-  for (const auto check : kChecks) {
-    check(move, report);
-    if (!report.found().empty()) return report.found().front();
-  }
-  return std::nullopt;
+  return first_finding(move, no);
+}
+
+std::optional<Finding> why_precopy(const Move& move) {
+  return first_finding(move, precopy);
 }
 
 }  // namespace actors::preflight

@@ -1,7 +1,8 @@
-// Checks whether a host can run a VM, before the VM first moves.
+// Checks whether a host can run a VM. The controller and `nemuri doctor` use the same checks.
 //
-// `no` means that libvirt or QEMU would refuse the migration, or that a failure could not be
-// repaired. With a warning the migration can still succeed. An unknown fact never causes a `no`.
+// `no` means that libvirt or QEMU would refuse the migration, or that it would harm the VM.
+// `precopy` means that only a postcopy would be unsafe. With a warning the migration can still
+// succeed. An unknown fact never causes a `no`.
 // Each finding says how to fix it. Source: design.md §7; libvirt.md §1; libvirt 9.0, QEMU 7.2.
 #pragma once
 
@@ -15,15 +16,16 @@ namespace actors::preflight {
 
 using namespace std::string_view_literals;
 
-enum class Severity { warning, no };
+enum class Severity { warning, precopy, no };
 constexpr auto names(Severity) {
-  return std::array{"warning"sv, "no"sv};
+  return std::array{"warning"sv, "precopy"sv, "no"sv};
 }
 
 enum class Check {
   manager,      ///< other software migrates the VM
   device,       ///< the VM uses a device of its host
-  disk,         ///< a disk is not on shared storage
+  disk,         ///< the target does not have the same disks
+  network,      ///< a network does not lead to the LAN
   memory_kind,  ///< backed by a file, shared, encrypted, or huge pages
   libvirt,
   qemu,
@@ -39,20 +41,27 @@ enum class Check {
   agent,
 };
 constexpr auto names(Check) {
-  return std::array{"manager"sv,    "device"sv,  "disk"sv,  "memory_kind"sv, "libvirt"sv, "qemu"sv,
-                    "guest_kind"sv, "machine"sv, "cpu"sv,   "userfaultfd"sv, "memory"sv,  "name"sv,
-                    "same_host"sv,  "address"sv, "clock"sv, "agent"sv};
+  return std::array{"manager"sv,     "device"sv, "disk"sv,       "network"sv,   "memory_kind"sv,
+                    "libvirt"sv,     "qemu"sv,   "guest_kind"sv, "machine"sv,   "cpu"sv,
+                    "userfaultfd"sv, "memory"sv, "name"sv,       "same_host"sv, "address"sv,
+                    "clock"sv,       "agent"sv};
 }
 
 struct Finding {
   Check check = Check::device;
   Severity severity = Severity::warning;
   std::string what, mend;  ///< the problem and its fix, as text for people
+  /// The problem concerns all VMs that would use this backend on the target (ports/probe.h).
+  std::string backend{};
   static void fields(auto& archive, auto& self) {
     archive("check", self.check)("severity", self.severity)("what", self.what);
     archive("mend", self.mend);
   }
 };
+
+inline std::string with_fix(const Finding& finding) {
+  return finding.what + "; to fix this: " + finding.mend;
+}
 
 /// Source or target, as far as it is known. Null pointers mean unknown.
 struct HostSide {
@@ -62,6 +71,7 @@ struct HostSide {
   const std::vector<ports::DefinedDomain>* running = nullptr;
   std::optional<std::int64_t> silent_port;         ///< this migration port did not answer
   std::optional<reactor::Duration> clock_ahead{};  ///< how far its clock is ahead of a common clock
+  const ports::ProbeResult* probe = nullptr;       ///< what its agent says about the VM's resources
 };
 
 struct Move {
@@ -70,12 +80,16 @@ struct Move {
   const ports::GuestCpu* cpu = nullptr;    ///< the VM's CPU model
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
+  std::vector<std::string> allowed{};  ///< VmRule::allow of the VM's rules
 };
 
-/// All findings, with each `no` before the warnings.
+/// All findings, the most severe first.
 std::vector<Finding> examine(const Move& move);
 
 /// Returns the first `no`; none: the host can run the VM. Skips warnings, to be fast for policies.
 std::optional<Finding> obstacle(const Move& move);
+
+/// Returns why the VM must move by precopy instead of `move.mode`. None: that mode is safe.
+std::optional<Finding> why_precopy(const Move& move);
 
 }  // namespace actors::preflight

@@ -69,7 +69,7 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
         in_vain.emplace_back(Say{host->plan.name, why_must_stay(pool, vm).value_or(need->stays)});
       } else if (rooms.of(*to).has_ticket() || follows_partner(pool, rooms, vm)) {
         rooms.move(vm, *host, *to);
-        out.emplace_back(Move{vm, to->plan.name, Motive::drain, std::move(need->leaves)});
+        out.emplace_back(Move{vm, to->plan.name, Motive::evacuation, std::move(need->leaves)});
       }
     }
   return out.empty() ? in_vain : out;

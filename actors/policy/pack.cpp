@@ -30,11 +30,13 @@ bool is_full(const Pool& pool, const Host& host) {
          (busy || pool.short_of_memory(host));
 }
 
-// VMs also leave for a maintenance, for a rule, or to make room. These moves go on in any case.
+// A move goes on if the VM must leave anyway by now, or if a partner may have left already.
 bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
-  const auto has_it = [&](const RuleGroups::Group& group) { return group.has(vm); };
+  const auto binds = [&](const RuleGroups::Group& group) {
+    return group.rule.together && group.has(vm);
+  };
   return pool.vms.at(vm).actor.motive() == Motive::drain && !host.record.in_maintenance() &&
-         host.to_start.empty() && std::ranges::none_of(pool.rules.all(), has_it);
+         host.to_start.empty() && std::ranges::none_of(pool.rules.all(), binds);
 }
 
 // Calls off the queued moves of a drain if another VM can no longer leave the host, for example
@@ -186,7 +188,8 @@ class Packer {
     for (const VmState state : {VmState::asking, VmState::waiting, VmState::moving})
       for (const VmId& vm : pool_.in_state(state)) {
         const VmActor& actor = pool_.vms.at(vm).actor;
-        if (actor.motive() == Motive::drain) out.insert(actor.host());
+        if (actor.motive() == Motive::drain || actor.motive() == Motive::evacuation)
+          out.insert(actor.host());
       }
     return out;
   }
@@ -210,8 +213,9 @@ class Packer {
     const bool same = rooms_.of(host).vms == std::ssize(host.use.residents);
     return same && now_ >= drain_pays_at(pool_, host) &&
            std::ranges::all_of(host.use.residents, [&](const VmId& vm) {
-             const VmActor& actor = pool_.vms.at(vm).actor;
-             return actor.state() == VmState::resting && !actor.fixed(now_);
+             const Vm& known = pool_.vms.at(vm);
+             return known.actor.state() == VmState::resting && !known.actor.fixed(now_) &&
+                    !known.attachments.console_open;
            });
   }
 

@@ -129,7 +129,8 @@ class Planner {
       if (!is_warehouse(*host)) continue;
       if (auto no = why_not(pool_, *host, id)) {
         if (no->code == ReasonCode::end_in_doubt || no->code == ReasonCode::target_cannot_take ||
-            no->code == ReasonCode::forbidden || no->code == ReasonCode::source_full)
+            no->code == ReasonCode::target_rejected || no->code == ReasonCode::forbidden ||
+            no->code == ReasonCode::source_full)
           why = *std::move(no);
       } else if (!best || cost(*host) < cost(*best)) {
         best = host;

@@ -30,8 +30,10 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
   if (auto doubt = why_in_doubt(pool, there)) return doubt;
   if (auto rule = rule_against(pool, vm, target, partners, planned))
     return Reason{.code = ReasonCode::forbidden, .about = there.text, .detail = *std::move(rule)};
-  const auto obstacle = pool.obstacle(target, vm);
-  return obstacle ? std::optional{cannot_take(there, *obstacle)} : std::nullopt;
+  if (const auto obstacle = pool.obstacle(target, vm)) return cannot_take(there, *obstacle);
+  const Rejection* rejection = target.rejections.against(vm, known.attachments.backends);
+  if (!rejection) return std::nullopt;
+  return Reason{.code = ReasonCode::target_rejected, .about = there.text, .detail = rejection->why};
 }
 
 std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct) {

@@ -26,8 +26,9 @@ Place place_of(const Vm& known) {
           .asks_at = vm.asks_at()};
 }
 
-std::vector<std::string> labels_of(const Vm& vm) {
-  return vm.needs ? vm.needs->labels : std::vector<std::string>{};
+const std::vector<std::string>& labels_of(const Vm& vm) {
+  static const std::vector<std::string> kNoLabels;
+  return vm.needs ? vm.needs->labels : kNoLabels;
 }
 
 using Domains = std::vector<ports::DefinedDomain>;
@@ -44,11 +45,10 @@ Domains running_as(const std::string& name, const Host& host) {
 }
 
 // `silent_port` and `clock_ahead` stay empty, because only `nemuri doctor` measures them.
-preflight::HostSide side_of(const Host& host, const Domains* running) {
+preflight::HostSide side_of(const Host& host) {
   return {.host = host.plan.name,
           .offers = host.offers ? &*host.offers : nullptr,
           .hello = host.hello ? &*host.hello : nullptr,
-          .running = running,
           .silent_port = {},
           .clock_ahead = {}};
 }
@@ -192,12 +192,7 @@ Load Pool::need_of(const VmId& id) const {
 }
 
 ports::MigrationMode Pool::mode_of(const VmId& id) const {
-  const Vm& vm = vms.at(id);
-  const bool precopy = std::ranges::any_of(rules.all(), [&](const RuleGroups::Group& group) {
-    return !group.rule.postcopy && group.has(id);
-  });
-  return precopy || has_label(vm, kNoPostcopy) ? ports::MigrationMode::precopy
-                                               : settings.migration.mode;
+  return rules.mode_of(id, labels_of(vms.at(id)), settings.migration.mode);
 }
 
 Mcores Pool::capacity(const Host& host) const {
@@ -244,12 +239,14 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
                               .severity = preflight::Severity::no,
                               .what = words_for_copy(part->second.state),
                               .mend = "see nemuri status"};
+  auto move = move_to(target, id);
+  if (!move) return std::nullopt;
   const Domains running = running_as(known->second.name, target);
-  return obstacle(target, id, &running);
+  move->target.running = &running;
+  return preflight::obstacle(*move);
 }
 
-std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId& id,
-                                                 const Domains* running) const {
+std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id) const {
   const auto known = vms.find(id);
   if (known == vms.end() || !known->second.needs) return std::nullopt;
   const ports::VmNeeds& needs = *known->second.needs;
@@ -257,12 +254,13 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
   if (source == hosts.end()) return std::nullopt;
   const auto cpu = needs.cpu ? cpus.find(*needs.cpu) : cpus.end();
   const auto fit = needs.cpu ? target.fits.find(*needs.cpu) : target.fits.end();
-  return preflight::obstacle({.vm = needs,
-                              .source = side_of(source->second, nullptr),
-                              .target = side_of(target, running),
-                              .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
-                              .fit = fit == target.fits.end() ? nullptr : &fit->second,
-                              .mode = mode_of(id)});
+  return preflight::Move{.vm = needs,
+                         .source = side_of(source->second),
+                         .target = side_of(target),
+                         .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
+                         .fit = fit == target.fits.end() ? nullptr : &fit->second,
+                         .mode = mode_of(id),
+                         .allowed = rules.allowed_for(id)};
 }
 
 // Stops at the first host that can run the VM, which is nearly always the first one. A running
@@ -273,15 +271,17 @@ std::optional<std::string> Pool::why_nowhere(const VmId& id) const {
   std::size_t cannot = 0;
   for (const Host* host : in_order_) {
     if (host->plan.name == here) continue;
-    auto no = obstacle(*host, id, nullptr);
+    const auto move = move_to(*host, id);
+    auto no = move ? preflight::obstacle(*move) : std::nullopt;
     if (!no) return std::nullopt;
+    if (cannot > 0 && no->what == first.what) continue;  // the cause is not on the target
     if (++cannot == 1) first = *std::move(no);
   }
   if (cannot == 0) return std::nullopt;
   const std::string others =
       cannot == 2 ? "1 other host" : std::to_string(cannot - 1) + " other hosts";
-  return first.what + (cannot == 1 ? "" : "; " + others + " cannot run it either") +
-         "; to fix this: " + first.mend;
+  if (cannot > 1) first.what += "; " + others + " cannot run it either";
+  return with_fix(first);
 }
 
 bool Pool::index(const VmId& id) {

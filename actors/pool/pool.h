@@ -11,6 +11,7 @@
 #include "actors/host/host_actor.h"
 #include "actors/host/host_load.h"
 #include "actors/host/host_record.h"
+#include "actors/host/rejections.h"
 #include "actors/host/sample_guard.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
@@ -122,6 +123,7 @@ struct Host {
   HostLoad load;
   Terms terms;
   AdmissionDesk desk;
+  Rejections rejections;
   std::optional<ports::HostHello> hello;
   reactor::Instant own_sample_at{};  ///< when the last sample of record.boot() arrived
   bool reading_hello = false;
@@ -174,6 +176,7 @@ struct Host {
   static void fields(auto& archive, auto& self) {
     archive("plan", self.plan)("actor", self.actor)("guard", self.guard)("load", self.load);
     archive("terms", self.terms)("desk", self.desk);
+    Rejections::fields(archive, self.rejections);
     archive("hello", self.hello)("reading_hello", self.reading_hello);
     archive("read_hello_again", self.read_hello_again)("own_sample_at", self.own_sample_at);
     archive("link_uri", self.link_uri)("linked", self.linked)("known", self.known);
@@ -219,9 +222,11 @@ struct Vm {
   std::string name;
   std::int64_t vcpus = 1;
   Kib max_memory;
-  std::int64_t run = 0;                  ///< libvirt's domain id; the source's while it migrates
-  std::optional<std::string> unmovable;  ///< why it cannot move, as its host's agent reports
-  bool listed = false;                   ///< an agent has listed it, so `unmovable` is known
+  std::int64_t run = 0;                   ///< libvirt's domain id; the source's while it migrates
+  std::optional<std::string> unmovable;   ///< why it cannot move, as its host's agent reports
+  ports::Attachments attachments;         ///< as its host's agent reports
+  std::optional<std::string> last_error;  ///< why its last migration failed; none: it did not fail
+  bool listed = false;                    ///< an agent has listed it, so `unmovable` is known
   /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
   std::optional<ReasonCode> in_hands;
   std::optional<ports::VmNeeds> needs;  ///< what its definition needs from a host
@@ -232,6 +237,7 @@ struct Vm {
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
+    archive("attachments", self.attachments)("last_error", self.last_error);
     archive("in_hands", self.in_hands)("needs", self.needs)("unnamed", self.unnamed);
     archive("usual_mcores", self.usual)("migrated_away", self.migrated_away)("run", self.run);
   }
@@ -311,6 +317,8 @@ struct Pool {
   /// The VM's name, also if it is shut off. Returns its UUID if no host knows the name.
   std::string name_of_vm(const VmId& vm) const;
 
+  /// The facts for the preflight. They point into the pool. None: the VM's definition is unread.
+  std::optional<preflight::Move> move_to(const Host& target, const VmId& id) const;
   /// Why the VM cannot run on that host (actors/migration/preflight.h). None: no reason is known.
   std::optional<preflight::Finding> obstacle(const Host& target, const VmId& id) const;
   /// Why no other host can run the VM, and how to repair this. None: some host probably can.
@@ -340,8 +348,6 @@ struct Pool {
   bool consistent(const VmId& id, const Vm& vm) const;
   bool consistent(const MigrationId& id, const Migration& migration) const;
 
-  std::optional<preflight::Finding> obstacle(
-      const Host& target, const VmId& id, const std::vector<ports::DefinedDomain>* running) const;
   void enter(const VmId& id, const Place& place);
   void leave(const VmId& id, const Place& place);
   void count_moves(const MigrationPlan& plan, std::int64_t by);

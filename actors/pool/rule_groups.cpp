@@ -34,6 +34,22 @@ bool RuleGroups::Group::has(const VmId& vm) const {
   return std::ranges::binary_search(vms, vm);
 }
 
+ports::MigrationMode RuleGroups::mode_of(const VmId& vm, const std::vector<std::string>& labels,
+                                         ports::MigrationMode usual) const {
+  const auto forbids = [&](const Group& group) { return !group.rule.postcopy && group.has(vm); };
+  const bool precopy =
+      std::ranges::any_of(groups_, forbids) || std::ranges::count(labels, kNoPostcopy) > 0;
+  return precopy ? ports::MigrationMode::precopy : usual;
+}
+
+std::vector<std::string> RuleGroups::allowed_for(const VmId& vm) const {
+  std::vector<std::string> out;
+  for (const Group& group : groups_)
+    if (!group.rule.allow.empty() && group.has(vm))
+      out.insert(out.end(), group.rule.allow.begin(), group.rule.allow.end());
+  return out;
+}
+
 void RuleGroups::use(const std::vector<VmRule>& rules) {
   std::erase_if(groups_, [](const Group& group) { return !group.from_label; });
   auto place = groups_.begin();

@@ -33,6 +33,11 @@ class RuleGroups {
   /// Puts the VM into the groups that match, and takes it out of all others.
   void set(const VmId& vm, const std::string& name, const std::vector<std::string>& labels);
   void remove(const VmId& vm);
+  /// The VM's migration mode, if `usual` is that of the pool.
+  ports::MigrationMode mode_of(const VmId& vm, const std::vector<std::string>& labels,
+                               ports::MigrationMode usual) const;
+  /// The patterns under `allow` in the VM's rules.
+  std::vector<std::string> allowed_for(const VmId& vm) const;
   /// The rules of conf.yaml come first.
   const std::vector<Group>& all() const { return groups_; }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "actors/ports/preflight.h"
+#include "actors/ports/probe.h"
 
 namespace actors::ports {
 
@@ -68,11 +69,12 @@ struct InventoryVm {
   std::string name;
   std::int32_t vcpus = 1;
   Kib max_memory;
-  std::optional<std::string> unmovable;  ///< why it can't be moved; none: it can
+  std::optional<std::string> unmovable;      ///< why it can't be moved; none: it can
+  std::optional<Attachments> attachments{};  ///< none: an older agent does not report them
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("vcpus", self.vcpus)("max_memory_kib",
                                                                    self.max_memory);
-    archive("unmovable", self.unmovable);
+    archive("unmovable", self.unmovable)("attachments", self.attachments);
   }
   friend bool operator==(const InventoryVm&, const InventoryVm&) = default;
 };
@@ -151,12 +153,13 @@ struct Reply {
   /// host's duties have changed since its last hello. person: somebody works at a terminal there.
   /// too_late: a domain has arrived, but the host falls asleep anyway.
   RefusalKind refusal = RefusalKind::none;
-  std::string detail;         ///< why the agent refused, for people
-  reactor::Duration slept{};  ///< in `resumed`: how long the host slept
-  std::optional<VmId> vm{};   ///< the VM that the order named, if any
+  std::string detail;                  ///< why the agent refused, for people
+  reactor::Duration slept{};           ///< in `resumed`: how long the host slept
+  std::optional<VmId> vm{};            ///< the VM that the order named, if any
+  std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("order", self.order)("reply", self.kind)("refusal", self.refusal);
-    archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm);
+    archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm)("probe", self.probe);
   }
 };
 

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "actors/ports/done.h"
-#include "actors/ports/fields.h"
+#include "actors/ports/probe.h"
 
 namespace actors::ports {
 
@@ -14,12 +14,13 @@ using namespace std::string_view_literals;
 enum class OrderKind {
   suspend,
   cancel,
-  ack,          ///< the controller has received the reply `going_down`
-  identify,     ///< write a new hello
-  end_incoming  ///< close the connection of a VM that waits for a source that is gone
+  ack,           ///< the controller has received the reply `going_down`
+  identify,      ///< write a new hello
+  end_incoming,  ///< close the connection of a VM that waits for a source that is gone
+  probe          ///< report the state of disks, networks and other resources
 };
 constexpr auto names(OrderKind) {
-  return std::array{"suspend"sv, "cancel"sv, "ack"sv, "identify"sv, "end_incoming"sv};
+  return std::array{"suspend"sv, "cancel"sv, "ack"sv, "identify"sv, "end_incoming"sv, "probe"sv};
 }
 
 struct Order {
@@ -34,12 +35,22 @@ struct Order {
   /// suspend: refuse it if somebody typed in a terminal of the host within this time
   std::optional<reactor::Duration> after_hand{};
   std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
+  std::optional<Probe> probe{};
   static void fields(auto& archive, auto& self) {
     archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("after_hand_ms", self.after_hand);
-    archive("vm", self.vm);
+    archive("vm", self.vm)("probe", self.probe);
   }
 };
+
+inline Order probe_order(BootId boot, std::int64_t epoch, Probe probe) {
+  return {.kind = OrderKind::probe,
+          .boot = std::move(boot),
+          .epoch = epoch,
+          .ttl = kProbeTimeout,
+          .of = {},
+          .probe = std::move(probe)};
+}
 
 class Orders {
  public:

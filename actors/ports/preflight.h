@@ -19,7 +19,7 @@ using namespace std::string_view_literals;
 enum class TieKind {
   host_device,         ///< PCI, USB, mediated, vDPA, TPM
   vhost_user,          ///< interface or disk served by a process of the host
-  local_disk,          ///< a disk that is not a file, a network disk, or marked shareable
+  local_disk,          ///< an NVMe disk, a local NBD server, or a disk that libvirt does not know
   host_folder,         ///< virtiofs, 9p
   shared_memory,       ///< ivshmem, NVDIMM and other memory devices
   file_memory,         ///< memory backed by a file: no postcopy
@@ -27,12 +27,16 @@ enum class TieKind {
   encrypted_memory,    ///< AMD SEV or Intel TDX
   cpu_not_migratable,  ///< a setting such as <cpu migratable='off'>
   other_manager,       ///< software that would start the VM again at its old place
+  not_migratable,      ///< any other setting for which libvirt or QEMU refuses a migration
 };
 constexpr auto names(TieKind) {
   return std::array{"host_device"sv,    "vhost_user"sv,       "local_disk"sv,
                     "host_folder"sv,    "shared_memory"sv,    "file_memory"sv,
                     "gigantic_pages"sv, "encrypted_memory"sv, "cpu_not_migratable"sv,
-                    "other_manager"sv};
+                    "other_manager"sv,  "not_migratable"sv};
+}
+constexpr bool allows_precopy(TieKind kind) {
+  return kind == TieKind::file_memory || kind == TieKind::gigantic_pages;
 }
 
 struct Tie {
@@ -61,9 +65,8 @@ struct VmNeeds {
   std::string name;
   Kib memory;  ///< maximum
   std::string virt, arch, machine;
-  std::optional<CpuId> cpu;        ///< none: QEMU's default, or the model is not known
-  std::vector<Kib> page_sizes;     ///< sizes of the VM's huge pages; 0: the host's default size
-  std::vector<std::string> files;  ///< the VM's writable disk files; they must be on shared storage
+  std::optional<CpuId> cpu;     ///< none: QEMU's default, or the model is not known
+  std::vector<Kib> page_sizes;  ///< sizes of the VM's huge pages; 0: the host's default size
   std::vector<Tie> ties;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
@@ -71,7 +74,7 @@ struct VmNeeds {
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
-    archive("page_sizes_kib", self.page_sizes)("files", self.files)("ties", self.ties);
+    archive("page_sizes_kib", self.page_sizes)("ties", self.ties);
     archive("labels", self.labels)("fills_memory", self.fills_memory);
   }
 };
@@ -179,7 +182,7 @@ inline constexpr std::int64_t kFirstPort = 49'152, kLastPort = 49'215;
 
 /// What only the host's agent can see.
 struct HostFacts {
-  std::int64_t version = 1;  ///< format version of these facts
+  std::int64_t version = 2;  ///< from version 2, the agent answers probes
   Userfaultfd userfaultfd = Userfaultfd::none;
   std::string qemu_user;  ///< `user` in qemu.conf; empty: not set there, or not readable
   std::int64_t first_port = kFirstPort, last_port = kLastPort;  ///< ports for incoming migrations

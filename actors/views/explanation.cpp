@@ -27,6 +27,8 @@ class Explanation {
 
   Json of(const Host& host) {
     why_awake_now(host);
+    if (const Rejection* why = host.rejections.why_not_ready())
+      say("now", plain(to_text({.code = ReasonCode::host_not_ready, .detail = why->why})));
     const Instant pays_at = drain_pays_at(pool_, host);
     if (pool_.settings.policy == "pack" && host.plan.may_sleep && host.linked && now_ < pays_at)
       say("now", wait_of(now_, {.code = ReasonCode::drain_too_early, .clears_at = pays_at}));
@@ -48,6 +50,8 @@ class Explanation {
           plain("somebody migrates it from " + ends->source.text + " to " + ends->target.text));
     else if (const auto why = why_fixed(actor))
       say("now", *why);
+    if (vm.attachments.console_open) say("now", wait_of(now_, {.code = ReasonCode::console_open}));
+    if (vm.last_error) say("last try", plain(*vm.last_error));
     if (vm.needs) say_labels(id, vm.needs->labels);
     for (const Host* host : pool_.in_order())
       say(host->plan.name.text, host->plan.name == actor.host()     ? plain("runs here")
@@ -81,6 +85,9 @@ class Explanation {
     const auto host = pool_.hosts.find(wanted);
     if (host == pool_.hosts.end()) return no("no host '" + wanted.text + "' in the pool");
     if (wanted == actor.host()) return no("it is already on " + wanted.text);
+    // The operator may just have repaired the host, so an earlier check does not count.
+    const auto reason = why_not(pool_, host->second, id, Partners::stay);
+    if (reason && reason->code == ReasonCode::target_rejected) return Destination{id, wanted};
     if (const auto why = obstacle(host->second, id, Partners::stay)) {
       return no(wanted.text + ": " + (*why)["why"].get<std::string>());
     }
@@ -131,6 +138,8 @@ class Explanation {
       return say("now", plain(why + about_residents(host)));
     if (const auto why = host.actor.left_awake(now_, host.plan, power))
       return say("now", wait_of(now_, *why));
+    if (now_ < host.rejections.awake_until())
+      return say("now", plain("stays awake for a while, so that you can repair it"));
     if (host.reserve)
       return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));
     if (power.proof == Proof::required && !host.record.proven(now_, power))
@@ -154,6 +163,8 @@ class Explanation {
 
   Json why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
+    if (pool_.vms.at(vm).attachments.console_open)
+      return wait_of(now_, {.code = ReasonCode::console_open});
     if (const Host* to = rooms_.place_in_use(vm))
       return plain("has a place on " + to->plan.name.text);
     if (const Host* to = rooms_.place(vm, Partners::follow))

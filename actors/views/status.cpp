@@ -121,6 +121,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
   if (const auto other = also_runs_on(pool, id)) out["also_on"] = other->text;
   out["state"] = name_of(vm.actor.state());
   out["for_ms"] = age(now, vm.actor.since());
+  if (vm.last_error) out["last_error"] = *vm.last_error;
   out["vcpus"] = vm.vcpus;
   out["max_memory_kib"] = vm.max_memory.count;
   add_load(out, pool.average(id));

@@ -261,7 +261,8 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   hold(turn);
   if (motive_ == Motive::asked)
     hold_until_ = std::max(hold_until_, turn.now + turn.settings.power.after_hand);
-  if (motive_ == Motive::idle || motive_ == Motive::drain) flapping_.came_back(turn.now, settings);
+  if (saves_power(motive_) || motive_ == Motive::evacuation)
+    flapping_.came_back(turn.now, settings);
   if (motive_ == Motive::overload && flapping_.too_often(turn.now, settings))
     cool(turn, flapping_.went_out(turn.now, settings));
   Reason reason = event.why;

@@ -38,7 +38,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
       slept_so_far_(boottime() - steady_time()),
       gate_(boot),
       keeper_(settings_.ack_limit),
-      libvirt_(loop, settings_.libvirt),
+      libvirt_(loop, settings_),
       sleeper_(loop, settings_),
       outbox_([this](const Words& words, redis::ReplyDone done) {
         redis_.command(words, std::move(done));
@@ -157,6 +157,7 @@ void Agent::follow(const HeardOrder& heard) {
     case OrderKind::cancel: return power(CancelAsked{heard.id, heard.order.of});
     case OrderKind::ack: return power(AckHeard{heard.order.of.value_or(actors::OrderId{})});
     case OrderKind::end_incoming: return end_incoming(heard);
+    case OrderKind::probe: return probe(heard);
     case OrderKind::identify: break;
   }
   if (watch_.known()) renew_hello();
@@ -177,6 +178,15 @@ void Agent::end_incoming(const HeardOrder& heard) {
     if (auto failure = agent::end_incoming(settings_, name.value(), vm, ports))
       return refuse(heard, RefusalKind::unable, std::move(*failure));
     accept(heard);
+  });
+}
+
+void Agent::probe(const HeardOrder& heard) {
+  libvirt_.probe(*heard.order.probe, [this, heard](const auto& result) {
+    if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
+    Reply answer{.host = {}, .order = heard.id, .detail = {}, .probe = result.value()};
+    answer.probe->id = heard.order.probe->id;
+    reply(std::move(answer));
   });
 }
 

@@ -46,6 +46,7 @@ class Agent {
   void heard(const HeardOrder& heard);
   void follow(const HeardOrder& heard);
   void end_incoming(const HeardOrder& heard);
+  void probe(const HeardOrder& heard);
   void power(const PowerEvent& event);
   void act(const Look& action);
   void look_for_residents(int look);

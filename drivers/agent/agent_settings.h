@@ -39,6 +39,7 @@ struct AgentSettings {
   reactor::Duration inventory_every{30'000};
   reactor::Duration ack_limit{10'000};     ///< time for the controller's ack of going_down
   reactor::Duration look_limit{5'000};     ///< time for libvirt to list the domains
+  reactor::Duration probe_limit{4'000};    ///< time for all resources of a probe
   reactor::Duration carrier_limit{5'000};  ///< time for wake_device's link after a sleep
   reactor::Duration exit_limit{1'000};     ///< time to write the last data before the exit
 

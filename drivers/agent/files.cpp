@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <filesystem>
 
 #include "actors/ports/text.h"
 #include "reactor/fd.h"
@@ -38,6 +39,15 @@ std::string first_word(const std::string& path) {
 
 std::optional<std::int64_t> read_number(const std::string& path) {
   return actors::to_number(first_word(path));
+}
+
+std::vector<std::string> names_in(const std::string& folder) {
+  std::vector<std::string> out;
+  std::error_code error;
+  for (std::filesystem::directory_iterator at{folder, error}; at != end(at); at.increment(error))
+    out.push_back(at->path().filename());
+  std::ranges::sort(out);
+  return out;
 }
 
 Failure write_file(const std::string& path, std::string_view text) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "reactor/time.h"
 
@@ -19,6 +20,9 @@ std::string first_word(const std::string& path);
 /// Reads a file that contains one number. None: it cannot be read, or contains something else, such
 /// as "max".
 std::optional<std::int64_t> read_number(const std::string& path);
+
+/// The names in a folder, sorted. Empty: it cannot be read.
+std::vector<std::string> names_in(const std::string& folder);
 
 using Failure = std::optional<std::string>;  ///< an error message; none: success
 

@@ -36,31 +36,24 @@ using namespace std::string_view_literals;
 constexpr std::array kServices{"ceph-mds"sv,   "ceph-mon"sv,    "ceph-osd"sv,        "corosync"sv,
                                "glusterfsd"sv, "iscsi-scstd"sv, "linstor-satelli"sv, "tgtd"sv};
 
-template <class Use>
-void for_names_in(const std::string& folder, Use use) {
-  std::error_code none;
-  for (const auto& entry : std::filesystem::directory_iterator{folder, none})
-    use(entry.path().filename().string());
-}
-
 void add_services(const std::string& proc, std::set<std::string>& found) {
-  for_names_in(proc, [&](const std::string& pid) {
-    if (!actors::to_number(pid)) return;
-    const auto text = read_file(proc + '/' + pid + "/comm");
+  for (const std::string& pid : names_in(proc)) {
+    if (!actors::to_number(pid)) continue;
+    const auto text = read_file(std::filesystem::path{proc} / pid / "comm");
     std::string_view rest = text ? std::string_view{*text} : std::string_view{};
     const std::string_view name = next_line(rest);
     if (std::ranges::count(kServices, name) > 0) found.emplace(name);
-  });
+  }
 }
 
 // These services run in the kernel and have no process.
 void add_kernel_services(const AgentSettings& settings, std::set<std::string>& found) {
-  for_names_in(settings.sys + "/block", [&](const std::string& name) {
+  for (const std::string& name : names_in(settings.sys + "/block")) {
     if (name.starts_with("drbd")) found.emplace("drbd");
-  });
-  for_names_in(settings.sys + "/kernel/config/target/iscsi", [&](const std::string& name) {
+  }
+  for (const std::string& name : names_in(settings.sys + "/kernel/config/target/iscsi")) {
     if (name.starts_with("iqn.") || name.starts_with("eui.")) found.emplace("iscsi target");
-  });
+  }
   const bool serves = read_number(settings.proc + "/fs/nfsd/threads").value_or(0) > 0;
   if (serves && !read_file(settings.nfs_exports).value_or("").empty()) found.emplace("nfs exports");
 }
@@ -101,8 +94,14 @@ const void* bytes_of(const sockaddr* address) {
   return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
 }
 
-// True if the IP address belongs to this host. None: the address is empty, or is a host name. We do
-// not check names, because other hosts may resolve them differently.
+std::string_view without(std::string_view text, std::string_view around) {
+  const auto first = text.find_first_not_of(around);
+  if (first == text.npos) return {};
+  return text.substr(first, text.find_last_not_of(around) - first + 1);
+}
+
+}  // namespace
+
 std::optional<bool> is_here(const std::string& address) {
   in6_addr bytes{};
   const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
@@ -117,14 +116,6 @@ std::optional<bool> is_here(const std::string& address) {
       return true;
   return false;
 }
-
-std::string_view without(std::string_view text, std::string_view around) {
-  const auto first = text.find_first_not_of(around);
-  if (first == text.npos) return {};
-  return text.substr(first, text.find_last_not_of(around) - first + 1);
-}
-
-}  // namespace
 
 std::vector<std::string> other_duties(const AgentSettings& settings) {
   std::set<std::string> found;

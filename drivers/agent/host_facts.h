@@ -22,6 +22,10 @@ std::vector<std::string> other_duties(const AgentSettings& settings);
 /// this time.
 std::optional<std::string> person_at_work(const std::string& folder, reactor::Duration within);
 
+/// True if the IP address belongs to this host. None: the address is empty, or is a host name,
+/// which other hosts may resolve differently.
+std::optional<bool> is_here(const std::string& address);
+
 /// Reads the facts for the hello. The files are small, but it reads one for each process.
 actors::ports::HostFacts read_host_facts(const AgentSettings& settings);
 

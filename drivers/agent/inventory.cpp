@@ -1,14 +1,8 @@
 #include "drivers/agent/inventory.h"
 
-#include <sys/vfs.h>
-
 #include <algorithm>
 #include <array>
-#include <cerrno>
-#include <filesystem>
 #include <utility>
-
-#include "drivers/xml/domain_xml.h"
 
 namespace drivers::agent {
 
@@ -56,38 +50,7 @@ DomainCounters counters_of(const virDomainStatsRecord& record) {
   return counters;
 }
 
-std::optional<std::string> why_unmovable(const actors::ports::VmNeeds& needs,
-                                         const IsShared& is_shared) {
-  if (!needs.ties.empty()) return needs.ties.front().what;
-  for (const std::string& file : needs.files)
-    if (!is_shared(file)) return "local disk " + file + " (file, not on shared storage)";
-  return std::nullopt;
-}
-
 }  // namespace
-
-std::optional<actors::ports::InventoryVm> read_inventory(std::string_view xml,
-                                                         const IsShared& is_shared) {
-  const auto read = drivers::xml::read_domain(xml);
-  if (!read) return std::nullopt;
-  const actors::ports::VmNeeds& needs = read->needs;
-  return actors::ports::InventoryVm{needs.vm, needs.name, read->vcpus, needs.memory,
-                                    why_unmovable(needs, is_shared)};
-}
-
-std::optional<std::string> why_next_start_ties(std::string_view running, std::string_view next,
-                                               const IsShared& is_shared) {
-  const std::string then = "after its next start: ";
-  if (const auto vm = read_inventory(next, is_shared); vm && vm->unmovable)
-    return then + *vm->unmovable;
-  const auto in_use = xml::files_to_start(running);
-  const auto needed = xml::files_to_start(next);
-  const auto local = std::ranges::find_if(needed, [&](const std::string& file) {
-    return std::ranges::count(in_use, file) == 0 && !is_shared(file);
-  });
-  if (local == needed.end()) return std::nullopt;
-  return then + "needs " + *local + " (not on shared storage)";
-}
 
 reactor::Result<DomainList> read_counters(virConnectPtr connection) {
   virDomainStatsRecordPtr* records = nullptr;
@@ -100,27 +63,6 @@ reactor::Result<DomainList> read_counters(virConnectPtr connection) {
   virDomainStatsRecordListFree(records);
   std::ranges::sort(list, {}, &DomainCounters::vm);
   return list;
-}
-
-bool on_network_file_system(const std::string& path) {
-  constexpr std::array<std::uint32_t, 10> kNetwork{
-      0x6969,      // NFS
-      0xFF534D42,  // CIFS
-      0xFE534D42,  // SMB2
-      0x00C36400,  // Ceph
-      0x01161970,  // GFS2
-      0x7461636F,  // OCFS2
-      0x47504653,  // GPFS
-      0x0BD00BD0,  // Lustre
-      0x65735546,  // FUSE
-      0x01021997,  // 9P
-  };
-  struct statfs found {};
-  // With root_squash, NFS may deny root access to the disk's folder. Then try the parent folders.
-  for (std::filesystem::path place = path; statfs(place.c_str(), &found) != 0;
-       place = place.parent_path())
-    if (errno != EACCES || !place.has_relative_path()) return false;
-  return std::ranges::find(kNetwork, static_cast<std::uint32_t>(found.f_type)) != kNetwork.end();
 }
 
 bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {

@@ -6,7 +6,9 @@
 #include <cstdlib>
 #include <utility>
 
+#include "drivers/agent/inspection.h"
 #include "drivers/agent/inventory.h"
+#include "drivers/agent/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
 
 namespace drivers::agent {
@@ -15,12 +17,15 @@ namespace {
 
 using namespace std::chrono_literals;
 using actors::ports::InventoryVm;
+using actors::ports::Probe;
+using actors::ports::ProbeResult;
 using reactor::Duration;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
 constexpr auto kFirstPause = 500ms, kLongestPause = 10'000ms;
+constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
 
 std::string last_error() {
   const virError* error = virGetLastError();
@@ -76,38 +81,35 @@ std::string resident(virDomainPtr domain) {
 // Returns the host's UUID. If neither the firmware nor libvirtd.conf sets one, libvirt makes a new
 // one at each start.
 std::string read_machine(virConnectPtr connection) {
-  const std::unique_ptr<char, void (*)(void*)> text{virConnectGetCapabilities(connection),
-                                                    std::free};
-  const auto capabilities = text ? xml::read_capabilities(text.get()) : std::nullopt;
+  const auto capabilities =
+      xml::read_capabilities(take_text(virConnectGetCapabilities(connection)));
   return capabilities ? capabilities->uuid : std::string{};
 }
 
-std::string definition_of(virDomainPtr domain, unsigned flags) {
-  const std::unique_ptr<char, void (*)(void*)> xml{virDomainGetXMLDesc(domain, flags), std::free};
-  return xml ? xml.get() : "";
+Definitions definitions_of(virDomainPtr domain) {
+  const auto read = [&](unsigned flags) { return take_text(virDomainGetXMLDesc(domain, flags)); };
+  return {read(0), read(VIR_DOMAIN_XML_INACTIVE)};
 }
 
-// Finds reasons against a migration that the live XML does not show.
-std::optional<std::string> why_else_unmovable(virDomainPtr domain, const std::string& running) {
-  if (virDomainSnapshotNum(domain, 0) > 0) return std::string{actors::ports::kHasSnapshots};
-  if (virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
-    return std::string{actors::ports::kHasCheckpoints};
-  return why_next_start_ties(running, definition_of(domain, VIR_DOMAIN_XML_INACTIVE),
-                             on_network_file_system);
+Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const Probe& probe) {
+  // After a restart of libvirtd, only a call shows that the connection is dead.
+  if (virConnectNumOfDomains(connection) < 0)
+    return Error{Errc::unreachable, "counting the domains"};
+  if (!probe.vm) return ProbeResult{.resources = prober.probe(connection, probe.resources)};
+  const Owned<virDomain> domain{virDomainLookupByUUIDString(connection, probe.vm->text().c_str()),
+                                virDomainFree};
+  if (!domain) return ProbeResult{.unmovable = last_error()};
+  return Inspection{prober, connection}.all_of(definitions_of(domain.get()));
 }
 
-Result<Inventory> read_inventories(virConnectPtr connection) {
+Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
   std::string machine = read_machine(connection);
   const Domains domains{connection};
   if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
   std::vector<InventoryVm> inventory;
-  for (virDomainPtr domain : domains) {
-    const std::string running = definition_of(domain, 0);
-    auto vm = read_inventory(running, on_network_file_system);
-    if (!vm) continue;  // the domain has ended meanwhile
-    if (!vm->unmovable) vm->unmovable = why_else_unmovable(domain, running);
-    inventory.push_back(*std::move(vm));
-  }
+  Inspection inspection{prober, connection};
+  for (virDomainPtr domain : domains)  // a domain may have ended meanwhile
+    if (auto vm = inspection.summary(definitions_of(domain))) inventory.push_back(*std::move(vm));
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
   return Inventory{std::move(machine), std::move(inventory)};
 }
@@ -122,8 +124,8 @@ Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
 }
 
 Result<std::string> read_waiting(virConnectPtr connection, const actors::VmId& vm) {
-  const std::unique_ptr<virDomain, int (*)(virDomainPtr)> domain{
-      virDomainLookupByUUIDString(connection, vm.text().c_str()), virDomainFree};
+  const Owned<virDomain> domain{virDomainLookupByUUIDString(connection, vm.text().c_str()),
+                                virDomainFree};
   if (!domain && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
     return Error{Errc::refused, "it is not here"};
   if (!domain) return Error{Errc::unreachable, "looking for a domain"};
@@ -134,15 +136,17 @@ Result<std::string> read_waiting(virConnectPtr connection, const actors::VmId& v
 }  // namespace
 
 // Without an error function, libvirt prints errors on stderr. We return them as results.
-LocalLibvirt::LocalLibvirt(reactor::Loop& loop, std::string uri)
+LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
     : loop_(loop),
-      uri_(std::move(uri)),
+      uri_(settings.libvirt),
+      prober_(settings),
       pause_(kFirstPause),
       counters_(loop),
       io_(loop),
       inventory_(loop),
       residents_(loop),
-      waiting_(loop) {
+      waiting_(loop),
+      probes_(loop, kProbesAtOnce, kProbesWaiting) {
   virInitialize();
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
 }
@@ -156,7 +160,18 @@ void LocalLibvirt::io(Duration limit, Done<VmIoCounters> done) {
 }
 
 void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
-  ask<Inventory>(inventory_, limit, read_inventories, std::move(done));
+  const auto call = [this](virConnectPtr connection) {
+    return read_inventories(connection, prober_);
+  };
+  ask<Inventory>(inventory_, limit, call, std::move(done));
+}
+
+void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
+  const Call<ProbeResult> call = [this, probe](virConnectPtr connection) {
+    return answer_probe(connection, prober_, probe);
+  };
+  if (probes_.submit([this, call] { return answer(call); }, done)) return;
+  loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
 }
 
 void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {

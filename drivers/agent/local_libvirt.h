@@ -22,6 +22,7 @@
 #include "actors/ports/done.h"
 #include "drivers/agent/counters.h"
 #include "drivers/agent/io_counters.h"
+#include "drivers/agent/prober.h"
 #include "reactor/loop.h"
 #include "reactor/pool.h"
 
@@ -37,7 +38,7 @@ class LocalLibvirt {
   template <class T>
   using Done = actors::ports::Done<T>;
 
-  LocalLibvirt(reactor::Loop& loop, std::string uri);
+  LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings);
   LocalLibvirt(const LocalLibvirt&) = delete;
   LocalLibvirt& operator=(const LocalLibvirt&) = delete;
 
@@ -62,6 +63,10 @@ class LocalLibvirt {
   /// lock, so it also works while the domain's monitor hangs. Errors: also refused (the domain is
   /// not here, or does not wait).
   void waiting(const actors::VmId& vm, reactor::Duration limit, Done<std::string> done);
+
+  /// Answers a probe, but leaves the result's id empty. Several probes can run at once. If libvirt
+  /// hangs, `done` waits for it.
+  void probe(const actors::ports::Probe& probe, const Done<actors::ports::ProbeResult>& done);
 
  private:
   struct Lane {
@@ -93,11 +98,13 @@ class LocalLibvirt {
 
   reactor::Loop& loop_;
   const std::string uri_;
+  Prober prober_;
   std::mutex mutex_;
   Connection connection_;  ///< mutex_ protects this and the next two members
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
   Lane counters_, io_, inventory_, residents_, waiting_;  ///< last: their threads use the others
+  reactor::Pool probes_;
 };
 
 }  // namespace drivers::agent

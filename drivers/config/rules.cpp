@@ -17,10 +17,12 @@ void check(Reader& reader, const std::string& label, const YAML::Mark& mark,
     reader.fault(mark, label + "vms", "is missing; every rule names its VMs, such as [\"db*\"]");
   if (rule.together && rule.at_most > 0)
     reader.fault(mark, label + "together", "contradicts at_most; keep one of the two");
-  const bool asks = rule.together || rule.at_most > 0 || !rule.hosts.empty() || !rule.postcopy;
+  const bool asks = rule.together || rule.at_most > 0 || !rule.hosts.empty() || !rule.postcopy ||
+                    !rule.allow.empty();
   if (!asks && !reader.any_fault())
-    reader.fault(mark, label + "vms",
-                 "has a rule that demands nothing; add hosts, at_most, together or postcopy");
+    reader.fault(
+        mark, label + "vms",
+        "has a rule that demands nothing; add hosts, at_most, together, postcopy or allow");
 }
 
 bool is_pattern(const std::string& word) {

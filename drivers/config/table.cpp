@@ -198,7 +198,8 @@ Table rule_table(actors::VmRule& rule) {
           {"hosts", Names{&rule.hosts}},
           {"at_most", Number{&rule.at_most, Measure::count, 1, 10'000, true}},
           {"together", Flag{&rule.together}},
-          {"postcopy", Flag{&rule.postcopy}}};
+          {"postcopy", Flag{&rule.postcopy}},
+          {"allow", Names{&rule.allow}}};
 }
 
 Table host_table(actors::HostPlan& plan, HostPower& power) {

@@ -23,7 +23,6 @@ using reactor::Loop;
 using reactor::Result;
 using reactor::Unit;
 
-constexpr std::int64_t kOrdersKept = 10;
 constexpr Duration kBetweenLooks{1'000};
 constexpr Duration kReportEvery{60'000};  ///< of deletions, so that no host can fill the tail
 

@@ -8,6 +8,13 @@
 
 namespace drivers::redis {
 
+template <>
+inline constexpr std::size_t kLongest<std::optional<actors::ports::Probe>> =
+    2 * actors::ports::kLongestProbe;
+template <>
+inline constexpr std::size_t kLongest<std::optional<actors::ports::ProbeResult>> =
+    8 * actors::ports::kLongestProbe;
+
 namespace {
 
 using namespace actors::ports;
@@ -39,6 +46,9 @@ std::string fault_of(const InventoryVm& vm) {
   if (vm.vcpus < 1 || vm.vcpus > kMostVcpus) return where + "vcpus: " + std::to_string(vm.vcpus);
   if (!amount_ok(vm.max_memory.count)) return where + "max_memory_kib: out of range";
   if (vm.unmovable && !is_text(*vm.unmovable)) return where + "unmovable: not printable";
+  if (vm.attachments &&
+      std::max(vm.attachments->local.size(), vm.attachments->backends.size()) > Attachments::kMost)
+    return where + "attachments: too many";
   return {};
 }
 
@@ -79,6 +89,8 @@ Result<Order> decode_order(const Value& fields) {
   const bool names_vm = order.ok() && order.value().vm.has_value();
   if (order.ok() && names_vm != (order.value().kind == OrderKind::end_incoming))
     return malformed("order", "vm: of an end_incoming, and only there");
+  if (order.ok() && order.value().probe.has_value() != (order.value().kind == OrderKind::probe))
+    return malformed("order", "probe: missing, not understood, or in another kind of order");
   return order;
 }
 

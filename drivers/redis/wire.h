@@ -14,6 +14,8 @@ namespace drivers::redis {
 
 inline constexpr std::size_t kMostVms = 4'096;  ///< most VMs on one host
 
+inline constexpr std::int64_t kOrdersKept = 16;  ///< length of a stream `orders:H`
+
 /// These limits ensure that CPU multiplied by time never overflows, whatever a host reports.
 inline constexpr std::int64_t kMostMcores = 1'000'000'000;
 inline constexpr std::int64_t kMostVcpus = 65'536;  ///< most vCPUs of a VM or a host

@@ -14,8 +14,9 @@ constexpr Duration kAckLimit{10'000};  // drivers/agent/agent_settings.h
 constexpr Duration kLooks{30};         // until the host's libvirt answers its agent
 constexpr Duration kKernelRefuses{500};
 constexpr Duration kUpBefore{1'000'000};
-constexpr Duration kBoots{20'000};   // from power-on until the agent runs
-constexpr Duration kUpApart{1'000};  // difference of the uptimes of two neighbouring hosts
+constexpr Duration kBoots{20'000};         // from power-on until the agent runs
+constexpr Duration kUpApart{1'000};        // difference of the uptimes of two neighbouring hosts
+constexpr const char* kShare = "/shared";  // each VM has one disk there
 
 }  // namespace
 
@@ -115,8 +116,12 @@ void SimAgent::put_hello() {
                              .machine = model().plan.name.text}}};
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
-    hello.vms.push_back({vm.id, vm.model.name, static_cast<std::int32_t>(vm.model.vcpus),
-                         vm.model.memory, std::nullopt});
+    hello.vms.push_back({vm.id,
+                         vm.model.name,
+                         static_cast<std::int32_t>(vm.model.vcpus),
+                         vm.model.memory,
+                         std::nullopt,
+                         {{.backends = {kShare}}}});
   }
   if (!silent()) shared_.outlet.write(std::move(hello));
 }
@@ -146,8 +151,23 @@ void SimAgent::hear(const actors::OrderId& id, const actors::ports::Order& order
       if (order.of) feed(agent::AckHeard{*order.of});
       return;
     case actors::ports::OrderKind::end_incoming: return end_incoming(id, *order.vm);
+    case actors::ports::OrderKind::probe: return probe(id, *order.probe);
     case actors::ports::OrderKind::identify: return;
   }
+}
+
+void SimAgent::probe(const actors::OrderId& id, const actors::ports::Probe& probe) {
+  using actors::ports::Condition;
+  if (meets(FaultKind::libvirtd_killed)) return;
+  actors::ports::ProbeResult result{probe.id};
+  if (probe.vm)
+    result.resources.push_back(
+        {.resource = {.id = kShare + ('/' + probe.vm->text()), .writable = true},
+         .backend = kShare});
+  const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
+  for (const actors::ports::Resource& resource : probe.resources)
+    result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
+  act(agent::Say{{.host = {}, .order = id, .detail = {}, .probe = std::move(result)}});
 }
 
 void SimAgent::end_incoming(const actors::OrderId& id, const actors::VmId& vm) {

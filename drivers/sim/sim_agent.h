@@ -61,6 +61,7 @@ class SimAgent {
   std::vector<actors::ports::VmSample> vm_samples(const Host& host, std::int64_t dt_ms);
 
   void end_incoming(const actors::OrderId& id, const actors::VmId& vm);
+  void probe(const actors::OrderId& id, const actors::ports::Probe& probe);
   void feed(const agent::PowerEvent& event);
   void act(const agent::Look& look);
   void act(const agent::Say& say);

@@ -57,7 +57,6 @@ actors::ports::VmNeeds needs_of(const VmId& vm, const VmModel& model) {
           .machine = "pc",
           .cpu = {},
           .page_sizes = {},
-          .files = {},
           .ties = {}};
 }
 

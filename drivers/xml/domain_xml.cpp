@@ -48,18 +48,6 @@ std::string lower_case(std::string text) {
   return text;
 }
 
-std::string attribute(const xml_node& node, const char* name) {
-  return node.attribute(name).as_string();
-}
-
-// Returns the path or volume of a disk's source. The attribute depends on the disk's type.
-std::string source_of(const xml_node& disk) {
-  const xml_node source = disk.child("source");
-  for (const char* name : {"file", "dev", "dir", "volume", "path"})
-    if (auto value = attribute(source, name); !value.empty()) return value;
-  return {};
-}
-
 Tie tie(TieKind kind, std::string what) {
   return {kind, std::move(what)};
 }
@@ -71,9 +59,7 @@ std::string target_of(const xml_node& disk) {
 // Each host has its own NBD server at such an address, and it may serve other data.
 bool is_local_nbd(const xml_node& source) {
   const xml_node server = source.child("host");
-  const std::string name = attribute(server, "name");
-  const bool loopback = name == "localhost" || name == "::1" || name == "::" ||
-                        name.starts_with("127.") || name == "0.0.0.0";
+  const bool loopback = is_on_every_host(attribute(server, "name"));
   return attribute(source, "protocol") == "nbd" && (loopback || server.attribute("socket"));
 }
 
@@ -84,26 +70,24 @@ bool adds_disk(const xml_node& argument) {
   return option == "-drive" || option == "-blockdev" || option.starts_with("-hd");
 }
 
-// Disk files are only collected here. Only the host's agent can tell if they are on shared storage.
-void read_disk(const xml_node& disk, VmNeeds& into) {
-  const std::string type = attribute(disk, "type");
-  const std::string source = source_of(disk);
-  if (type == "vhostuser")
-    return into.ties.push_back(tie(TieKind::vhost_user, "vhost-user disk " + target_of(disk)));
-  if (type == "nvme")
-    return into.ties.push_back(tie(TieKind::local_disk, "host NVMe disk " + target_of(disk)));
+// Only the agents can tell whether two hosts have the same disk (domain_resources.h).
+std::optional<Tie> tie_of_disk(const xml_node& disk) {
+  constexpr std::array kUnmigratable{"vmdk"sv, "vdi"sv, "vhdx"sv, "vpc"sv, "qcow"sv, "ploop"sv};
+  const std::string type = attribute(disk, "type"), target = target_of(disk);
+  const std::string format = attribute(disk.child("driver"), "type");
+  if (type.starts_with("vhost")) return tie(TieKind::vhost_user, "vhost-user disk " + target);
+  if (type == "nvme") return tie(TieKind::local_disk, "host NVMe disk " + target);
+  if (type == "dir") return tie(TieKind::host_folder, "folder of the host as disk " + target);
   if (disk.child("source").child("reservations"))  // they belong to the host, not to the VM
-    return into.ties.push_back(
-        tie(TieKind::host_device, "SCSI reservations on " + target_of(disk)));
+    return tie(TieKind::host_device, "SCSI reservations on " + target);
   if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
-    return into.ties.push_back(tie(TieKind::local_disk, "local NBD disk " + target_of(disk)));
-  if (type == "network" || source.empty()) return;  // empty: a drive without a medium
-  // A read-only image may be a copy on each host. But /dev/sdb is a different disk on each host.
-  if (disk.child("readonly") && type != "block") return;
-  if (type == "file") return into.files.push_back(source);
-  if (disk.child("shareable")) return;
-  into.ties.push_back(tie(TieKind::local_disk, "local disk " + as_name(source) + " (" +
-                                                   as_name(type) + ", not marked shareable)"));
+    return tie(TieKind::local_disk, "local NBD disk " + target);
+  if (disk.child("transient")) return tie(TieKind::not_migratable, "transient disk " + target);
+  if (attribute(disk.child("target"), "bus") == "nvme")
+    return tie(TieKind::not_migratable, "emulated NVMe disk " + target);
+  if (std::ranges::count(kUnmigratable, format) > 0)
+    return tie(TieKind::not_migratable, "disk " + target + " in format " + format);
+  return std::nullopt;
 }
 
 std::optional<Tie> tie_of_interface(const xml_node& interface) {
@@ -126,6 +110,9 @@ bool opens_host_device(const xml_node& device) {
 
 std::optional<Tie> tie_of(const xml_node& device) {
   const std::string_view name = device.name();
+  if (name == "disk") return tie_of_disk(device);
+  if (attribute(device.child("model").child("acceleration"), "accel3d") == "yes")
+    return tie(TieKind::not_migratable, "video with 3D acceleration");
   if (name == "interface") return tie_of_interface(device);
   if (name == "hostdev")
     return tie(TieKind::host_device, "host device (" + as_name(attribute(device, "type")) + ")");
@@ -176,7 +163,7 @@ void read_memory(const xml_node& domain, VmNeeds& into) {
   if (shared || at_once || backing.child("locked")) into.fills_memory = true;
 }
 
-// Other software marks its VMs with XML namespaces of its own.
+// Other software marks its VMs with XML namespaces of its own. CloudStack uses SMBIOS.
 std::optional<Tie> manager_of(const xml_node& domain) {
   constexpr std::array<std::pair<std::string_view, const char*>, 3> kManagers{
       {{"http://openstack.org/xmlns/libvirt/nova/", "OpenStack"},
@@ -190,14 +177,22 @@ std::optional<Tie> manager_of(const xml_node& domain) {
       for (const auto& [space, name] : kManagers)
         if (std::string_view{attribute.value()}.starts_with(space))
           return tie(TieKind::other_manager, std::string{"managed by "} + name);
+  for (const std::string& product :
+       texts_at(domain, "sysinfo/system/entry[@name='product']/text()"))
+    if (product.starts_with("CloudStack"))
+      return tie(TieKind::other_manager, "managed by CloudStack");
   return std::nullopt;
 }
 
-// Once the guest uses this feature, the target's QEMU rejects it, but only after the switch.
-bool needs_tsc_frequency(const xml_node& domain) {
-  const xml_node feature = domain.child("features").child("hyperv").child("reenlightenment");
-  const xml_node tsc = domain.child("clock").find_child_by_attribute("timer", "name", "tsc");
-  return attribute(feature, "state") == "on" && !tsc.attribute("frequency");
+// Returns a feature that migrates only with a fixed TSC frequency. Once the guest uses
+// reenlightenment, the target's QEMU rejects it, but only after the switch.
+std::optional<std::string> needs_tsc_frequency(const xml_node& domain) {
+  if (domain.select_node("clock/timer[@name='tsc']/@frequency")) return std::nullopt;
+  if (domain.select_node("features/hyperv/reenlightenment[@state='on']"))
+    return "Hyper-V reenlightenment";
+  if (domain.select_node("cpu/feature[@name='invtsc' and @policy='require']"))
+    return "CPU feature invtsc";
+  return std::nullopt;
 }
 
 void read_ties(const xml_node& domain, VmNeeds& into) {
@@ -207,13 +202,12 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
     into.ties.push_back(tie(TieKind::encrypted_memory, "encrypted memory (launchSecurity)"));
   if (attribute(domain.child("cpu"), "migratable") == "off")
     into.ties.push_back(tie(TieKind::cpu_not_migratable, "CPU with migratable='off'"));
-  if (needs_tsc_frequency(domain))
-    into.ties.push_back(tie(TieKind::cpu_not_migratable,
-                            "Hyper-V reenlightenment without a tsc timer's frequency"));
+  if (const auto feature = needs_tsc_frequency(domain))
+    into.ties.push_back(
+        tie(TieKind::cpu_not_migratable, *feature + " without a tsc timer's frequency"));
   if (domain.child("qemu:commandline").find_child(adds_disk))
     into.ties.push_back(tie(TieKind::local_disk, "disk in qemu:commandline"));
   for (const xml_node& device : domain.child("devices").children()) {
-    if (device.name() == "disk"sv) read_disk(device, into);
     if (auto one = tie_of(device)) into.ties.push_back(*std::move(one));
   }
 }
@@ -221,13 +215,7 @@ void read_ties(const xml_node& domain, VmNeeds& into) {
 // Shortens the lists, because the controller keeps them for each VM, and a host can report
 // thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
 void keep_short(VmNeeds& needs) {
-  constexpr std::size_t kMostFileBytes = 16 << 10, kMostOfAKind = 4, kMostSizes = 16,
-                        kMostLabels = 64;
-  std::size_t bytes = 0;
-  const auto cut = std::erase_if(needs.files, [&](const std::string& file) {
-    return (bytes += sizeof(std::string) + file.size()) > kMostFileBytes;
-  });
-  if (cut > 0) needs.ties.push_back(tie(TieKind::local_disk, "too many disks to check them all"));
+  constexpr std::size_t kMostOfAKind = 4, kMostSizes = 16, kMostLabels = 64;
   std::map<TieKind, std::size_t> seen;
   std::erase_if(needs.ties, [&](const Tie& one) { return ++seen[one.kind] > kMostOfAKind; });
   needs.page_sizes.resize(std::min(needs.page_sizes.size(), kMostSizes));
@@ -300,17 +288,6 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   keep_short(needs);
   out.cpu = read_cpu(domain, needs, host_cpu);
   if (out.cpu) needs.cpu = out.cpu->id;
-  return out;
-}
-
-std::vector<std::string> files_to_start(std::string_view xml) {
-  pugi::xml_document document;
-  document.load_buffer(xml.data(), xml.size());
-  std::vector<std::string> out;
-  for (const pugi::xpath_node& found : document.child("domain").select_nodes(
-           "devices/disk//source[not(@startupPolicy='optional')]/@file | devices/emulator/text() | "
-           "os/*[self::kernel or self::initrd or self::dtb or self::loader]/text()"))
-    out.emplace_back(found.attribute() ? found.attribute().value() : found.node().value());
   return out;
 }
 

@@ -26,10 +26,6 @@ inline constexpr std::size_t kLongestDefinition = 256 << 10;
 /// mode host-passthrough.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});
 
-/// Lists the files that the VM needs to start: disks and their backing files, ISO files, kernel,
-/// firmware and QEMU itself.
-std::vector<std::string> files_to_start(std::string_view xml);
-
 /// Adds this UUID to the XML of a domain that has none.
 std::string with_uuid(const std::string& xml, const std::string& uuid);
 

@@ -464,9 +464,10 @@ TEST_CASE("director: a false host: many events, long answers: few surveys, and n
 
 TEST_CASE("director: a false host: each short answer changes all its VMs: few surveys") {
   Names names;
-  const std::int64_t old = 8'000'000, good = 9'000'000;
+  const std::int64_t good = 9'000'000;
   names.answer = {.offers = {.libvirt_version = good,
                              .qemu_version = good,
+                             .uuid = "pc1",
                              .guests = {{"kvm", "x86_64", {"pc"}}}}};
   names.meet({"wh1"}, "pc1", {});
   ports::HostHello hello = hello_of(1, 4'000);
@@ -483,8 +484,8 @@ TEST_CASE("director: a false host: each short answer changes all its VMs: few su
   names.turn({input::Hello{{"s1"}, hello}, input::Surveyed{{"s1"}, all}});
   std::size_t changes = 0;
   for (int second = 0; second < 60; ++second) {
-    auto& version = names.answer->offers.libvirt_version;
-    version = names.pool().hosts.at({"s1"}).offers->libvirt_version == old ? good : old;
+    std::string& uuid = names.answer->offers.uuid;  // with that of wh1, no VM can go there
+    uuid = names.pool().hosts.at({"s1"}).offers->uuid == "pc1" ? "pc2" : "pc1";
     changes += names.turn({input::News{{{"s1"}, vms[0], ports::News::changed}}}).changes.size();
   }
   CHECK(changes >= 2 * 4'000);

@@ -39,6 +39,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
         if (!result.ok()) return answer(result);
         Survey found = result.value();
         found.offers.guests = {{"kvm", "x86_64", run.hosts[call.host].machines}};
+        found.offers.libvirt_version = run.hosts[call.host].libvirt_version;
         for (VmNeeds& needs : found.vms) {
           needs.machine = run.vms[needs.vm].machine;
           needs.labels = run.vms[needs.vm].labels;
@@ -65,6 +66,8 @@ struct World::Run final : drivers::sim::AgentOutlet {
     }
     void give(const HostId& host, const Order& order, Done<OrderId> answer) override {
       const HostQuirks& quirks = run.hosts[host];
+      if (order.probe && order.probe->vm && run.vms[*order.probe->vm].console_open)
+        run.with_console.insert(order.probe->id);
       if (order.kind != OrderKind::suspend || !quirks.refuses)
         return PortsOfOneStart::give(host, order, answer);
       const OrderId id{run.models->stream().next_id().text};
@@ -84,11 +87,16 @@ struct World::Run final : drivers::sim::AgentOutlet {
     sample.use.memory = sample.use.memory + hosts[sample.host].programs;
     models->stream().add(std::move(sample));
   }
-  void reply(Reply reply) override { models->stream().reply(std::move(reply)); }
+  void reply(Reply reply) override {
+    if (reply.probe) reply.probe->console_open = with_console.contains(reply.probe->id);
+    models->stream().reply(std::move(reply));
+  }
   void write(HostHello hello) override {
     hello.facts->duties = hosts[hello.host].duties;
-    for (auto& one : hello.vms)
+    for (auto& one : hello.vms) {
       one.unmovable = vms[one.vm].unmovable;
+      one.attachments->console_open = vms[one.vm].console_open;
+    }
     models->stream().write(std::move(hello));
   }
 
@@ -128,6 +136,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   drivers::sim::Scenario scenario;
   std::map<HostId, HostQuirks> hosts;
   std::map<VmId, VmQuirks> vms;
+  std::set<std::string> with_console;  ///< ids of probes
   reactor::VirtualLoop loop;
   Relay relay;
   std::optional<drivers::sim::Models> models;

@@ -18,6 +18,7 @@ struct HostQuirks {
   std::vector<std::string> duties;
   actors::Kib programs;                     ///< memory that other programs use
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
+  std::int64_t libvirt_version = 9'000'000;
   bool tells_power = true, answers_surveys = true;
   actors::Duration start_takes = 2s;  ///< of a VM; the call gives up after 10 s
 };
@@ -26,6 +27,7 @@ struct VmQuirks {
   std::optional<std::string> unmovable;
   std::string machine = "pc";
   std::vector<std::string> labels;
+  bool console_open = false;
   bool hidden = false;  ///< from its host's samples
 };
 

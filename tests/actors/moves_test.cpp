@@ -28,7 +28,8 @@ struct TwoHosts {
   Surveys surveys{stage, vms};
   Readiness readiness{stage, guard};
   Migrations migrations{stage, vms, surveys};
-  Moves moves{stage, vms, surveys, migrations, readiness};
+  TargetChecks checks{stage, vms};
+  Moves moves{stage, vms, surveys, checks, migrations, readiness};
 };
 
 }  // namespace

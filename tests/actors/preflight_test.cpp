@@ -29,6 +29,7 @@ struct Pair {
                     .machine = "pc-q35-7.2"};
   ports::HostOffers source = offers("uuid-1"), target = offers("uuid-2");
   ports::HostHello source_hello = hello("h1"), target_hello = hello("h2");
+  ports::ProbeResult at_source, at_target;
   bool target_spoke = true;
   std::vector<ports::DefinedDomain> running;
   ports::GuestCpu cpu{{"c1"}, "kvm", "x86_64", "<cpu/>"};
@@ -56,14 +57,18 @@ struct Pair {
     return out;
   }
   preflight::Move move() const {
-    return {
-        .vm = vm,
-        .source = {{"h1"}, &source, &source_hello, nullptr, {}, Duration{0}},
-        .target =
-            {{"h2"}, &target, target_spoke ? &target_hello : nullptr, &running, silent_port, ahead},
-        .cpu = &cpu,
-        .fit = fit ? &*fit : nullptr,
-        .mode = mode};
+    return {.vm = vm,
+            .source = {{"h1"}, &source, &source_hello, nullptr, {}, Duration{0}, &at_source},
+            .target = {{"h2"},
+                       &target,
+                       target_spoke ? &target_hello : nullptr,
+                       &running,
+                       silent_port,
+                       ahead,
+                       target_spoke ? &at_target : nullptr},
+            .cpu = &cpu,
+            .fit = fit ? &*fit : nullptr,
+            .mode = mode};
   }
 };
 
@@ -88,25 +93,31 @@ const std::vector<Case> kCases{
     {"block device", [](Pair& p) { tie(p, TieKind::local_disk); }, Check::disk, Severity::no, ""},
     {"folder", [](Pair& p) { tie(p, TieKind::host_folder); }, Check::device, Severity::no, ""},
     {"1 GiB pages", [](Pair& p) { tie(p, TieKind::gigantic_pages); }, Check::memory_kind,
-     Severity::no, ""},
+     Severity::precopy, ""},
     {"SEV", [](Pair& p) { tie(p, TieKind::encrypted_memory); }, Check::memory_kind, Severity::no,
      ""},
-    {"agent: local disk", [](Pair& p) { p.source_hello.vms[0].unmovable = "local disk /srv/a"; },
-     Check::disk, Severity::no, "local disk /srv/a"},
-    {"file, nobody knows",
+    {"a new device", [](Pair& p) { p.at_source.unmovable = "a USB stick"; }, Check::device,
+     Severity::no, "USB stick"},
+    {"the target leaves a disk out", [](Pair& p) { p.at_source.resources = {{{.id = "/srv/a"}}}; },
+     Check::disk, Severity::no, "/srv/a"},
+    {"more disks than an order holds", [](Pair& p) { p.at_source.resources.resize(500); },
+     Check::disk, Severity::no, "too many"},
+    {"libvirt 11.3 at the target", [](Pair& p) { p.target.libvirt_version = 11'003'000; },
+     Check::libvirt, Severity::precopy, "crashes"},
+    {"neither mode is safe",
      [](Pair& p) {
-       p.source_hello.vms.clear();
-       p.vm.files = {"/srv/a"};
+       p.target.libvirt_version = 11'002'000;
+       p.vm.virt = p.target.guests[0].virt = "qemu";
      },
-     Check::disk, Severity::warning, "/srv/a"},
+     Check::libvirt, Severity::no, "without KVM"},
     {"libvirt 8.4 at the target", [](Pair& p) { p.target.libvirt_version = 8'004'000; },
-     Check::libvirt, Severity::no, "libvirt 8.4.0 on h2"},
+     Check::libvirt, Severity::precopy, "libvirt 8.4.0 on h2"},
     {"libvirt 8.4 at the source", [](Pair& p) { p.source.libvirt_version = 8'004'000; },
-     Check::libvirt, Severity::no, "libvirt 8.4.0 on h1"},
+     Check::libvirt, Severity::precopy, "libvirt 8.4.0 on h1"},
     {"QEMU 2.12", [](Pair& p) { p.source.qemu_version = p.target.qemu_version = 2'012'000; },
-     Check::qemu, Severity::no, "QEMU 2.12.0 on h1"},
+     Check::qemu, Severity::precopy, "QEMU 2.12.0 on h1"},
     {"older QEMU", [](Pair& p) { p.target.qemu_version = 6'002'000; }, Check::qemu,
-     Severity::warning, "older than 7.2.22"},
+     Severity::precopy, "older than 7.2.22"},
     {"no KVM", [](Pair& p) { p.target.guests[0].virt = "qemu"; }, Check::guest_kind, Severity::no,
      "h2 runs no kvm guests of x86_64"},
     {"machine", [](Pair& p) { p.vm.machine = "pc-q35-8.0"; }, Check::machine, Severity::no,
@@ -120,15 +131,15 @@ const std::vector<Case> kCases{
     {"passthrough", [](Pair& p) { p.cpu.of_host = true; }, Check::cpu, Severity::warning,
      "exactly the CPU of h1"},
     {"no userfaultfd", [](Pair& p) { facts(p).userfaultfd = Userfaultfd::none; },
-     Check::userfaultfd, Severity::no, "has no userfaultfd"},
+     Check::userfaultfd, Severity::precopy, "has no userfaultfd"},
     {"userfaultfd for root", [](Pair& p) { facts(p).userfaultfd = Userfaultfd::root; },
-     Check::userfaultfd, Severity::no, "its QEMU runs as libvirt-qemu"},
+     Check::userfaultfd, Severity::precopy, "only root"},
     {"userfaultfd for root, user unknown",
      [](Pair& p) {
        facts(p).userfaultfd = Userfaultfd::root;
        facts(p).qemu_user.clear();
      },
-     Check::userfaultfd, Severity::warning, "not known"},
+     Check::userfaultfd, Severity::precopy, "only root"},
     {"2 MiB pages: none",
      [](Pair& p) {
        p.vm.page_sizes = {{2'048}};
@@ -183,9 +194,8 @@ const std::vector<Case> kCases{
     {"clock ahead", [](Pair& p) { p.ahead = Duration{1'500}; }, Check::clock, Severity::warning,
      "1500 ms ahead"},
     {"no agent", [](Pair& p) { p.target_spoke = false; }, Check::agent, Severity::warning,
-     "no report from the agent of h2"},
-    {"old agent", [](Pair& p) { p.target_hello.facts.reset(); }, Check::agent, Severity::warning,
-     "too old"},
+     "no answer from the agent of h2"},
+    {"old agent", [](Pair& p) { facts(p).version = 1; }, Check::agent, Severity::no, "too old"},
 };
 
 }  // namespace
@@ -242,16 +252,19 @@ TEST_CASE("preflight: QEMU runs as root: root's userfaultfd will do") {
 TEST_CASE("preflight: the agent names a tie that the definition shows: said once") {
   Pair pair;
   pair.vm.ties = {{TieKind::host_device, "host device (pci)"}};
-  pair.source_hello.vms[0].unmovable = "host device (pci)";
+  pair.at_source.unmovable = "host device (pci)";
   CHECK(examine(pair.move()).size() == 1);
 }
 
-TEST_CASE("preflight: a VM with snapshots: the mend is to delete them, not to move its disks") {
+TEST_CASE("preflight: a NAT network in the hello keeps the VM, unless a rule allows it") {
   Pair pair;
-  pair.source_hello.vms[0].unmovable = ports::kHasSnapshots;
-  const auto found = examine(pair.move());
-  REQUIRE(found.size() == 1);
-  CHECK(found[0].mend.find("snapshot-delete") != std::string::npos);
+  pair.source_hello.vms[0].attachments.emplace().local = {
+      {{ports::ResourceKind::network, "default"}, ports::Condition::local_network}};
+  preflight::Move move = pair.move();
+  move.source.probe = move.target.probe = nullptr;
+  CHECK(obstacle(move).value().check == Check::network);
+  move.allowed = {"default"};
+  CHECK_FALSE(obstacle(move));
 }
 
 TEST_CASE("preflight: a no stands before the warnings") {

@@ -45,43 +45,14 @@ TEST_CASE("agent: start: hello with what the host is, then samples without a gap
   CHECK(times[5] <= Duration{130});
 }
 
-TEST_CASE("agent: a VM with a snapshot: cannot move, because libvirt refuses it") {
+TEST_CASE("agent: a VM that gets a NAT network at its next start: the hello says so") {
   Bench bench;
-  bench.libvirt.create("web1");
-  bench.libvirt.take_snapshot("web1");
-  REQUIRE(bench.start_and_wait());
-  const auto hello = bench.controller.hello();
-  REQUIRE(hello->vms.size() == 1);
-  CHECK(hello->vms[0].unmovable == actors::ports::kHasSnapshots);
-}
-
-TEST_CASE("agent: a VM with a checkpoint, or with a host's disk at its next start: cannot move") {
-  Bench bench;
-  virDomainPtr domain =
-      bench.libvirt.define("web1",
-                           "<disk type='network'><driver type='qcow2'/><source protocol='rbd' "
-                           "name='a/b'/><target dev='vda'/></disk>");
+  virDomainPtr domain = bench.libvirt.define("web1", "");
   REQUIRE(virDomainCreate(domain) == 0);
-  std::string why = "checkpoints";
-  SUBCASE("checkpoint") {
-    REQUIRE(virDomainCheckpointFree(
-                virDomainCheckpointCreateXML(domain, "<domaincheckpoint/>", 0)) == 0);
-  }
-  SUBCASE("next start") {
-    virDomainFree(bench.libvirt.define(
-        "web1", "<disk type='block'><source dev='/dev/sdb'/><target dev='vdb'/></disk>"));
-    why = "after its next start: local disk";
-  }
-  SUBCASE("an ISO file at the next start") {
-    virDomainFree(bench.libvirt.define(
-        "web1", "<disk device='cdrom'><source file='/tmp/a.iso'/><target dev='hdc'/></disk>"));
-    why = "after its next start: needs /tmp/a.iso";
-  }
   virDomainFree(domain);
+  virDomainFree(bench.libvirt.define("web1", "<interface type='user'/>"));
   REQUIRE(bench.start_and_wait());
-  const auto hello = bench.controller.hello();
-  REQUIRE(hello->vms.size() == 1);
-  CHECK(hello->vms[0].unmovable.value_or("").find(why) != std::string::npos);
+  CHECK(bench.controller.hello()->vms.at(0).attachments.value().local.at(0).resource.id == "user");
 }
 
 TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revision") {

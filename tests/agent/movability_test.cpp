@@ -1,5 +1,6 @@
 #include <doctest/doctest.h>
 
+#include "drivers/agent/inspection.h"
 #include "drivers/agent/inventory.h"
 
 using namespace drivers::agent;
@@ -12,26 +13,17 @@ struct Row {
   const char* why;     ///< begins like this; empty: movable
 };
 
-// Storage under /nfs is shared in this table.
 constexpr Row kTable[] = {
     {"nothing special", "<devices/>", ""},
     {"network disk",
      "<devices><disk type='network'><source protocol='rbd' name='p/d'/></disk></devices>", ""},
     {"empty drive",
      "<devices><disk type='file' device='cdrom'><target dev='sda'/></disk></devices>", ""},
-    {"file on shared storage",
-     "<devices><disk type='file'><source file='/nfs/a'/></disk></devices>", ""},
-    {"local file", "<devices><disk type='file'><source file='/srv/a'/></disk></devices>",
-     "local disk /srv/a"},
-    {"local file, shareable",
-     "<devices><disk type='file'><source file='/srv/a'/><shareable/></disk></devices>",
-     "local disk /srv/a"},
-    {"local file, read-only",
-     "<devices><disk type='file'><source file='/srv/a'/><readonly/></disk></devices>", ""},
-    {"block device", "<devices><disk type='block'><source dev='/dev/sdb'/></disk></devices>",
-     "local disk /dev/sdb"},
-    {"block device, shareable",
-     "<devices><disk type='block'><source dev='/dev/sdb'/><shareable/></disk></devices>", ""},
+    {"VMware's format", "<devices><disk><driver type='vmdk'/><target dev='vda'/></disk></devices>",
+     "disk vda in format vmdk"},
+    {"virgl", "<devices><video><model><acceleration accel3d='yes'/></model></video></devices>",
+     "video with 3D"},
+    {"invtsc", "<cpu><feature policy='require' name='invtsc'/></cpu>", "CPU feature invtsc"},
     {"NVMe", "<devices><disk type='nvme'><source type='pci'/><target dev='vda'/></disk></devices>",
      "host NVMe"},
     {"NVMe with advice as its name",
@@ -55,14 +47,12 @@ constexpr Row kTable[] = {
      "host device (tpm)"},
     {"emulated TPM", "<devices><tpm><backend type='emulator'/></tpm></devices>", ""},
     {"1 GiB pages",
-     "<memoryBacking><hugepages><page size='1048576' unit='KiB'/></hugepages></memoryBacking>",
-     "huge pages"},
+     "<memoryBacking><hugepages><page size='1048576' unit='KiB'/></hugepages></memoryBacking>", ""},
     {"1 G pages", "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages></memoryBacking>",
-     "huge pages"},
+     ""},
     {"2 MiB pages",
      "<memoryBacking><hugepages><page size='2048' unit='KiB'/></hugepages></memoryBacking>", ""},
-    {"memory in a file", "<memoryBacking><source type='file'/></memoryBacking>",
-     "file-backed memory"},
+    {"memory in a file", "<memoryBacking><source type='file'/></memoryBacking>", ""},
     {"memory in a memfd", "<memoryBacking><source type='memfd'/></memoryBacking>", ""},
     {"SEV", "<launchSecurity type='sev'/>", "encrypted memory"},
     {"a VM of OpenStack",
@@ -74,8 +64,9 @@ constexpr Row kTable[] = {
     {"CPU not migratable", "<cpu mode='host-passthrough' migratable='off'/>", "CPU"},
 };
 
-bool shared(const std::string& path) {
-  return path.starts_with("/nfs/");
+std::optional<actors::ports::InventoryVm> read_inventory(const std::string& xml) {
+  Prober prober{{}};
+  return Inspection{prober, nullptr}.summary({xml, xml});
 }
 
 }  // namespace
@@ -83,8 +74,7 @@ bool shared(const std::string& path) {
 /// A domain with this in it, as the inventory has it.
 std::optional<actors::ports::InventoryVm> inventory_of(const std::string& inside) {
   return read_inventory("<domain><name>a</name><uuid>6695eb01-f6a4-8304-79aa-97f2502e193f</uuid>" +
-                            inside + "</domain>",
-                        shared);
+                        inside + "</domain>");
 }
 
 TEST_CASE("movability: each row: movable, or why not") {
@@ -101,8 +91,8 @@ TEST_CASE("movability: each row: movable, or why not") {
 }
 
 TEST_CASE("movability: no XML: no line in the inventory") {
-  CHECK(!read_inventory("", shared));
-  CHECK(!read_inventory("<domain", shared));
+  CHECK(!read_inventory(""));
+  CHECK(!read_inventory("<domain"));
 }
 
 TEST_CASE("inventory: what the inventory takes from it") {
@@ -110,8 +100,7 @@ TEST_CASE("inventory: what the inventory takes from it") {
       "<domain type='kvm' id='1'><name>web1</name><uuid>6695eb01-f6a4-8304-79aa-97f2502e193f</uuid>"
       "<memory unit='MiB'>128</memory><currentMemory unit='KiB'>65536</currentMemory>"
       "<vcpu placement='static' current='2'>4</vcpu><devices><hostdev "
-      "type='pci'/></devices></domain>",
-      shared);
+      "type='pci'/></devices></domain>");
   REQUIRE(vm);
   CHECK(vm->name == "web1");
   CHECK(vm->vm.text() == "6695eb01-f6a4-8304-79aa-97f2502e193f");
@@ -120,34 +109,8 @@ TEST_CASE("inventory: what the inventory takes from it") {
   CHECK(vm->unmovable == "host device (pci)");
 }
 
-TEST_CASE("inventory: a local file that only the next start needs ties the VM to its host") {
-  const auto domain = [](const std::string& inside) {
-    return "<domain><name>a</name>" + inside + "</domain>";
-  };
-  const auto disk = [](const std::string& inside) {
-    return "<devices><disk type='file'><readonly/>" + inside + "</disk></devices>";
-  };
-  for (const std::string& added : std::vector<std::string>{
-           "<os><kernel>/srv/a</kernel></os>", "<os><loader type='pflash'>/srv/a</loader></os>",
-           "<devices><emulator>/srv/a</emulator></devices>", disk("<source file='/srv/a'/>"),
-           disk("<source file='/nfs/a'/><backingStore><source file='/srv/a'/></backingStore>")}) {
-    CAPTURE(added);
-    CHECK(why_next_start_ties(domain(""), domain(added), shared) ==
-          "after its next start: needs /srv/a (not on shared storage)");
-    CHECK(!why_next_start_ties(domain(added), domain(added), shared));
-  }
-  for (const char* source :
-       {"<source file='/nfs/a'/>", "<source file='/srv/a' startupPolicy='optional'/>"})
-    CHECK(!why_next_start_ties(domain(""), domain(disk(source)), shared));
-}
-
 TEST_CASE("inventory: without a name: none") {
-  CHECK(!read_inventory("<domain><uuid>x</uuid></domain>", shared));
-}
-
-TEST_CASE("network file system: a local folder: no") {
-  CHECK(!on_network_file_system("/tmp"));
-  CHECK(!on_network_file_system("/nonexistent"));
+  CHECK(!read_inventory("<domain><uuid>x</uuid></domain>"));
 }
 
 TEST_CASE("inventory: a VM arrives during a slow read: it is read again") {

@@ -96,7 +96,7 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
   CHECK(option("-fw_cfg") == 0);
 }
 
-TEST_CASE("domain XML: a port or a read-only device of the host ties the VM") {
+TEST_CASE("domain XML: a port or a SCSI reservation of the host ties the VM") {
   const auto ties = [](const std::string& device) {
     return needs_of("<devices>" + device + "</devices>").ties.size();
   };
@@ -107,9 +107,6 @@ TEST_CASE("domain XML: a port or a read-only device of the host ties the VM") {
   CHECK(ties("<disk type='block'><source dev='/a'><reservations/></source><shareable/></disk>") ==
         1);
   CHECK(ties("<smartcard mode='passthrough' type='spicevmc'/>") == 0);
-  CHECK(ties("<disk type='block'><source dev='/dev/sr0'/><readonly/></disk>") == 1);
-  CHECK(ties("<disk type='block'><source dev='/dev/sdb'/><readonly/><shareable/></disk>") == 0);
-  CHECK(ties("<disk type='block' device='cdrom'><readonly/></disk>") == 0);
 }
 
 TEST_CASE("domain XML: shared, locked or preallocated memory is filled completely") {
@@ -145,18 +142,17 @@ TEST_CASE("domain XML: Hyper-V reenlightenment ties the VM, unless its TSC frequ
   CHECK(needs_of(on + "<clock><timer name='tsc' frequency='2000000000'/></clock>").ties.empty());
 }
 
-TEST_CASE("domain XML: all of its ties, in order, and files apart") {
+TEST_CASE("domain XML: all of its ties, in order") {
   const VmNeeds needs = needs_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
       "</memoryBacking><devices><disk type='file'><source file='/srv/a'/></disk>"
-      "<disk type='block'><source dev='/dev/sdb'/></disk><hostdev type='pci'/></devices>");
+      "<disk type='nvme'/><hostdev type='pci'/></devices>");
   const std::vector<TieKind> wanted{TieKind::gigantic_pages, TieKind::file_memory,
                                     TieKind::local_disk, TieKind::host_device};
   std::vector<TieKind> kinds;
   for (const auto& tie : needs.ties)
     kinds.push_back(tie.kind);
   CHECK(kinds == wanted);
-  CHECK(needs.files == std::vector<std::string>{"/srv/a"});
 }
 
 TEST_CASE("domain XML: huge pages: of a size, or the host's usual one") {
@@ -209,9 +205,8 @@ TEST_CASE("domain XML: no XML, no name, no UUID: nothing") {
 TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind of tie is kept") {
   std::string devices;
   for (int n = 0; n < 3'000; ++n)
-    devices += "<shmem/><disk type='file'><source file='/d'/></disk>";
+    devices += "<shmem/><disk type='nvme'/>";
   const VmNeeds needs = needs_of("<devices>" + devices + "<filesystem/></devices>");
-  CHECK(needs.files.size() < 500);
   CHECK(needs.ties.capacity() < 10);
   for (const TieKind kind : {TieKind::shared_memory, TieKind::host_folder, TieKind::local_disk})
     CHECK(std::ranges::count(needs.ties, kind, &actors::ports::Tie::kind) > 0);

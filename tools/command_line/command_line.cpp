@@ -314,10 +314,12 @@ void add_doctor(CLI::App& app, int& exit_code) {
       "doctor", "Checks which VM can migrate to which host, and says what to do if it cannot");
   command->footer(
       "Example: nemuri doctor --config /etc/nemuri/conf.yaml web1\n"
-      "Changes nothing. Without Redis, it checks only hosts that have libvirt_uri.\n"
+      "Changes no VM. Without Redis, it checks only hosts that have libvirt_uri.\n"
       "Exit codes: 0 every VM can migrate to every host that answered, 1 a VM cannot, or no host\n"
       "answered, 2 wrong usage or configuration.");
-  command->add_option("VM", options->vms, "Names or UUIDs of VMs; default: all");
+  command->add_option(
+      "VM", options->vms,
+      "Names or UUIDs of VMs, or XML files of VMs that do not run yet; default: all running VMs");
   command->add_option("--config", options->config, "Settings of the pool")->capture_default_str();
   command->add_flag("--json", options->json, "Print one line of JSON");
   command

@@ -2,13 +2,15 @@
 // do.
 
 #include <algorithm>
-#include <map>
-#include <memory>
+#include <nlohmann/json.hpp>
 
 #include "drivers/log.h"
 #include "drivers/redis/server.h"
+#include "drivers/xml/domain_resources.h"
+#include "drivers/xml/domain_xml.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
+#include "tools/commands/socket_client.h"
 #include "tools/doctor/examination.h"
 #include "tools/doctor/text.h"
 
@@ -21,11 +23,43 @@ using drivers::config::Loaded;
 
 namespace {
 
-PoolSeen look(const Loaded& config, reactor::Duration limit) {
+// The name of a VM cannot contain a slash.
+reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& words) {
+  doctor::Subjects out;
+  for (const std::string& word : words) {
+    if (!word.ends_with(".xml") && word.find('/') == word.npos) {
+      out.running.push_back(word);
+      continue;
+    }
+    const auto xml = reactor::read_file(word, drivers::xml::kLongestDefinition);
+    if (!xml.ok()) return reactor::Error{xml.error().code, word + ": " + xml.error().detail};
+    auto facts = drivers::xml::read_domain(xml.value());
+    if (!facts)
+      return reactor::Error{
+          reactor::Errc::malformed,
+          word + " is no <domain> with a <name>; check it with virt-xml-validate"};
+    out.new_vms.push_back({std::move(facts->needs), std::move(facts->cpu),
+                           drivers::xml::read_resources(xml.value())});
+  }
+  return out;
+}
+
+void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
+  const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  if (!status.ok()) return;
+  for (const actors::Json& vm : status.value().value("vms", actors::Json::array())) {
+    if (!vm.contains("last_error")) continue;
+    const auto row =
+        std::ranges::find(rows, vm.value("id", ""), [](const Row& one) { return one.vm.text(); });
+    if (row != rows.end()) row->last_error = vm.value("last_error", "");
+  }
+}
+
+PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {
   reactor::Loop loop;
   doctor::Examination examination{loop, config, drivers::redis::endpoint_of(config.drivers), limit};
   PoolSeen out;
-  examination.begin([&](PoolSeen seen) {
+  examination.begin(subjects, [&](PoolSeen seen) {
     out = std::move(seen);
     loop.stop();
   });
@@ -38,8 +72,8 @@ bool is(const Row& row, const std::string& wanted) {
 }
 
 /// The first VM in the options that matches no row.
-std::optional<std::string> unknown(const std::vector<Row>& rows, const DoctorOptions& options) {
-  for (const std::string& wanted : options.vms)
+std::optional<std::string> unknown(const std::vector<Row>& rows, const doctor::Subjects& subjects) {
+  for (const std::string& wanted : subjects.running)
     if (std::ranges::none_of(rows, [&](const Row& row) { return is(row, wanted); })) return wanted;
   return std::nullopt;
 }
@@ -52,16 +86,23 @@ bool cannot_move(const Row& row) {
 
 int run_doctor(const DoctorOptions& options) {
   drivers::log::silence();  // the report already shows the errors of the drivers
+  const auto subjects = read_subjects(options.vms);  // before root gives up its rights
+  if (!subjects.ok()) return fail("doctor", subjects.error().detail, kBadUsage);
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
-  const PoolSeen pool = look(*config, reactor::Duration{options.limit_ms});
-  std::vector<Row> rows = judge(pool, config->settings.migration.mode);
-  if (const auto name = unknown(rows, options))
+  const PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
+  std::vector<Row> rows = judge(pool, config->settings);
+  if (const auto name = unknown(rows, subjects.value()))
     return fail("doctor", "no VM '" + *name + "' found on the hosts that answered");
-  if (!options.vms.empty())
-    std::erase_if(rows, [&](const Row& row) {
-      return std::ranges::none_of(options.vms, [&](const auto& name) { return is(row, name); });
-    });
+  add_last_errors(*config, rows);
+  for (const doctor::NewVm& vm : subjects.value().new_vms) {
+    auto row = judge(pool, config->settings, vm);
+    if (!row)
+      return fail(
+          "doctor",
+          "no agent answers; to check a file, the controller must run and a host must be awake");
+    rows.push_back(*std::move(row));
+  }
   const std::string said = options.json ? as_json(pool, rows) : as_text(pool, rows);
   std::fputs(said.c_str(), stdout);
   const bool any = std::ranges::any_of(pool.hosts, &doctor::HostSeen::seen);

@@ -12,6 +12,8 @@ using actors::clean_texts;
 using actors::ports::AgentState;
 using actors::ports::DomainLook;
 using actors::ports::GuestCpu;
+using actors::ports::Probe;
+using actors::ports::Resource;
 using actors::ports::Survey;
 using actors::ports::SurveyCall;
 using drivers::config::Loaded;
@@ -39,6 +41,24 @@ void clean(HostSeen& host) {
     clean_texts(verdict);
 }
 
+bool is_subject(const Subjects& subjects, const actors::ports::DefinedDomain& domain) {
+  const auto names_it = [&](const std::string& word) {
+    return word == domain.name || word == domain.vm.text();
+  };
+  return (subjects.running.empty() && subjects.new_vms.empty()) ||
+         std::ranges::any_of(subjects.running, names_it);
+}
+
+// Each probe is short, so that the agent has enough time for all its resources.
+std::vector<Probe> probes_for(const std::set<Resource>& resources) {
+  std::vector<Probe> out(1);
+  for (const Resource& resource : resources) {
+    if (actors::json_text(out.back()).size() > actors::ports::kLongestProbe / 2) out.emplace_back();
+    out.back().resources.push_back(resource);
+  }
+  return out;
+}
+
 }  // namespace
 
 Examination::Examination(reactor::Loop& loop, const Loaded& config,
@@ -62,7 +82,8 @@ HostSeen& Examination::seen(const HostId& host) {
   return *std::ranges::find(pool_.hosts, host, &HostSeen::host);
 }
 
-void Examination::begin(std::function<void(PoolSeen)> done) {
+void Examination::begin(Subjects subjects, std::function<void(PoolSeen)> done) {
+  subjects_ = std::move(subjects);
   done_ = std::move(done);
   if (!redis_) return loop_.post([this] { open_links(); });
   redis_->read(limit_, [this](AgentsSaid said) { agents_said(std::move(said)); });
@@ -155,7 +176,7 @@ void Examination::knock(HostSeen& host) {
 void Examination::survey(HostSeen& host) {
   SurveyCall call{host.host, {}, {}};
   for (const auto& domain : host.running)
-    call.vms.push_back(domain.vm);
+    if (is_subject(subjects_, domain)) call.vms.push_back(domain.vm);
   hypervisor_.survey(call, [this, &host](const auto& survey) { surveyed(host, survey); });
 }
 
@@ -168,7 +189,7 @@ void Examination::surveyed(HostSeen& host, const Result<Survey>& survey) {
 }
 
 void Examination::compare_cpus() {
-  next_ = &Examination::finish;
+  next_ = &Examination::probe_sources;
   waiting_ = 1;
   for (HostSeen& host : pool_.hosts) {
     if (!host.seen()) continue;
@@ -177,6 +198,8 @@ void Examination::compare_cpus() {
       for (const GuestCpu& cpu : other.survey.cpus)
         if (&other != &host && std::ranges::count(call.cpus, cpu.id, &GuestCpu::id) == 0)
           call.cpus.push_back(cpu);
+    for (const NewVm& vm : subjects_.new_vms)
+      if (vm.cpu) call.cpus.push_back(*vm.cpu);
     if (call.cpus.empty()) continue;
     ++waiting_;
     hypervisor_.survey(call, [this, &host](const auto& survey) { compared(host, survey); });
@@ -189,6 +212,51 @@ void Examination::compared(HostSeen& host, const Result<Survey>& survey) {
     for (const actors::ports::CpuVerdict& verdict : survey.value().fits)
       host.fits.emplace(verdict.cpu, verdict);
   answered();
+}
+
+void Examination::probe_sources() {
+  next_ = &Examination::probe_targets;
+  waiting_ = 1 + pool_.hosts.size();
+  for (HostSeen& host : pool_.hosts) {
+    if (host.seen() && host.hello) host.probed.emplace();
+    std::vector<Probe> probes;
+    for (const actors::ports::VmNeeds& vm : host.survey.vms)
+      probes.push_back({.id = {}, .vm = vm.vm});
+    send_probes(host, std::move(probes));
+  }
+  answered();
+}
+
+void Examination::probe_targets() {
+  next_ = &Examination::finish;
+  waiting_ = 1 + pool_.hosts.size();
+  std::set<Resource> all;
+  for (const NewVm& vm : subjects_.new_vms)
+    all.insert(vm.resources.begin(), vm.resources.end());
+  for (const HostSeen& host : pool_.hosts)
+    for (const auto& [vm, result] : host.probed_vms)
+      std::ranges::move(resources_of(result), std::inserter(all, all.end()));
+  const std::vector<Probe> probes = probes_for(all);
+  for (HostSeen& host : pool_.hosts)
+    send_probes(host, probes);
+  answered();
+}
+
+// Sends one probe at a time, and no more to an agent that does not answer.
+void Examination::send_probes(HostSeen& host, std::vector<Probe> probes) {
+  if (probes.empty() || !host.probed) return answered();
+  const Probe next = std::move(probes.back());
+  probes.pop_back();
+  redis_->probe(*host.hello, next, [this, &host, vm = next.vm, probes](auto result) {
+    clean_texts(result);
+    if (!result)
+      host.probed.reset();
+    else if (vm)
+      host.probed_vms.emplace(*vm, *std::move(result));
+    else
+      std::ranges::move(result->resources, std::back_inserter(host.probed->resources));
+    send_probes(host, probes);
+  });
 }
 
 void Examination::answered() {

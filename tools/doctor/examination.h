@@ -1,5 +1,6 @@
 // Examines a whole pool once, without its controller: first the agents' hashes in Redis, then
-// libvirt on every host. It changes nothing, and every wait has a time limit.
+// libvirt on every host, then the VMs' resources. It changes no VM, and every wait has a time
+// limit.
 #pragma once
 
 #include <functional>
@@ -24,9 +25,9 @@ class Examination final : private actors::ports::HypervisorListener {
   Examination(reactor::Loop& loop, const drivers::config::Loaded& config,
               const reactor::Result<drivers::redis::Endpoint>& redis, reactor::Duration limit);
 
-  /// `done` runs once, on the loop. Each of the four steps can take up to `limit`: reading Redis,
+  /// `done` runs once, on the loop. Each of these steps can take up to `limit`: reading Redis,
   /// connecting to libvirt, the survey, and comparing CPUs.
-  void begin(std::function<void(PoolSeen)> done);
+  void begin(Subjects subjects, std::function<void(PoolSeen)> done);
 
  private:
   void linked(const actors::HostId& name, actors::ports::HostLook look) override;
@@ -43,6 +44,9 @@ class Examination final : private actors::ports::HypervisorListener {
   void give_up_links();
   void compare_cpus();
   void compared(HostSeen& host, const reactor::Result<actors::ports::Survey>& survey);
+  void probe_sources();
+  void probe_targets();
+  void send_probes(HostSeen& host, std::vector<actors::ports::Probe> probes);
   void finish();
   /// Counts one answer. After the last one, it calls `next_`.
   void answered();
@@ -51,6 +55,7 @@ class Examination final : private actors::ports::HypervisorListener {
   reactor::Loop& loop_;
   const drivers::config::Loaded& config_;
   reactor::Duration limit_;
+  Subjects subjects_;
   PoolSeen pool_;
   std::function<void(PoolSeen)> done_;
   std::size_t waiting_ = 0;

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "actors/migration/preflight.h"
+#include "actors/settings.h"
 
 namespace doctor {
 
@@ -20,7 +21,10 @@ struct HostSeen {
   std::optional<actors::ports::HostHello> hello;
   /// A migration port that did not answer. Only the first and the last port are tried.
   std::optional<std::int64_t> silent_port;
-  std::optional<reactor::Duration> clock_ahead;  ///< compared with Redis' clock
+  std::optional<reactor::Duration> clock_ahead;                   ///< compared with Redis' clock
+  std::map<actors::VmId, actors::ports::ProbeResult> probed_vms;  ///< the VMs that run here
+  /// The resources of all VMs. None: the agent has not answered.
+  std::optional<actors::ports::ProbeResult> probed;
 
   bool seen() const { return why_unseen.empty(); }
 };
@@ -30,10 +34,23 @@ struct PoolSeen {
   std::string why_no_redis;     ///< why Redis did not answer; empty: it answered
 };
 
-enum class Answer { here, yes, warning, no, unseen };
+/// A definition from a file.
+struct NewVm {
+  actors::ports::VmNeeds needs;
+  std::optional<actors::ports::GuestCpu> cpu;
+  std::vector<actors::ports::Resource> resources;
+};
+
+/// What to examine. If both lists are empty: all running VMs.
+struct Subjects {
+  std::vector<std::string> running;  ///< names or UUIDs
+  std::vector<NewVm> new_vms;
+};
+
+enum class Answer { here, yes, warning, precopy, no, unseen };
 constexpr auto names(Answer) {
   using namespace std::string_view_literals;
-  return std::array{"here"sv, "yes"sv, "warning"sv, "no"sv, "unseen"sv};
+  return std::array{"here"sv, "yes"sv, "warning"sv, "precopy"sv, "no"sv, "unseen"sv};
 }
 
 /// Says whether one VM can move to this host, or already runs there.
@@ -50,13 +67,19 @@ struct Row {
   std::string name;
   actors::VmId vm;
   HostId on;
-  std::vector<Cell> cells;  ///< one for each host, in the pool's order
+  std::vector<Cell> cells;                  ///< one for each host, in the pool's order
+  std::optional<std::string> last_error{};  ///< of its last migration, as the controller says
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("vm", self.vm)("on", self.on)("hosts", self.cells);
+    archive("last_error", self.last_error);
   }
 };
 
 /// Returns a row for each running VM, sorted by host and then by name. Pure.
-std::vector<Row> judge(const PoolSeen& pool, actors::ports::MigrationMode mode);
+std::vector<Row> judge(const PoolSeen& pool, const actors::Settings& settings);
+
+/// Judges a VM that does not run yet, as if it ran on the host that has most of its resources.
+/// None: no agent has answered. Pure.
+std::optional<Row> judge(PoolSeen pool, const actors::Settings& settings, const NewVm& vm);
 
 }  // namespace doctor

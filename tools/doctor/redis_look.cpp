@@ -54,6 +54,37 @@ void RedisLook::heard_sample(const HostId& host, const Result<const redisReply*>
   answered();
 }
 
+// The order has the epoch that the agent knows, so that it neither yields to a controller nor
+// replaces one.
+void RedisLook::probe(const actors::ports::HostHello& host, actors::ports::Probe probe,
+                      const Probed& done) {
+  using namespace drivers::redis;
+  const auto order = encode_order(probe_order(host.boot, host.epoch, std::move(probe)));
+  const Words add{"XADD", keys_.orders(host.host), "MAXLEN", std::to_string(kOrdersKept), "*"};
+  connection_.command(with_fields(add, order), [this, name = host.host, done](const auto& id) {
+    if (!id.ok()) return done(std::nullopt);
+    await_reply(name, id.value().text, loop_.now() + actors::ports::kProbeTimeout, done);
+  });
+}
+
+// Polls, because a blocking read would hold up the probes of all other hosts.
+void RedisLook::await_reply(const HostId& host, const std::string& order, reactor::Instant until,
+                            const Probed& done) {
+  static constexpr Duration kPoll{20};
+  const std::string since = order.substr(0, order.find('-'));
+  connection_.command({"XREVRANGE", keys_.replies(host), "+", since, "COUNT", "16"},
+                      [=, this](const Result<Value>& entries) {
+                        if (!entries.ok() || loop_.now() >= until) return done(std::nullopt);
+                        for (const Value& entry : entries.value().items) {
+                          if (entry.items.size() != 2) continue;
+                          const auto reply = drivers::redis::decode_reply(entry.items[1]);
+                          if (reply.ok() && reply.value().order.text == order)
+                            return done(reply.value().probe);
+                        }
+                        loop_.after(kPoll, [=, this] { await_reply(host, order, until, done); });
+                      });
+}
+
 void RedisLook::answered() {
   if (--waiting_ == 0) finish({});
 }

@@ -1,5 +1,4 @@
-// Reads once what the agents have written into the pool's Redis. Ends soon if Redis does not
-// answer.
+// Asks the agents through the pool's Redis. Ends soon if Redis does not answer.
 #pragma once
 
 #include <functional>
@@ -27,7 +26,13 @@ class RedisLook {
   /// `done` runs once, on the loop, never from inside the call, after `limit` at the latest.
   void read(reactor::Duration limit, std::function<void(AgentsSaid)> done);
 
+  using Probed = std::function<void(std::optional<actors::ports::ProbeResult>)>;
+  /// Sends a probe to the host's agent. `done` runs once, on the loop. None: there was no answer.
+  void probe(const actors::ports::HostHello& host, actors::ports::Probe probe, const Probed& done);
+
  private:
+  void await_reply(const actors::HostId& host, const std::string& order, reactor::Instant until,
+                   const Probed& done);
   void ask();
   void heard_hello(const actors::HostId& host, const reactor::Result<drivers::redis::Value>& reply);
   void heard_sample(const actors::HostId& host, const reactor::Result<const redisReply*>& reply);

@@ -92,6 +92,9 @@ std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
     out += fmt::format("\n{} ({}): {}\n  {}\n  fix: {}\n", name_of(said.finding.severity),
                        name_of(said.finding.check), moves_of(said), said.finding.what,
                        said.finding.mend);
+  for (const Row& row : rows)
+    if (row.last_error)
+      out += fmt::format("\nlast migration of {}:\n  {}\n", as_name(row.name), *row.last_error);
   for (const HostSeen& host : pool.hosts)
     if (!host.seen())
       out += fmt::format("\n? {}: not checked: {}\n", host.host.text, host.why_unseen);

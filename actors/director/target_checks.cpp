@@ -1,0 +1,165 @@
+#include "actors/director/target_checks.h"
+
+#include <algorithm>
+
+namespace actors {
+
+using enum ReasonCode;
+using preflight::Finding;
+
+namespace {
+
+constexpr Duration kProbeAgain{500};
+
+bool has_timeout(const ports::ProbeResult& result) {
+  return std::ranges::count(result.resources, ports::Condition::timeout,
+                            &ports::ResourceStatus::condition) > 0;
+}
+
+bool can_be_probed(const Host& host) {
+  return host.linked && host.actor.state() == HostState::awake;
+}
+
+}  // namespace
+
+std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
+  const VmActor& actor = pool_.vms.at(vm).actor;
+  Check& check = find_or_begin(vm, actor.target());
+  if (check.at_source && check.at_source->console_open && saves_power(actor.motive())) {
+    vms_.tell(vm, Stayed{{.code = console_open}});
+    return std::nullopt;
+  }
+  const auto verdict = advance(check);
+  if (!verdict) return std::nullopt;
+  if (verdict->no) {
+    fail(check, *verdict->no);
+    return std::nullopt;
+  }
+  record(check, std::nullopt);
+  if (!verdict->no_postcopy) return pool_.mode_of(vm);
+  say(vm, {.code = by_precopy, .detail = verdict->no_postcopy->what});
+  return ports::MigrationMode::precopy;
+}
+
+TargetChecks::Check& TargetChecks::find_or_begin(const VmId& vm, const HostId& target) {
+  const HostId& source = pool_.vms.at(vm).actor.host();
+  const auto found = std::ranges::find_if(earlier_, [&](const Check& one) {
+    return one.vm == vm && one.source == source && one.target == target;
+  });
+  if (found == earlier_.end()) return running_.emplace_back(Check{vm, source, target, stage_.now});
+  running_.push_back(std::move(*found));
+  earlier_.erase(found);
+  return running_.back();
+}
+
+// Each verdict is given once. After it, the check begins again.
+std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
+  if (stage_.now >= check.restart_at) {
+    check.at_source = check.at_target = std::nullopt;
+    send(check, check.source, {.id = {}, .vm = check.vm});
+  }
+  if (!check.probe.empty() || !check.at_source) return std::nullopt;
+  auto move = pool_.move_to(pool_.hosts.at(check.target), check.vm);
+  if (!move) return std::nullopt;
+  move->source.probe = &*check.at_source;
+  if (check.at_target) move->target.probe = &*check.at_target;
+  Verdict verdict{obstacle(*move), why_precopy(*move)};
+  if (verdict.no || check.at_target) {
+    check.restart_at = stage_.now;
+    return verdict;
+  }
+  send(check, check.target, {.id = {}, .resources = resources_of(*check.at_source)});
+  return std::nullopt;
+}
+
+// A new controller also reads the last answers to its predecessor. So the id contains the epoch.
+void TargetChecks::send(Check& check, const HostId& host, ports::Probe probe) {
+  const Host& to = pool_.hosts.at(host);
+  check.probe = probe.id = std::to_string(stage_.epoch) + '-' + std::to_string(++probes_);
+  check.restart_at = stage_.now + ports::kProbeTimeout;
+  stage_.ask(effect::Probe{{host, probe_order(to.boot(), stage_.epoch_for(to), std::move(probe))}});
+}
+
+void TargetChecks::take(const HostId& host, const ports::ProbeResult& result) {
+  const auto check = std::ranges::find(earlier_, result.id, &Check::probe);
+  if (result.id.empty() || check == earlier_.end()) return;
+  if (host != (check->at_source ? check->target : check->source)) return;
+  (check->at_source ? check->at_target : check->at_source) = result;
+  check->probe.clear();
+}
+
+void TargetChecks::fail(Check& check, const Finding& no) {
+  if (may_pass_soon(check, no)) {
+    if (++check.failures == 1) say(check.vm, {.code = check_repeated, .detail = no.what});
+    check.at_source = check.at_target = std::nullopt;
+    check.restart_at = stage_.now + kProbeAgain;
+    return;
+  }
+  pool_.vms.at(check.vm).last_error = no.what;
+  Reason why{.code = target_rejected, .about = check.target.text, .detail = with_fix(no)};
+  if (check.at_target) {
+    record(check, no);
+    return vms_.tell(check.vm, Refused{std::move(why)});
+  }
+  why.code = cannot_leave;
+  vms_.tell(check.vm, Stayed{std::move(why)});
+}
+
+// Storage and networks need some time after a wake. The wait ends before the VM's ticket expires.
+bool TargetChecks::may_pass_soon(const Check& check, const Finding& no) const {
+  const Duration limit = pool_.settings.ticket_expiry * 3 / 4;
+  if (has_timeout(check.at_target ? *check.at_target : *check.at_source))
+    return stage_.now < check.began + limit;
+  return !no.backend.empty() && stage_.now < pool_.hosts.at(check.target).actor.since() + limit;
+}
+
+void TargetChecks::record(const Check& check, const std::optional<Finding>& no) {
+  Host& host = pool_.hosts.at(check.target);
+  Rejections next = host.rejections;
+  if (no)
+    next.add({check.vm, with_fix(*no), no->backend, stage_.now, stage_.now});
+  else
+    next.remove(check.vm, pool_.vms.at(check.vm).attachments.backends);
+  set(host, std::move(next), no ? host_tried_again : host_ready);
+}
+
+// The tail's lines begin and end the alert `not_ready`.
+void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
+  const bool was_ready = !host.rejections.why_not_ready();
+  host.rejections = std::move(next);
+  stage_.touch_use(host);
+  const Rejection* why = host.rejections.why_not_ready();
+  if (why && was_ready) stage_.say_of(host, {.code = host_not_ready, .detail = why->why});
+  if (!why && !was_ready) stage_.say_of(host, {.code = if_ready});
+}
+
+void TargetChecks::reset(Host& host) {
+  set(host, {}, host_tried_again);
+}
+
+// Checks one VM at a time. While a check is due, the host stays on the agenda.
+void TargetChecks::recheck(Host& host) {
+  if (host.rejections.all().empty()) return;
+  const Rejection first = std::ranges::min(host.rejections.all(), {}, &Rejection::due);
+  const auto vm = pool_.vms.find(first.vm);
+  const Host* source = vm == pool_.vms.end() ? nullptr : pool_.find(vm->second.actor.host());
+  if (!source || source == &host || stage_.now >= first.expires()) {
+    Rejections next = host.rejections;
+    next.remove(first.vm);
+    return set(host, std::move(next), host_tried_again);
+  }
+  stage_.agenda.look_again(host, stage_.now < first.due() ? first.due() : first.expires());
+  const bool rests = vm->second.actor.target().text.empty();
+  if (stage_.now < first.due() || !can_be_probed(host)) return;
+  stage_.touch(host);
+  if (!rests || !can_be_probed(*source)) return;
+  Check& check = find_or_begin(first.vm, host.plan.name);
+  if (const auto verdict = advance(check)) record(check, verdict->no);
+}
+
+void TargetChecks::say(const VmId& vm, Reason why) {
+  const VmActor& actor = pool_.vms.at(vm).actor;
+  vms_.put_on_record(vm, actor, {actor.state(), actor.state(), std::move(why)});
+}
+
+}  // namespace actors

@@ -1,0 +1,57 @@
+#include "actors/host/rejections.h"
+
+#include <algorithm>
+
+namespace actors {
+
+namespace {
+
+constexpr reactor::Duration kFirstRecheck{5'000}, kLatestRecheck{120'000};
+constexpr reactor::Duration kRepairTime{1'800'000}, kRejectionLasts{3'600'000};
+
+auto concerning(const VmId& vm, const std::vector<std::string>& backends) {
+  return [&](const Rejection& one) {
+    return one.vm == vm || (!one.backend.empty() && std::ranges::count(backends, one.backend) > 0);
+  };
+}
+
+}  // namespace
+
+reactor::Instant Rejection::due() const {
+  return checked_at + std::clamp((checked_at - since) / 4, kFirstRecheck, kLatestRecheck);
+}
+
+reactor::Instant Rejection::expires() const {
+  return checked_at + kRejectionLasts;
+}
+
+void Rejections::add(Rejection next) {
+  const std::vector backends{next.backend};
+  if (const Rejection* earlier = against(next.vm, backends)) next.since = earlier->since;
+  remove(next.vm, backends);
+  const auto place = std::ranges::upper_bound(all_, next.since, {}, &Rejection::since);
+  all_.insert(place, std::move(next));
+}
+
+void Rejections::remove(const VmId& vm, const std::vector<std::string>& backends) {
+  std::erase_if(all_, concerning(vm, backends));
+}
+
+const Rejection* Rejections::against(const VmId& vm,
+                                     const std::vector<std::string>& backends) const {
+  const auto found = std::ranges::find_if(all_, concerning(vm, backends));
+  return found == all_.end() ? nullptr : &*found;
+}
+
+const Rejection* Rejections::why_not_ready() const {
+  const auto found =
+      std::ranges::find_if(all_, [](const Rejection& one) { return !one.backend.empty(); });
+  return found == all_.end() ? nullptr : &*found;
+}
+
+reactor::Instant Rejections::awake_until() const {
+  const Rejection* first = why_not_ready();
+  return first ? first->since + kRepairTime : reactor::Instant{};
+}
+
+}  // namespace actors

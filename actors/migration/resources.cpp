@@ -1,0 +1,170 @@
+#include "actors/migration/resources.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "actors/ports/text.h"
+#include "actors/settings.h"
+
+namespace actors::preflight {
+
+using ports::Condition;
+using ports::Resource;
+using ports::ResourceKind;
+using ports::ResourceStatus;
+
+namespace {
+
+/// `{it}` is the resource, `{host}` its host, and `{rule}` the rule that allows it.
+struct Problem {
+  std::string_view what, mend;
+  Severity severity = Severity::no;
+};
+
+constexpr Problem kNotMounted{"{it} is not on shared storage on {host}",
+                              "mount the shared storage on {host}, at the same path"};
+constexpr Problem kOtherData{
+    "{it} on {host} is not the same as on the VM's host",
+    "give both hosts the same storage, or equal copies of a read-only file; if it is the same "
+    "storage under another address, {rule}"};
+constexpr Problem kOtherFirmware{"{it} on {host} has another version, and may reject the VM",
+                                 "install the same QEMU and firmware packages on all hosts",
+                                 Severity::precopy};
+
+Problem problem_of(Condition condition) {
+  switch (condition) {
+    case Condition::ok: break;
+    case Condition::missing:
+      return {"{host} has no {it}",
+              "add it on {host}, remove it from the VM, or give the VM a rule with `hosts`"};
+    case Condition::unavailable: return {"{it} does not work on {host}", "repair it on {host}"};
+    case Condition::timeout:
+      return {"the check of {it} on {host} has not ended in time",
+              "check that {host} reaches its storage, and that its libvirt answers"};
+    case Condition::read_only:
+      return {"{it} is read-only on {host}", "let {host} write to it: check mount and export"};
+    case Condition::denied:
+      return {"{host} may not open {it}", "give all hosts the same rights on the storage"};
+    case Condition::local_file:
+      return {"{it} is a local disk of {host}",
+              "put it on storage that all hosts share, such as NFS, GlusterFS or Ceph"};
+    case Condition::local_device:
+      return {"{it} is a local disk of {host}",
+              "put it on storage that all hosts share; if all hosts have this very device, {rule}"};
+    case Condition::local_network:
+      return {"{it} on {host} is not bridged to the LAN, so the VM would lose its connections",
+              "use a bridge with a network card; to move the VM anyway, {rule}"};
+    case Condition::stp:
+      return {"{it} on {host} runs STP, so the VM would be offline for a while",
+              "switch STP off there (bridge_stp off); to move the VM anyway, {rule}"};
+    case Condition::stale_length:
+      return {
+          "GlusterFS on {host} caches the length of {it}, so the VM could read zeros there",
+          "mount it on all hosts with `-o "
+          "attribute-timeout=0,xlator-option=*-md-cache.pass-through=true`, or use a raw image"};
+    case Condition::replaced:
+      return {"{it} on {host} was upgraded while the VM ran, so a new QEMU may reject the VM",
+              "nothing to do: postcopy returns after one migration, or a stop and start of the VM",
+              Severity::precopy};
+  }
+  return {};
+}
+
+Check check_of(ResourceKind kind) {
+  if (is_storage(kind)) return Check::disk;
+  if (is_network(kind)) return Check::network;
+  return is_firmware(kind) ? Check::qemu : Check::device;
+}
+
+std::string noun_of(const Resource& resource) {
+  const std::string id = as_name(resource.id);
+  if (resource.kind == ResourceKind::user_network) return "the interface of type " + id;
+  if (resource.kind == ResourceKind::emulator) return "QEMU (" + id + ")";
+  return resource.id.starts_with('/') ? id : fmt::format("{} {}", name_of(resource.kind), id);
+}
+
+Finding describe(const Problem& problem, const ResourceStatus& status, const HostId& host) {
+  const Resource& resource = status.resource;
+  const auto fill = [&](std::string_view text) {
+    return fmt::format(
+        fmt::runtime(text), fmt::arg("it", noun_of(resource)), fmt::arg("host", host.text),
+        fmt::arg("rule", "give the VM a rule with `allow: [" + in_quotes(resource.id) + "]`"));
+  };
+  const std::string detail = status.detail.empty() ? "" : ": " + in_quotes(status.detail);
+  return {check_of(resource.kind), problem.severity, fill(problem.what) + detail,
+          fill(problem.mend)};
+}
+
+bool is_allowed(const Move& move, const Resource& resource) {
+  return is_named(move.allowed, resource.id, {});
+}
+
+// A rule can accept a doubt or a drawback. It cannot accept a resource that does not work.
+bool is_acceptable(const Move& move, const ResourceStatus& status) {
+  switch (status.condition) {
+    case Condition::ok: return true;
+    case Condition::local_device:
+      return status.resource.shareable || is_allowed(move, status.resource);
+    case Condition::local_network:
+    case Condition::stp: return is_allowed(move, status.resource);
+    default: return false;
+  }
+}
+
+// A VM may leave a broken network behind. But the source must be able to say which data it uses.
+bool keeps_vm(const Move& move, const ResourceStatus& status) {
+  const bool identified =
+      status.condition == Condition::denied || status.condition == Condition::stale_length;
+  if (identified || is_acceptable(move, status)) return false;
+  const ResourceKind kind = status.resource.kind;
+  return is_local(status.condition) || kind == ResourceKind::file || kind == ResourceKind::volume;
+}
+
+ResourceStatus status_in(const ports::ProbeResult& result, const Resource& resource) {
+  const auto found = std::ranges::find(result.resources, resource, &ResourceStatus::resource);
+  return found == result.resources.end() ? ResourceStatus{resource, Condition::timeout} : *found;
+}
+
+// With root_squash, NFS denies both agents what it allows both QEMUs.
+std::optional<Finding> compare(const Move& move, const ResourceStatus& here, ResourceStatus there) {
+  const HostId& target = move.target.host;
+  const bool lacks_mount = here.backend.starts_with('/') && there.backend.empty() &&
+                           there.condition == Condition::missing;
+  if (lacks_mount || there.condition == Condition::local_file)
+    return describe(kNotMounted, there, target);
+  const bool both_denied = there.condition == Condition::denied && here.condition != Condition::ok;
+  if (!is_acceptable(move, there) && !both_denied)
+    return describe(problem_of(there.condition), there, target);
+  if (here.identity == there.identity) return std::nullopt;
+  if (is_firmware(here.resource.kind)) return describe(kOtherFirmware, there, target);
+  if (is_allowed(move, here.resource)) return std::nullopt;
+  there.detail = there.identity + ", not " + here.identity;
+  return describe(kOtherData, there, target);
+}
+
+// True if the problem is with one file, on a shared file system that works.
+bool concerns_one_file(const ResourceStatus& there) {
+  return is_storage(there.resource.kind) && !there.backend.empty() &&
+         (there.condition == Condition::missing || there.condition == Condition::denied);
+}
+
+std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
+  if (!move.source.probe || !move.target.probe) return std::nullopt;
+  const ResourceStatus there = status_in(*move.target.probe, here.resource);
+  auto finding = compare(move, here, there);
+  if (finding && !concerns_one_file(there)) finding->backend = here.backend;
+  return finding;
+}
+
+}  // namespace
+
+std::optional<Finding> examine(const Move& move, const ResourceStatus& at_source) {
+  if (!keeps_vm(move, at_source)) {
+    auto finding = on_target(move, at_source);
+    if (finding || at_source.condition != Condition::replaced) return finding;
+  }
+  return describe(problem_of(at_source.condition), at_source, move.source.host);
+}
+
+}  // namespace actors::preflight

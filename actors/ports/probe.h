@@ -1,0 +1,147 @@
+// What a VM's definition names on its host, and what a host's agent finds when it probes that.
+//
+// Agents only report facts. actors/migration/resources.h compares the facts of two hosts.
+// Source: design.md §7 "The target check".
+#pragma once
+
+#include "actors/ports/fields.h"
+
+namespace actors::ports {
+
+using namespace std::string_view_literals;
+
+/// The comments give the form of Resource::id.
+enum class ResourceKind {
+  file,          ///< path of a file or block device whose content the guest sees
+  volume,        ///< POOL/VOLUME of libvirt
+  server,        ///< HOST:PORT,HOST:PORT,... of a network disk; one of them must answer
+  network,       ///< name of a libvirt network
+  interface,     ///< name of a bridge, or of the network card below a macvtap
+  user_network,  ///< type of an <interface> that QEMU or a script connects, such as "user"
+  emulator,      ///< path of QEMU; stands for its ROM files, too
+  firmware,      ///< path of a UEFI image or ROM
+  path,          ///< path of a folder, socket, program or CPU that only has to exist
+  secret,        ///< UUID or usage of a libvirt secret
+  filter,        ///< name of a libvirt network filter
+  address,       ///< IP address that QEMU listens on
+};
+constexpr auto names(ResourceKind) {
+  return std::array{"file"sv,      "volume"sv,       "server"sv,   "network"sv,
+                    "interface"sv, "user_network"sv, "emulator"sv, "firmware"sv,
+                    "path"sv,      "secret"sv,       "filter"sv,   "address"sv};
+}
+constexpr bool is_storage(ResourceKind kind) {
+  return kind == ResourceKind::file || kind == ResourceKind::volume || kind == ResourceKind::server;
+}
+constexpr bool is_network(ResourceKind kind) {
+  return kind == ResourceKind::network || kind == ResourceKind::interface ||
+         kind == ResourceKind::user_network;
+}
+constexpr bool is_firmware(ResourceKind kind) {
+  return kind == ResourceKind::emulator || kind == ResourceKind::firmware;
+}
+
+struct Resource {
+  ResourceKind kind = ResourceKind::file;
+  std::string id;
+  bool writable = false;
+  bool grows = false;      ///< writes can make the file longer, as with qcow2
+  bool shareable = false;  ///< the disk is marked <shareable/>
+  friend auto operator<=>(const Resource&, const Resource&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("type", self.kind)("id", self.id)("writable", self.writable);
+    archive("grows", self.grows)("shareable", self.shareable);
+  }
+};
+
+enum class Condition {
+  ok,
+  missing,
+  unavailable,    ///< exists, but does not work: an I/O error, no link, an inactive pool
+  timeout,        ///< the probe has not ended yet
+  read_only,      ///< only for a writable resource
+  denied,         ///< the agent may not open it; QEMU may still have the right
+  local_file,     ///< a writable file that is not on a shared file system
+  local_device,   ///< a block device that is not known to be on a SAN
+  local_network,  ///< a NAT, routed or isolated network
+  stp,            ///< a bridge that blocks each new port for a while
+  stale_length,   ///< a growing file on a mount that caches its length (libvirt.md §6)
+  replaced,       ///< QEMU or firmware that was installed after the VM's process began
+};
+constexpr auto names(Condition) {
+  return std::array{"ok"sv,         "missing"sv,      "unavailable"sv,
+                    "timeout"sv,    "read_only"sv,    "denied"sv,
+                    "local_file"sv, "local_device"sv, "local_network"sv,
+                    "stp"sv,        "stale_length"sv, "replaced"sv};
+}
+/// True if no other host can have the same resource.
+constexpr bool is_local(Condition condition) {
+  return condition == Condition::local_file || condition == Condition::local_device ||
+         condition == Condition::local_network;
+}
+
+struct ResourceStatus {
+  Resource resource{};
+  Condition condition = Condition::ok;
+  std::string detail{};    ///< more about the condition, for people
+  std::string identity{};  ///< equal on two hosts if they have the same resource; may be empty
+  /// The part of the host that serves this resource and those of other VMs: the mount point of a
+  /// shared file system, a storage server, or a network. Empty: there is none.
+  std::string backend{};
+  friend bool operator==(const ResourceStatus&, const ResourceStatus&) = default;
+  static void fields(auto& archive, auto& self) {
+    Resource::fields(archive, self.resource);
+    archive("condition", self.condition)("detail", self.detail)("identity", self.identity);
+    archive("backend", self.backend);
+  }
+};
+
+/// What a policy must know about a running VM's resources. Part of the agent's hello.
+struct Attachments {
+  static constexpr std::size_t kMost = 8;  ///< of each list; the target check finds the others
+  std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
+  std::vector<ResourceStatus> local{};     ///< see is_local()
+  bool console_open = false;               ///< a VNC or SPICE client is connected
+  friend bool operator==(const Attachments&, const Attachments&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("backends", self.backends)("local", self.local)("console_open", self.console_open);
+  }
+};
+
+/// Most bytes of Probe::resources as JSON. An agent reads 16 orders at once, and the gate sends it
+/// at most 256 KiB.
+inline constexpr std::size_t kLongestProbe = 14 << 10;
+
+/// An agent answers a probe within this time, even if a mount hangs.
+inline constexpr reactor::Duration kProbeTimeout{5'000};
+
+/// A question to an agent. It names either a VM or resources.
+struct Probe {
+  std::string id;                     ///< the answer repeats it
+  std::optional<VmId> vm{};           ///< asks for all resources of this VM, which runs there
+  std::vector<Resource> resources{};  ///< asks for these resources
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("vm", self.vm)("resources", self.resources);
+  }
+};
+
+struct ProbeResult {
+  std::string id{};
+  std::vector<ResourceStatus> resources{};
+  std::optional<std::string> unmovable{};  ///< for a VM: as in InventoryVm
+  bool console_open = false;               ///< for a VM: as in Attachments
+  static void fields(auto& archive, auto& self) {
+    archive("id", self.id)("resources", self.resources)("unmovable", self.unmovable);
+    archive("console_open", self.console_open);
+  }
+};
+
+inline std::vector<Resource> resources_of(const ProbeResult& result) {
+  std::vector<Resource> out;
+  out.reserve(result.resources.size());
+  for (const ResourceStatus& status : result.resources)
+    out.push_back(status.resource);
+  return out;
+}
+
+}  // namespace actors::ports

@@ -1,0 +1,125 @@
+#include "drivers/agent/inspection.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+
+#include "drivers/agent/incoming.h"
+#include "drivers/xml/domain_resources.h"
+#include "drivers/xml/domain_xml.h"
+
+namespace drivers::agent {
+
+namespace {
+
+using actors::ports::Attachments;
+
+std::optional<std::string> first_tie(const std::string& definition) {
+  if (const auto facts = xml::read_domain(definition))
+    for (const actors::ports::Tie& tie : facts->needs.ties)
+      if (!allows_precopy(tie.kind)) return tie.what;
+  return std::nullopt;
+}
+
+std::optional<std::string> why_unmovable(const Definitions& vm) {
+  if (auto now = first_tie(vm.running)) return now;
+  const auto later = first_tie(vm.next_start);
+  return later ? "after its next start: " + *later : later;
+}
+
+// libvirt writes the pid file when it starts QEMU, also for an incoming migration.
+std::optional<reactor::Duration> process_began(const AgentSettings& settings,
+                                               const std::string& name) {
+  struct stat file {};
+  if (stat((settings.pid_folder + '/' + name + ".pid").c_str(), &file) != 0) return std::nullopt;
+  return std::chrono::seconds{file.st_mtime};
+}
+
+// The columns are Num, RefCount, Protocol, Flags, Type, St, Inode and Path.
+std::set<std::string> connected_unix_sockets(std::string_view table) {
+  std::set<std::string> out;
+  while (!table.empty()) {
+    std::string_view line = next_line(table);
+    std::array<std::string_view, 8> words;
+    std::ranges::generate(words, [&] { return next_word(line); });
+    if (words[5] == "03") out.emplace(words[7]);
+  }
+  return out;
+}
+
+bool may_be_local(const Resource& resource) {
+  return is_network(resource.kind) ||
+         (is_storage(resource.kind) && (resource.writable || resource.id.starts_with("/dev/")));
+}
+
+}  // namespace
+
+Inspection::Inspection(Prober& prober, virConnectPtr libvirt)
+    : prober_(prober),
+      libvirt_(libvirt),
+      connected_sockets_(
+          connected_unix_sockets(read_file(prober.settings().proc + "/net/unix").value_or(""))) {
+  if (const auto connections = established_connections(); connections.ok())
+    for (const TcpConnection& one : connections.value())
+      connected_ports_.insert(one.local_port);
+}
+
+// Storage servers are not probed here, because they would log a connection every 30 s.
+std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
+  const auto facts = xml::read_domain(vm.running);
+  if (!facts) return std::nullopt;
+  Attachments attachments{.console_open = has_open_console(vm.running)};
+  std::set<std::string> backends;
+  for (const Resource& resource : xml::read_resources(vm.running))
+    if (resource.kind == actors::ports::ResourceKind::server) backends.insert(resource.id);
+  for (ResourceStatus& status : probe(vm, may_be_local, {})) {
+    if (!status.backend.empty()) backends.insert(status.backend);
+    if (is_local(status.condition) && attachments.local.size() < Attachments::kMost)
+      attachments.local.push_back(std::move(status));
+  }
+  attachments.backends.assign(backends.begin(), backends.end());
+  attachments.backends.resize(std::min(backends.size(), Attachments::kMost));
+  const actors::ports::VmNeeds& needs = facts->needs;
+  return {{needs.vm, needs.name, facts->vcpus, needs.memory, why_unmovable(vm),
+           std::move(attachments)}};
+}
+
+actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
+  const auto facts = xml::read_domain(vm.running);
+  if (!facts) return {.unmovable = "its definition cannot be read"};
+  const auto since = process_began(prober_.settings(), facts->needs.name);
+  return {.resources = probe(
+              vm, [](const Resource&) { return true; }, since),
+          .unmovable = why_unmovable(vm),
+          .console_open = has_open_console(vm.running)};
+}
+
+// If the next start needs something that this host lacks, no other host is worse.
+std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
+                                              bool (*wanted)(const Resource&),
+                                              std::optional<reactor::Duration> since) {
+  std::vector<Resource> in_use = xml::read_resources(vm.running);
+  // A running VM also shows the address from qemu.conf, for which the target uses its own.
+  std::erase_if(
+      in_use, [](const Resource& one) { return one.kind == actors::ports::ResourceKind::address; });
+  std::vector<Resource> all;
+  std::ranges::set_union(in_use, xml::read_resources(vm.next_start), std::back_inserter(all));
+  // libvirt saves the definition there after the switch. If that fails, the VM is lost.
+  all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
+  std::erase_if(all, std::not_fn(wanted));
+  std::vector<ResourceStatus> out = prober_.probe(libvirt_, all, since);
+  std::erase_if(out, [&](const ResourceStatus& one) {
+    return one.condition == Condition::missing && !std::ranges::binary_search(in_use, one.resource);
+  });
+  return out;
+}
+
+bool Inspection::has_open_console(const std::string& xml) const {
+  const xml::Consoles consoles = xml::read_consoles(xml);
+  return std::ranges::any_of(consoles.ports,
+                             [&](auto port) { return connected_ports_.contains(port); }) ||
+         std::ranges::any_of(consoles.sockets,
+                             [&](const auto& path) { return connected_sockets_.contains(path); });
+}
+
+}  // namespace drivers::agent

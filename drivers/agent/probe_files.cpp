@@ -1,0 +1,174 @@
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <fnmatch.h>
+#include <openssl/evp.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <map>
+#include <memory>
+
+#include "drivers/agent/files.h"
+#include "drivers/agent/mounts.h"
+#include "drivers/agent/probes.h"
+#include "reactor/fd.h"
+
+namespace drivers::agent {
+
+namespace {
+
+Probed from_errno(int error) {
+  switch (error) {
+    case 0: return {};
+    case ENOENT:
+    case ENOTDIR: return found(Condition::missing);
+    case EACCES:
+    case EPERM: return found(Condition::denied);
+    case EROFS: return found(Condition::read_only);
+    default: return found(Condition::unavailable, std::generic_category().message(error));
+  }
+}
+
+// Returns an errno, or 0. A client may answer stat() and open() from its cache, but only the server
+// knows locks and free space. A read-only GlusterFS volume refuses the question about locks.
+int try_to_use(const std::string& path, bool writable) {
+  const reactor::Fd file{
+      open(path.c_str(), (writable ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK)};
+  struct statvfs space {};
+  if (file.get() < 0 || fstatvfs(file.get(), &space) != 0) return errno;
+  struct flock lock {};
+  lock.l_type = F_WRLCK;
+  const bool failed = writable && fcntl(file.get(), F_OFD_GETLK, &lock) != 0;
+  return failed && errno != EINVAL && errno != ENOSYS ? errno : 0;
+}
+
+// A replica of an NFS server has the same inode numbers, so its address and path count instead. The
+// other file systems have many servers, and give each client the same inode numbers.
+std::string identity_on(const Mount& mount, const std::string& path, ino_t inode) {
+  const std::string address = mount.option("addr");
+  if (address.empty()) return fmt::format("{} inode {}", mount.type, inode);
+  const std::size_t begin = mount.source.find('/', mount.source.starts_with("//") ? 2 : 0);
+  const std::filesystem::path there = mount.source.substr(std::min(begin, mount.source.size())) +
+                                      '/' + path.substr(mount.point.size());
+  return address + ':' + there.lexically_normal().string();
+}
+
+// The target's QEMU reads the length of an image once, when it takes over. The kernel and
+// GlusterFS' md-cache may each answer with an older length (libvirt.md §6).
+bool caches_length(const AgentSettings& settings, const Mount& mount) {
+  if (mount.type != "fuse.glusterfs") return false;
+  const std::string meta = reach(settings, mount.point) + "/.meta";
+  const std::string state = read_file(meta + "/root/private").value_or("");
+  const std::string layers = meta + "/graphs/active/";
+  const auto caches = [&](const std::string& layer) {
+    return layer.ends_with("-md-cache") &&
+           first_word(layers + layer + "/options/pass-through") != "true";
+  };
+  return state.find("attribute_timeout = 0.000000") == state.npos ||
+         std::ranges::any_of(names_in(layers), caches);
+}
+
+// `error` is that of stat().
+Probed use_shared(const AgentSettings& settings, const Resource& file, const Mount& mount,
+                  int error) {
+  if (file.writable && mount.is_read_only()) return found(Condition::read_only);
+  Probed out = from_errno(error != 0 ? error : try_to_use(reach(settings, file.id), file.writable));
+  const bool works =
+      out.status.condition == Condition::ok || out.status.condition == Condition::denied;
+  return works && file.grows && caches_length(settings, mount) ? found(Condition::stale_length)
+                                                               : out;
+}
+
+// QEMU loads these without a word in the VM's definition. Distributions use different folders.
+std::vector<std::string> builtin_roms(const AgentSettings& settings) {
+  std::vector<std::string> out;
+  for (const std::string folder :
+       {"/usr/share/qemu/", "/usr/share/qemu-kvm/", "/usr/share/seabios/", "/usr/share/seavgabios/",
+        "/usr/share/ipxe/qemu/", "/usr/lib/ipxe/qemu/"})
+    for (const std::string& name : names_in(reach(settings, resolve(settings, folder))))
+      if (fnmatch("@(bios*.bin|vgabios*.bin|efi-*.rom|pxe-*.rom)", name.c_str(), FNM_EXTMATCH) == 0)
+        out.push_back(folder + name);
+  return out;
+}
+
+}  // namespace
+
+Probed probe_path(const AgentSettings& settings, const Resource& path) {
+  struct statvfs space {};
+  if (statvfs(reach(settings, resolve(settings, path.id)).c_str(), &space) != 0)
+    return from_errno(errno);
+  if (!path.writable) return {};
+  if ((space.f_flag & ST_RDONLY) != 0) return found(Condition::read_only);
+  const bool full =
+      (space.f_blocks > 0 && space.f_bavail == 0) || (space.f_files > 0 && space.f_ffree == 0);
+  return from_errno(full ? ENOSPC : 0);
+}
+
+// Opens only regular files: opening a device or a FIFO can have effects.
+Probed probe_file(const AgentSettings& settings, const Resource& file) {
+  Resource resolved = file;
+  const std::string& path = resolved.id = resolve(settings, file.id);
+  const std::string reached = reach(settings, path);
+  struct stat state {};
+  const int error = stat(reached.c_str(), &state) == 0 ? 0 : errno;
+  if (error == 0 && S_ISBLK(state.st_mode))
+    return probe_block_device(settings, state.st_rdev, file.writable);
+  if (error == 0 && !S_ISREG(state.st_mode)) return found(Condition::local_device);
+  if (const Mount mount = mount_of(settings, path); is_shared(settings, mount, path)) {
+    Probed out = use_shared(settings, resolved, mount, error);
+    out.status.identity = identity_on(mount, path, state.st_ino);
+    out.status.backend = mount.point;
+    return out;
+  }
+  if (error != 0) return from_errno(error);
+  if (file.writable) return found(Condition::local_file);
+  // Not ctime: libvirt changes a file's owner at each start of a VM.
+  const std::string version =
+      fmt::format("{} {} {} {}.{}", state.st_dev, state.st_ino, state.st_size, state.st_mtim.tv_sec,
+                  state.st_mtim.tv_nsec);
+  return {{.identity = version}, state.st_size > 0 ? reached : "/dev/null"};  // not /proc/kmsg
+}
+
+// A migration carries the content of all ROMs, so only their sizes must agree. A package keeps the
+// time of its build as mtime, so the birth time tells when a file was installed.
+Probed probe_firmware(const AgentSettings& settings, const Resource& firmware) {
+  Probed out = probe_path(settings, firmware);
+  std::vector<std::string> files;
+  if (firmware.kind == actors::ports::ResourceKind::emulator) files = builtin_roms(settings);
+  files.push_back(firmware.id);
+  std::uint64_t sizes = 0;
+  for (const std::string& file : files) {
+    struct statx state {};
+    const std::string path = reach(settings, resolve(settings, file));
+    if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &state) != 0) continue;
+    sizes = sizes * 1'000'003 + state.stx_size;
+    const auto born = (state.stx_mask & STATX_BTIME) != 0 ? state.stx_btime : state.stx_ctime;
+    const std::chrono::seconds installed{std::max(born.tv_sec, state.stx_mtime.tv_sec)};
+    out.installed = std::max<reactor::Duration>(out.installed, installed);
+  }
+  out.status.identity = fmt::format("sizes {:x}", sizes);
+  return out;
+}
+
+Probed digest_of(const std::string& copy) {
+  const reactor::Fd file{open(copy.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+  const auto unreadable = [] {
+    return found(Condition::unavailable, std::generic_category().message(errno));
+  };
+  if (file.get() < 0) return unreadable();
+  const std::unique_ptr<EVP_MD_CTX, void (*)(EVP_MD_CTX*)> sum{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+  if (EVP_DigestInit(sum.get(), EVP_sha256()) != 1)
+    return found(Condition::unavailable, "no SHA-256");
+  std::vector<unsigned char> block(1 << 20);
+  while (const ssize_t length = read(file.get(), block.data(), block.size())) {
+    if (length < 0) return unreadable();
+    EVP_DigestUpdate(sum.get(), block.data(), static_cast<std::size_t>(length));
+  }
+  EVP_DigestFinal(sum.get(), block.data(), nullptr);
+  block.resize(16);
+  return {{.identity = fmt::format("a local file with SHA-256 {:02x}", fmt::join(block, ""))}};
+}
+
+}  // namespace drivers::agent

@@ -1,0 +1,115 @@
+#include "drivers/agent/prober.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "drivers/agent/host_facts.h"
+#include "drivers/agent/libvirt_objects.h"
+
+namespace drivers::agent {
+
+namespace {
+
+using actors::ports::ResourceKind;
+
+constexpr std::size_t kMostLate = 128, kMostDigests = 4'096;
+constexpr std::ptrdiff_t kDigestsAtOnce = 2;
+
+Probed probe_any(const AgentSettings& settings, virConnectPtr libvirt, const Resource& resource) {
+  const std::string& id = resource.id;
+  switch (resource.kind) {
+    case ResourceKind::file: return probe_file(settings, resource);
+    case ResourceKind::volume: return probe_volume(settings, libvirt, resource);
+    case ResourceKind::server: return probe_servers(id);
+    case ResourceKind::network: return probe_network(settings, libvirt, id);
+    case ResourceKind::interface: return probe_interface(settings, id);
+    case ResourceKind::user_network: return found(Condition::local_network);
+    case ResourceKind::emulator:
+    case ResourceKind::firmware: return probe_firmware(settings, resource);
+    case ResourceKind::path: return probe_path(settings, resource);
+    case ResourceKind::secret: return probe_secret(libvirt, id);
+    case ResourceKind::filter: return probe_filter(libvirt, id);
+    case ResourceKind::address: break;
+  }
+  return found(is_here(id) == false ? Condition::missing : Condition::ok);
+}
+
+template <class Job>
+std::shared_future<Probed> on_own_thread(Job job) {
+  std::promise<Probed> result;
+  auto future = result.get_future().share();
+  try {
+    std::thread{[job = std::move(job), result = std::move(result)]() mutable {
+      result.set_value_at_thread_exit(job());
+    }}.detach();
+  } catch (const std::system_error& error) {
+    std::promise<Probed> failed;
+    failed.set_value(found(Condition::unavailable, error.what()));
+    return failed.get_future();
+  }
+  return future;
+}
+
+bool has_ended(const std::pair<const std::string, std::shared_future<Probed>>& job) {
+  return job.second.wait_for(std::chrono::seconds{0}) == std::future_status::ready;
+}
+
+}  // namespace
+
+// Each resource gets half of the time that is left, so one hung mount does not fail the others.
+std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
+                                          const std::vector<Resource>& resources,
+                                          std::optional<reactor::Duration> in_use_since) {
+  const Deadline end = Deadline::clock::now() + settings_.probe_limit;
+  std::vector<ResourceStatus> out;
+  for (const Resource& resource : resources) {
+    const Deadline deadline = end - (end - Deadline::clock::now()) / 2;
+    Probed one = within(deadline, libvirt, resource);
+    if (!one.copy.empty()) one = digest(deadline, one);
+    if (in_use_since && one.installed > *in_use_since) one.status.condition = Condition::replaced;
+    if (is_network(resource.kind) || resource.kind == ResourceKind::server)
+      one.status.backend = resource.id;
+    one.status.resource = resource;
+    out.push_back(std::move(one.status));
+  }
+  return out;
+}
+
+Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& resource) {
+  const std::string group = std::string{actors::name_of(resource.kind)} + ' ' +
+                            resource.id.substr(0, resource.id.rfind('/'));
+  if (is_blocked(group)) return found(Condition::timeout);
+  virConnectRef(libvirt);
+  const auto job =
+      on_own_thread([settings = settings_, own = Owned<virConnect>{libvirt, virConnectClose},
+                     resource] { return probe_any(settings, own.get(), resource); });
+  if (job.wait_until(deadline) == std::future_status::ready) return job.get();
+  const std::lock_guard lock{mutex_};
+  late_.emplace(group, job);
+  return found(Condition::timeout);
+}
+
+bool Prober::is_blocked(const std::string& group) {
+  const std::lock_guard lock{mutex_};
+  std::erase_if(late_, has_ended);
+  return late_.contains(group) || late_.size() >= kMostLate;
+}
+
+Probed Prober::digest(Deadline deadline, const Probed& file) {
+  Probed not_yet = found(Condition::timeout, "its checksum is not ready");
+  const std::string& version = file.status.identity;
+  std::unique_lock lock{mutex_};
+  if (!digests_.contains(version)) {
+    if (std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce) return not_yet;
+    if (digests_.size() >= kMostDigests) std::erase_if(digests_, has_ended);
+    digests_[version] = on_own_thread([copy = file.copy] { return digest_of(copy); });
+  }
+  const auto job = digests_.at(version);
+  lock.unlock();
+  if (job.wait_until(deadline) != std::future_status::ready) return not_yet;
+  lock.lock();
+  if (job.get().status.condition != Condition::ok) digests_.erase(version);
+  return job.get();
+}
+
+}  // namespace drivers::agent

@@ -1,0 +1,50 @@
+// Finds the status of one resource on this host (actors/ports/probe.h).
+//
+// These functions block, perhaps for ever. Prober gives them a time limit. They write to no file,
+// and leave `resource` in their result empty.
+#pragma once
+
+#include <libvirt/libvirt.h>
+
+#include "actors/ports/probe.h"
+#include "drivers/agent/agent_settings.h"
+
+namespace drivers::agent {
+
+using actors::ports::Condition;
+using actors::ports::Resource;
+using actors::ports::ResourceStatus;
+
+struct Probed {
+  ResourceStatus status{};
+  /// Set for a read-only local file: its path for digest_of(), which gives its identity. Until
+  /// then, `status.identity` tells the versions of this file apart.
+  std::string copy{};
+  reactor::Duration installed{};  ///< for firmware: when its newest file came, since 1970
+};
+
+inline Probed found(Condition condition, std::string detail = {}) {
+  return {{.condition = condition, .detail = std::move(detail)}};
+}
+
+// probe_files.cpp
+Probed probe_path(const AgentSettings& settings, const Resource& path);
+/// `file.id` is the path of a file or a block device.
+Probed probe_file(const AgentSettings& settings, const Resource& file);
+Probed probe_firmware(const AgentSettings& settings, const Resource& firmware);
+/// Reads the whole file, and gives its SHA-256 as identity.
+Probed digest_of(const std::string& copy);
+
+// probe_devices.cpp
+Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writable);
+Probed probe_interface(const AgentSettings& settings, const std::string& name);
+Probed probe_servers(const std::string& list);
+
+// probe_libvirt.cpp
+/// Refreshes the storage pool if it does not know the volume yet.
+Probed probe_volume(const AgentSettings& settings, virConnectPtr libvirt, const Resource& volume);
+Probed probe_network(const AgentSettings& settings, virConnectPtr libvirt, const std::string& name);
+Probed probe_secret(virConnectPtr libvirt, const std::string& id);
+Probed probe_filter(virConnectPtr libvirt, const std::string& name);
+
+}  // namespace drivers::agent

@@ -1,0 +1,19 @@
+// Lists what the XML of a domain names on its host. Pure.
+#pragma once
+
+#include "actors/ports/probe.h"
+
+namespace drivers::xml {
+
+/// Returns disks with their backing chains, networks, firmware and all else that a target must
+/// have: sorted, and each once. Only the XML of a running domain lists all backing files.
+std::vector<actors::ports::Resource> read_resources(std::string_view xml);
+
+/// Where the VNC and SPICE consoles of a running domain listen.
+struct Consoles {
+  std::vector<std::int64_t> ports;
+  std::vector<std::string> sockets;  ///< paths
+};
+Consoles read_consoles(std::string_view xml);
+
+}  // namespace drivers::xml

@@ -1,0 +1,107 @@
+// The check right before a migration: what waits, what goes elsewhere, and who is told.
+#include <doctest/doctest.h>
+
+#include "actors/views/explanation.h"
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+namespace {
+
+std::int64_t not_ready_alerts(const World& world) {
+  return std::ranges::count(world.director().alerts().open(), AlertKind::not_ready, &Alert::kind);
+}
+
+/// `a` runs on s1, and `b` on s2, which never sleeps.
+World packing_world(bool console_open) {
+  Settings settings = pool_of(0, 2);
+  settings.policy = "pack";
+  settings.hosts[1].may_sleep = false;
+  World world{settings};
+  world.add("a", "s1");
+  world.add("b", "s2");
+  world.vm("a").console_open = console_open;
+  return world;
+}
+
+}  // namespace
+
+TEST_CASE("target check: storage comes late after a wake: the VM waits, and nothing fails") {
+  World world = quiet_world();
+  world.fail("s1", FaultKind::storage_lost);
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
+  world.run(25s);
+  CHECK(world.migrations().empty());
+  CHECK(world.count("a", ReasonCode::check_repeated) == 1);
+  world.mend("s1", FaultKind::storage_lost);
+  CHECK(world.run_until([&] { return world.migrating("a"); }, 1s));
+  CHECK(world.wakes("s2") == 0);
+  CHECK(world.effects<effect::SendAlert>().empty());
+  world.check_replays();
+}
+
+TEST_CASE("target check: storage never comes: another host wakes, and there is an alert") {
+  World world = quiet_world();
+  world.fail("s1", FaultKind::storage_lost);
+  make_active(world);
+  CHECK(world.place("a") == "s2");
+  CHECK(world.migrations().size() == 1);
+  CHECK(not_ready_alerts(world) == 1);
+  world.load("b", 950);
+  world.run(2min);
+  CHECK(world.count("b", ReasonCode::host_overloaded) == 0);  // it has the same storage
+  CHECK(world.up("s1"));
+  SUBCASE("it is repaired") {
+    world.mend("s1", FaultKind::storage_lost);
+    CHECK(world.run_until([&] { return world.place("b") == "s1"; }, 1min));
+    CHECK(not_ready_alerts(world) == 0);
+    world.check_replays();
+  }
+  SUBCASE("nobody repairs it: it sleeps, and is tried again later") {
+    CHECK(world.run_until([&] { return !world.up("s1"); }, 30min));
+    CHECK(not_ready_alerts(world) == 1);
+    world.mend("s1", FaultKind::storage_lost);
+    CHECK(world.run_until([&] { return world.place("b") == "s1"; }, 61min));
+  }
+}
+
+TEST_CASE("target check: an operator's migration is checked anew") {
+  World world = packing_world(false);
+  world.fail("s2", FaultKind::storage_lost);
+  world.run(3min);
+  CHECK(world.count("a", ReasonCode::target_rejected) == 1);
+  CHECK(world.pool().vms.at(vm_id("a")).last_error.has_value());
+  CHECK(destination_of(world.now(), world.director(), "a", {"s2"}).ok());
+  world.mend("s2", FaultKind::storage_lost);
+  world.give(input::MoveAsked{vm_id("a"), {"s2"}});
+  CHECK(world.run_until([&] { return world.migrating("a"); }, 1s));
+  CHECK(not_ready_alerts(world) == 0);
+}
+
+TEST_CASE("target check: an open console outweighs saving power, but not a maintenance") {
+  bool known = true;
+  SUBCASE("the hello shows it") {}
+  SUBCASE("only the check shows it") {
+    known = false;
+  }
+  World world = packing_world(known);
+  world.run(5s);
+  world.vm("a").console_open = true;
+  world.run(50s);
+  CHECK(world.migrations().empty());
+  CHECK(world.count("a", ReasonCode::console_open) == (known ? 0 : 1));
+  world.give(input::MaintenanceAsked{{"s1"}, true});
+  CHECK(world.run_until([&] { return world.place("a") == "s2"; }, 1min));
+}
+
+TEST_CASE("target check: precopy only towards the host that cannot resume a postcopy") {
+  World world = quiet_world();
+  world.host("s1").libvirt_version = 11'003'000;
+  make_active(world);
+  world.load("a", 10);
+  REQUIRE(world.run_until([&] { return world.parked("a"); }));
+  CHECK(world.migrations().at(0).call.mode == ports::MigrationMode::precopy);
+  CHECK(world.migrations().at(1).call.mode == ports::MigrationMode::postcopy);
+  CHECK(world.count("a", ReasonCode::by_precopy) == 1);
+}

@@ -1,0 +1,10 @@
+<!-- Right: no for a target that lacks br9. -->
+<domain type='kvm'>
+  <name>missing-bridge</name>
+  <memory unit='MiB'>256</memory>
+  <os><type arch='x86_64' machine='pc'>hvm</type></os>
+  <devices>
+    <disk type='file' device='disk'><driver name='qemu' type='qcow2'/><source file='/srv/shared/vm.qcow2'/><target dev='vda' bus='virtio'/></disk>
+    <interface type='bridge'><source bridge='br9'/><model type='virtio'/></interface>
+  </devices>
+</domain>

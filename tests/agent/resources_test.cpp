@@ -1,0 +1,356 @@
+// From a VM's definition to the verdict: two agents probe their hosts, and the preflight compares.
+// The hosts are folders with written mount tables and /sys, and libvirt's test driver.
+#include <doctest/doctest.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#include <fstream>
+
+#include "actors/migration/preflight.h"
+#include "drivers/agent/files.h"
+#include "drivers/agent/inspection.h"
+#include "drivers/agent/libvirt_objects.h"
+#include "drivers/xml/domain_xml.h"
+#include "reactor/fd.h"
+#include "tests/temp_folder.h"
+
+using namespace drivers::agent;
+
+namespace {
+
+namespace fs = std::filesystem;
+using Text = const std::string&;
+
+constexpr const char* kNode = R"(<node>
+  <network><name>default</name><forward mode='nat'/><ip address='10.9.0.1'/></network>
+  <network><name>lan</name><forward mode='bridge'/><bridge name='br0'/></network>
+  <pool type='dir'><name>images</name><target><path>/srv/shared</path></target>
+    <volume><name>vm.qcow2</name><capacity>1</capacity></volume></pool></node>)";
+constexpr const char* kNfs = "nfs4 nas:/vms rw,vers=4.2,clientaddr=10.0.0.1,addr=10.0.0.9";
+constexpr const char* kLun = "/dev/disk/by-id/wwn-0x6001405000000001";
+
+struct WrittenHost {
+  WrittenHost() {
+    mount(kNfs);
+    file("/srv/shared/vm.qcow2");
+    for (const auto& [name, text] :
+         {std::pair{"ifindex", "3"}, {"bridge/stp_state", "0"}, {"brif/eno1/state", "3"}})
+      put(std::string{"sys/class/net/br0/"} + name, text);
+    put("node.xml", kNode);
+    libvirt.reset(virConnectOpen(("test://" + folder.file("node.xml")).c_str()));
+    REQUIRE(libvirt);
+  }
+  AgentSettings settings() const {
+    AgentSettings out;
+    out.proc = folder.file("proc");
+    out.sys = folder.file("sys");
+    out.qemu_conf = folder.file("qemu.conf");
+    out.pid_folder = folder.path;
+    out.probe_limit = std::chrono::minutes{1};
+    return out;
+  }
+  fs::path place(Text name) const {
+    fs::create_directories((folder.path / name).parent_path());
+    return folder.path / name;
+  }
+  fs::path path(Text name) const { return place("proc/1/root" + name); }
+  void put(Text name, Text text) const { std::ofstream{place(name)} << text; }
+  void file(Text name, Text text = "data") const { put("proc/1/root" + name, text); }
+  void mount(Text what, Text where = "/srv/shared rw") const {
+    put("proc/1/mountinfo",
+        "1 0 8:1 / / rw shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n2 1 0:9 / " + where +
+            " - autofs systemd-1 rw\n3 2 0:50 / " + where + " shared:2 - " + what + '\n');
+  }
+  /// False: only root can make a device.
+  bool lun(Text wwid, Text transport = "session1") const {
+    const std::string device = "sys/devices/host2/" + transport + "/block/sdb";
+    put(device + "/device/wwid", wwid);
+    fs::create_symlink(place(device), place("sys/dev/block/8:16"));
+    fs::create_symlink("../../sdb", path(kLun));
+    return mknod(path("/dev/sdb").c_str(), S_IFBLK, makedev(8, 16)) == 0;
+  }
+
+  TempFolder folder;
+  Prober prober{settings()};
+  Owned<virConnect> libvirt{nullptr, virConnectClose};
+};
+
+std::string sample(Text name) {
+  return read_file(NEMURI_SOURCE_DIR "/tests/agent/domains/" + name + ".xml").value();
+}
+
+std::string with(Text devices, Text more = "") {
+  return "<domain type='kvm'><name>a</name>" + more + "<devices>" + devices + "</devices></domain>";
+}
+
+struct WrittenPair {
+  /// "yes", or the most severe finding: "no: WHAT [BACKEND]".
+  std::string verdict(Text xml, Text next_start = "") {
+    const auto here = Inspection{h1.prober, h1.libvirt.get()}.all_of({xml, next_start});
+    const actors::ports::ProbeResult there{
+        .resources = h2.prober.probe(h2.libvirt.get(), resources_of(here))};
+    const auto needs = drivers::xml::read_domain(xml).value().needs;
+    const auto all =
+        actors::preflight::examine({.vm = needs,
+                                    .source = {.host = {"h1"}, .silent_port = {}, .probe = &here},
+                                    .target = {.host = {"h2"}, .silent_port = {}, .probe = &there},
+                                    .allowed = allowed});
+    if (all.empty()) return "yes";
+    CHECK_FALSE(all[0].mend.empty());
+    return std::string{actors::name_of(all[0].severity)} + ": " + all[0].what + " [" +
+           all[0].backend + ']';
+  }
+  void expect(Text xml, Text begin) { CHECK(verdict(xml).substr(0, begin.size()) == begin); }
+  actors::ports::Attachments attachments(Text xml) {
+    return Inspection{h1.prober, h1.libvirt.get()}.summary({xml, xml}).value().attachments.value();
+  }
+  /// Both hosts get the same inode, as on a cluster file system.
+  void share_image(Text mount) const {
+    fs::remove(h2.path("/srv/shared/vm.qcow2"));
+    fs::create_hard_link(h1.path("/srv/shared/vm.qcow2"), h2.path("/srv/shared/vm.qcow2"));
+    h1.mount(mount);
+    h2.mount(mount);
+  }
+
+  WrittenHost h1, h2;
+  std::vector<std::string> allowed;
+};
+
+struct LoopbackServer {
+  LoopbackServer() {
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof address;
+    REQUIRE(bind(fd.get(), as_any(), size) == 0);
+    getsockname(fd.get(), as_any(), &size);
+  }
+  sockaddr* as_any() { return reinterpret_cast<sockaddr*>(&address); }
+  std::string port() const { return std::to_string(ntohs(address.sin_port)); }
+
+  reactor::Fd fd{socket(AF_INET, SOCK_STREAM, 0)};
+  sockaddr_in address{};
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: an old copy of the image is not the image") {
+  const std::string vm = sample("storage-not-mounted");
+  expect(vm, "yes");
+  h2.mount("nfs nas.example:/vms/ rw,mountaddr=10.0.0.8,addr=10.0.0.9");
+  expect(vm, "yes");
+  for (const char* other :
+       {"nfs4 nas:/backup rw,addr=10.0.0.9", "nfs4 nas:/vms rw,addr=10.0.0.8"}) {
+    h2.mount(other);
+    expect(vm, "no: /srv/shared/vm.qcow2 on h2 is not the same");
+  }
+  h2.mount(kNfs, "/srv/share rw");
+  allowed = {"*"};
+  expect(vm, "no: /srv/shared/vm.qcow2 is not on shared storage on h2 [/srv/shared]");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: links and spaces lead to the right mount") {
+  h2.mount(kNfs, "/mnt/my\\040nas rw");
+  fs::rename(h2.path("/srv/shared"), h2.path("/mnt/my nas"));
+  fs::create_symlink("/mnt/my nas", h2.path("/srv/shared"));
+  expect(sample("storage-not-mounted"), "yes");
+  fs::remove(h2.path("/mnt/my nas/vm.qcow2"));
+  expect(sample("storage-not-mounted"), "no: h2 has no /srv/shared/vm.qcow2 []");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a read-only mount serves only read-only files") {
+  h2.mount(kNfs, "/srv/shared ro,relatime");
+  expect(sample("storage-read-only"), "no: /srv/shared/vm.qcow2 is read-only on h2 [/srv/shared]");
+  expect(with("<disk device='cdrom'><source file='/srv/shared/vm.qcow2'/></disk>"), "yes");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a probe that hangs ends in time, and spoils no other") {
+  AgentSettings impatient = h2.settings();
+  impatient.probe_limit = std::chrono::seconds{2};
+  Prober prober{impatient};
+  const auto table = h2.place("proc/1/mountinfo");
+  fs::remove(table);
+  REQUIRE(mkfifo(table.c_str(), 0600) == 0);
+  reactor::Fd silent_writer{open(table.c_str(), O_RDWR)};
+  const std::string vm = sample("storage-late-after-wake");
+  Inspection inspection{prober, h2.libvirt.get()};
+  const auto hung = inspection.all_of({vm, vm}).resources;
+  CHECK(hung.at(0).condition == Condition::timeout);
+  CHECK(hung.at(1).condition == Condition::ok);
+  fs::remove(table);
+  h2.mount(kNfs);
+  const auto disk = [&] { return inspection.all_of({vm, vm}).resources.at(0).condition; };
+  CHECK(disk() == Condition::timeout);  // no second thread while the first one hangs
+  silent_writer = reactor::Fd{};
+  for (int tries = 0; tries < 100'000 && disk() == Condition::timeout; ++tries) {
+  }
+  CHECK(disk() == Condition::ok);
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a local read-only file must have an equal copy") {
+  for (const auto& [name, path] :
+       {std::pair<std::string, std::string>{"local-iso", "/var/local/seed.iso"},
+        {"local-backing-file", "/var/local/base.img"}}) {
+    h1.file(path, "one");
+    expect(sample(name), "no: h2 has no " + path + " []");
+    h2.file(path, "two");
+    fs::last_write_time(h2.path(path), fs::file_time_type::clock::now() - std::chrono::hours{1});
+    expect(sample(name), "no: " + path + " on h2 is not the same");
+    h2.file(path, "one");
+    expect(sample(name), "yes");
+  }
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: FUSE is local, unless qemu.conf says otherwise") {
+  h1.mount("fuse.bindfs /data rw", "/srv/pool rw");
+  h1.file("/srv/pool/vm.qcow2");
+  expect(sample("local-fuse"), "no: /srv/pool/vm.qcow2 is a local disk of h1");
+  CHECK(attachments(sample("local-fuse")).local.size() == 1);
+  h1.put("qemu.conf",
+         "#shared_filesystems = [\"/a\"]\nshared_filesystems = [\n\"/b\",\n\"/srv/pool\"]\n");
+  CHECK(attachments(sample("local-fuse")).local.empty());
+}
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: GlusterFS must not cache the length of a growing image") {
+  share_image("fuse.glusterfs nas:vms rw");
+  const std::string vm = sample("storage-stale-read"), no = "no: GlusterFS on h2 caches the length";
+  h2.file("/srv/shared/.meta/root/private", "attribute_timeout = 1.000000\n");
+  expect(vm, no);
+  expect(with("<disk><driver type='raw'/><source file='/srv/shared/vm.qcow2'/></disk>"), "yes");
+  h2.file("/srv/shared/.meta/root/private", "attribute_timeout = 0.000000\n");
+  expect(vm, "yes");
+  h2.file("/srv/shared/.meta/graphs/active/vms-md-cache/name");
+  expect(vm, no);
+  h2.file("/srv/shared/.meta/graphs/active/vms-md-cache/options/pass-through", "true\n");
+  expect(vm, "yes");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a volume counts as the file in its pool") {
+  expect(sample("volume"), "yes");
+  CHECK(attachments(sample("volume")).backends == std::vector<std::string>{"/srv/shared", "br0"});
+  h2.mount("ext4 /dev/sdb rw");
+  expect(sample("volume"), "no: volume images/vm.qcow2 is not on shared storage on h2");
+  const Owned<virStoragePool> pool{virStoragePoolLookupByName(h2.libvirt.get(), "images"),
+                                   virStoragePoolFree};
+  virStoragePoolDestroy(pool.get());
+  expect(sample("volume"),
+         "no: volume images/vm.qcow2 does not work on h2: \"its pool is not active");
+}
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: a block device moves if it is the same LUN, or by a rule") {
+  const std::string vm = sample("shared-block"), no = std::string{"no: "} + kLun;
+  if (!h1.lun("naa.1")) return static_cast<void>(std::puts("skipped: needs root for mknod"));
+  SUBCASE("the same") {
+    h2.lun("naa.1", "rport-2");
+    expect(vm, "yes");
+    h2.put("sys/dev/block/8:16/device/state", "transport-offline");
+    expect(vm, no + " does not work on h2");
+  }
+  SUBCASE("another") {
+    h2.lun("naa.2");
+    expect(vm, no + " on h2 is not the same");
+  }
+  SUBCASE("local") {
+    h2.lun("naa.1", "ata1");
+    expect(vm, no + " is a local disk of h2");
+    allowed = {"/dev/disk/*"};
+    expect(vm, "yes");
+  }
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a network must lead to the LAN, and forward at once") {
+  const std::string by_name =
+      with("<interface type='bridge'><source network='lan' bridge='br7'/></interface>");
+  expect(by_name, "yes");
+  expect(sample("missing-bridge"), "no: h2 has no interface br9 [br9]");
+  expect(sample("nat-network"), "no: network default on h1 is not bridged to the LAN");
+  expect(with("<interface type='user'/>"), "no: the interface of type user on h1 is not bridged");
+  allowed = {"default"};
+  expect(sample("nat-network"), "yes");
+  h1.put("sys/class/net/br0/brif/eno1/state", "0");
+  expect(by_name, "yes");
+  h2.put("sys/class/net/br0/bridge/stp_state", "1");
+  expect(sample("bridge-with-stp"), "no: interface br0 on h2 runs STP");
+  h2.put("sys/class/net/br0/brif/eno1/state", "0");
+  expect(by_name, "no: network lan does not work on h2");
+  h2.put("sys/class/net/eno1/tun_flags", "0x1002");
+  expect(by_name, "no: network lan on h2 is not bridged");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a storage server must answer") {
+  const LoopbackServer down, up;
+  const std::string vm =
+      with("<disk type='network'><source protocol='rbd'><host name='127.0.0.1' port='" +
+           down.port() + "'/><host name='127.0.0.1' port='" + up.port() + "'/></source></disk>");
+  expect(vm, "no: server ");
+  listen(up.fd.get(), 8);
+  expect(vm, "yes");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: what libvirt refuses, and VMs of CloudStack") {
+  expect(sample("transient-disk"), "no: transient disk vda");
+  expect(sample("cloudstack"), "no: managed by CloudStack");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: all else that the definition names must exist") {
+  expect(with("<serial type='file'><source path='/logs/a'/></serial>"), "no: h2 has no /logs ");
+  expect(with("<tpm><backend type='emulator'/></tpm>"), "no: h2 has no /usr/bin/swtpm");
+  expect(with("", "<vcpu cpuset='2,8-47,^60'>1</vcpu>"),
+         "no: h2 has no /sys/devices/system/cpu/cpu47");
+  expect(with("<disk><auth><secret usage='ceph'/></auth></disk>"), "no: secret ceph");
+  h1.file("/a.ign");
+  expect(with("",
+              "<qemu:commandline><qemu:arg value='-fw_cfg'/><qemu:arg "
+              "value='name=a,file=/a.ign'/></qemu:commandline>"),
+         "no: h2 has no /a.ign");
+  expect(with("<serial type='pty'><source path='/dev/pts/3'/></serial><channel type='unix'><source "
+              "mode='bind' path='/run/libvirt/qemu/channel/3-a/agent'/></channel>"),
+         "yes");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: the definition for the next start counts, too") {
+  CHECK(verdict(with(""), sample("local-iso")) == "yes");  // it would not start on h1 either
+  h1.file("/var/local/seed.iso");
+  CHECK(verdict(with(""), sample("local-iso")) == "no: h2 has no /var/local/seed.iso []");
+  CHECK(verdict(with(""), with("<hostdev type='pci'/>"))
+            .starts_with("no: its host says: \"after its next start"));
+}
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: around an upgrade of QEMU's firmware, a VM needs one precopy") {
+  const std::string vm = with("<emulator>/usr/bin/kvm</emulator>"),
+                    rom = "/usr/lib/ipxe/qemu/efi-virtio.rom";
+  for (const WrittenHost* host : {&h1, &h2}) {
+    host->file("/usr/bin/kvm");
+    host->file(rom);
+  }
+  h1.put("a.pid", "1");
+  expect(vm, "yes");
+  h2.file(rom, "more data");
+  expect(vm, "precopy: QEMU (/usr/bin/kvm) on h2 has another version");
+  h1.file(rom, "more data");
+  fs::last_write_time(h1.place("a.pid"), fs::file_time_type::clock::now() - std::chrono::hours{1});
+  expect(vm, "precopy: QEMU (/usr/bin/kvm) on h1 was upgraded while the VM ran");
+  h1.put("a.pid", "2");
+  expect(vm, "yes");
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a console is open while a client is connected") {
+  LoopbackServer vnc;
+  listen(vnc.fd.get(), 1);
+  const std::string vm =
+      with("<graphics type='vnc' port='" + vnc.port() + "'><listen socket='/run/vnc'/></graphics>");
+  h1.put("proc/net/unix", "0: 02 00 10000 0001 01 7 /run/vnc\n");
+  CHECK_FALSE(attachments(vm).console_open);
+  const reactor::Fd client{socket(AF_INET, SOCK_STREAM, 0)};
+  SUBCASE("by TCP") {
+    REQUIRE(connect(client.get(), vnc.as_any(), sizeof vnc.address) == 0);
+  }
+  SUBCASE("by a Unix socket") {
+    h1.put("proc/net/unix", "0: 03 00 00000 0001 03 8 /run/vnc\n");
+  }
+  CHECK(attachments(vm).console_open);
+}
