@@ -121,6 +121,31 @@ test_faults() {
   check "crash again" "$LAB" crash h2
 }
 
+writes() { "$LAB" in "$1" timeout -s KILL 5 touch /srv/shared/file; }
+has_image() { "$LAB" in "$1" test -e /srv/shared/smoke2.qcow2; }
+fails_with() { local said; ! said=$("${@:2}") && grep -E "$1" <<<"$said"; }
+
+test_storage() {
+  check "up 2 with storage" "$LAB" up 2 --storage
+  check "guest with a disk" "$LAB" guest h1 smoke2
+  check "unmounted" "$LAB" storage h2 unmounted
+  check "the image is not there" not has_image h2
+  check "read-only" "$LAB" storage h2 read-only
+  check "nobody writes" not writes h2
+  check "mend" "$LAB" storage h2 mend
+  check "it is writable" writes h2
+  check "hung" "$LAB" storage h2 hung
+  check "nobody writes" not writes h2
+  check "crash" "$LAB" crash h2
+  check "wake boots it" "$LAB" wake h2
+  check "the image is there" has_image h2
+  check "disk and connection are good" "$LAB" verify smoke2
+  check "the server ends the connection" "$LAB" in storage ss -HtK sport = :7000
+  check "verify notices it" fails_with broken_connections=1 "$LAB" verify smoke2
+  check "hung under a guest" "$LAB" storage h1 hung
+  check "down" "$LAB" down
+}
+
 # An `up` killed in the middle, as by a crash of the machine's owner's patience.
 test_half_a_lab() {
   "$LAB" up 2 >/dev/null 2>&1 &
@@ -132,7 +157,7 @@ test_half_a_lab() {
 }
 
 nothing_in_cgroups() { [ -z "$(find /sys/fs/cgroup -maxdepth 3 -name 'nemuri-lab.*' -type d)" ]; }
-no_network() { [ -z "$(ip -o link | grep -E ' (lab-h|labbr)'; ip netns list | grep '^lab')" ]; }
+no_network() { [ -z "$(ip -o link | grep -E ' (lab-|labbr)'; ip netns list | grep '^lab')" ]; }
 no_mount() { ! grep -q "$NEMURI_LAB" /proc/*/mountinfo 2>/dev/null; }
 no_process() { ! grep -aqs -e "$NEMURI_LAB" -e lab.d/hostinit.sh /proc/[0-9]*/cmdline; }
 test_nothing_is_left() {
@@ -154,6 +179,8 @@ test_sleep
 test_suspend_from_inside
 test_faults
 check "down" "$LAB" down
+test_nothing_is_left
+test_storage
 test_nothing_is_left
 test_half_a_lab
 test_nothing_is_left

@@ -56,7 +56,7 @@ void Disk::check(std::size_t first, std::size_t count) {
     std::uint64_t& number = numbers_[first + i];
     const auto& words = buffer_[i].words;
     if (number == 0 || std::ranges::count(words, number) == std::ssize(words)) continue;
-    std::fprintf(stderr, "workload: after %lu writes, block %zu has %lu..%lu instead of %lu\n",
+    std::fprintf(stderr, "workload: bad block after %lu writes: %zu has %lu..%lu instead of %lu\n",
                  written_.load(), first + i, words.front(), words.back(), number);
     ++bad_;
     number = 0;  // so that it is counted once

@@ -127,7 +127,7 @@ class Devices {
  public:
   void start(const char* address) {
     load_modules("/modules/io");
-    const int file = open("/dev/vda", O_RDWR | O_DIRECT | O_CLOEXEC);
+    const int file = open("/dev/vda", O_RDWR | O_DIRECT | O_DSYNC | O_CLOEXEC);
     if (file >= 0)
       keep_using(disk_.emplace(file, static_cast<std::uint64_t>(std::time(nullptr)) * 1'000'000));
     if (start_network(address_of(address, 0)))
