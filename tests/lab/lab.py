@@ -100,7 +100,10 @@ class Lab(RunningLab):
 
     def verify(self, vm):
         """Fails if the guest's memory, disk or TCP connection was ever damaged. Returns the guest's figures."""
-        words = (word.split("=") for word in self("verify", vm).split())
+        return self.figures("verify", vm)
+
+    def figures(self, order, vm):
+        words = (word.split("=") for word in self(order, vm).split())
         return {key: int(value) if value.isdigit() else value for key, value in words}
 
     def calm_down(self):
@@ -122,6 +125,11 @@ class Lab(RunningLab):
             out.write(WAKE.format(scratch=self.scratch, tool=LAB_TOOL))
         os.chmod(wake, 0o755)
         return "".join(f"{key}: {json.dumps(value)}\n" for key, value in all_of_it.items())
+
+    def equal_hosts(self, awake):
+        """The setting `hosts` without roles. The first `awake` hosts never sleep."""
+        return [{"name": name, "may_sleep": n >= awake, "wake": [{"exec": [f"{self.scratch}/wake", name]}]}
+                for n, name in enumerate(self.names)]
 
     def let_wakes_fail(self, host, fail=True):
         path = pathlib.Path(self.scratch, f"no-wake-{host}")

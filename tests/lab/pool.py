@@ -71,8 +71,8 @@ class Controller:
             if self.tail:
                 self.tail.close()
 
-    def command(self, name):
-        run(NEMURI, name, "--socket", self.socket)
+    def command(self, *words):
+        run(NEMURI, *words, "--socket", self.socket)
 
     def status(self):
         return json.loads(run(NEMURI, "status", "--json", "--socket", self.socket).stdout)
@@ -140,6 +140,16 @@ class PoolTest(unittest.TestCase):
         for vm in self.guests:
             self.wait(actor="vm", name=vm, to="resting")  # the tail comes behind the status
 
+    def run_pool_by_hand(self, vm):
+        """A controller that is ready for `nemuri migrate VM`, and moves nothing by itself. h1 and h2 never sleep."""
+        self.run_pool({"distribution": {"threshold": "100%"}, "hold": {"server": "1h"},
+                       "hosts": self.lab.equal_hosts(awake=2)})
+        for host in self.lab.names:
+            self.wait(actor="host", name=host, to="awake")
+        until(lambda: all(host["memory_kib"] for host in self.controller.status()["hosts"]), 60,
+              "each agent has described its host")
+        self.wait(actor="vm", name=vm, to="resting")
+
     def finish(self, controller):
         if self.failed():
             type(self).spoilt = True
@@ -170,7 +180,7 @@ class PoolTest(unittest.TestCase):
         return heal
 
     def break_storage(self, host, how):
-        """`how`: unmounted, read-only or hung. For the rest of the test; returns what ends it sooner."""
+        """`how`: unmounted, read-only, caching or hung. For the rest of the test; returns what ends it sooner."""
         def mend():
             self.lab("wake", host)
             self.lab("storage", host, "mend")
