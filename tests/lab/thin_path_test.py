@@ -11,6 +11,8 @@ LINK_MBIT = 100  # so that most of the guest's 128 MiB come after the switch
 
 
 class ThinPath(PoolTest):
+    host_options = ("--storage",)
+
     def test_overload_to_sleep(self):
         self.run_pool()
         self.settled()
@@ -50,7 +52,9 @@ class ThinPath(PoolTest):
         self.assertEqual(self.lab.state_of("h2"), "asleep")
         self.assertEqual(self.lab("where", "vm0"), "h1")
         for vm in self.guests:
-            self.assertIn("bad_pages=0", self.lab("verify", vm))
+            figures = self.lab.verify(vm)
+            self.assertGreater(figures["written_blocks"], 0)
+            self.report(f"{vm}: longest TCP gap {figures['longest_tcp_gap_ms']} ms")
         return back
 
     def assert_lines_say_why(self):

@@ -36,8 +36,16 @@ def missed(pool, rounds, condition, within, what):
 def wrong_guests(pool, operator):
     return [*(f"{vm} runs on {on}" for vm, on in pool.states().items() if len(on) != 1),
             *(f"{vm}: its kernel crashed" for vm in operator.crashed),
-            *(f"{vm}: {reply}" for vm, reply in pool.memory().items() if "bad_pages=0" not in reply),
+            *damaged_guests(pool), *sorted(operator.bad_blocks),
             *(f"nothing explains this loss: {line}" for line, why in operator.lost if not why)]
+
+
+def damaged_guests(pool):
+    for vm in pool.guests:
+        try:
+            print(f"{vm}: {pool.lab('verify', vm)}")
+        except AssertionError as error:
+            yield str(error)
 
 
 def tickets_out(pool):

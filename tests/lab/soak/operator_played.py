@@ -12,6 +12,7 @@ NEEDS_OPERATOR = "NEEDS OPERATOR: "
 MAY_HANG = ("half_open", "needs_operator", "resume_stuck")  # reasons
 # A guest that stands still for its pages calls that a lockup; that is none.
 KERNEL_CRASH = re.compile(r"BUG: (?!soft lockup)|Oops|Kernel panic|general protection|Bad page state")
+BAD_BLOCK = re.compile(r"workload: bad block.*\n")
 
 
 class Operator:
@@ -20,6 +21,7 @@ class Operator:
         self.asked_for = collections.Counter()
         self.lost = []      # (line, the fault that explains it or None)
         self.crashed = {}   # guest: what its kernel said
+        self.bad_blocks = set()  # from the consoles, because a guest that boots again forgets them
         self.targets = {}   # guest: of its last migration
         self.ran_at = {}    # guest: when the tail last told that it runs
         self.to_start = []
@@ -102,6 +104,7 @@ class Operator:
             for path in glob.glob(f"{self.pool.lab.folder}/hosts/*/log/{vm}.console"):
                 with open(path, encoding="utf-8", errors="replace") as console:
                     text = console.read()
+                self.bad_blocks.update(f"{vm}: {line.strip()}" for line in BAD_BLOCK.findall(text))
                 if KERNEL_CRASH.search(text):
                     self.crashed[vm] = text
                     say(f"  CRASHED {path}:\n{text}")

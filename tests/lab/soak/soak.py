@@ -3,10 +3,10 @@
 
 With --hands people do things to the VMs, too (hands.py), and nemuri must never undo that.
 
-What is checked when the faults are over: every guest runs exactly once, with all of its memory as it
-wrote it; no ticket is out; hosts are asleep or in use; a replay of the journal is identical. What the
-tail asks of an operator is done as he would do it. A guest that nobody can save is counted, explained
-by the fault that took it, and started anew; one whose loss no fault explains is wrong.
+What is checked when the faults are over: every guest runs exactly once; its memory, disk and TCP
+connection are intact; no ticket is out; hosts are asleep or in use; a replay of the journal is identical.
+What the tail asks of an operator is done as he would do it. A guest that nobody can save is counted,
+explained by the fault that took it, and started anew; one whose loss no fault explains is wrong.
 """
 import argparse
 import sys

@@ -31,10 +31,8 @@ class SoakedPool:
         self.looked_at = 0  # lines of the tail that is on
 
     def up(self, hosts):
-        self.lab.up(hosts, self.guests)
+        self.lab.up(hosts, self.guests, ["--storage"], ["--persistent"])
         self.lab.limit = fault.LIMIT_S
-        for vm in self.guests:
-            self.lab("in", "h1", "virsh", "-q", "define", f"/run/{vm}.xml")
 
     def start_anew(self, vm):
         """On h1, and nothing of it is left elsewhere. Whether it could be done."""
@@ -42,8 +40,7 @@ class SoakedPool:
         for host in self.lab.names:
             self.lab_does("in", host, "virsh", "-q", "destroy", vm)
             self.lab_does("in", host, "virsh", "-q", "undefine", "--managed-save", vm)
-        return self.lab_does("guest", "h1", vm) and self.lab_does("in", "h1", "virsh", "-q", "define",
-                                                                  f"/run/{vm}.xml")
+        return self.lab_does("guest", "h1", vm, "--persistent")
 
     def controller_starts(self):
         """Whether it does."""
@@ -111,9 +108,6 @@ class SoakedPool:
             return ({vm for vm, on in self.states().items() if not set(on.values()) - {"shut off"}},)
         except AssertionError:
             return None
-
-    def memory(self):
-        return {vm: self.lab("verify", vm, check=False) for vm in self.guests}
 
     def target_of(self, vm):
         """None if it does not move, or the controller is busy."""
