@@ -196,6 +196,9 @@ ROW(source_away, "no VM can leave {about} until it is awake and answers"),
 
 // Migration.
 ROW(definition_kept, "its definition is saved"),
+ROW(snapshots_not_restored,
+    "cannot restore the snapshots and checkpoints of {about} here, and keeps trying: {detail}"),
+ROW(snapshots_restored, "{about} has its snapshots and checkpoints again"),
 ROW(news_heard, "{about} reports: {detail}"),
 ROW(call_ended, "libvirt's migration call has ended; nemuri checks both hosts"),
 ROW(looked, "a check of {about} shows: {detail}"),

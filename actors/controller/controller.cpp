@@ -71,6 +71,14 @@ bool Controller::end_turn() {
   return true;
 }
 
+std::size_t Controller::migrations() const {
+  const Pool& pool = director_.pool();
+  std::size_t count = pool.migrations.size() - pool.in_state(VmState::stranded).size();
+  for (const auto& [vm, restore] : pool.restores)
+    if (restore.failures == 0 && pool.vms.contains(vm) && !pool.migration_of(vm)) ++count;
+  return count;
+}
+
 void Controller::keep_state_when_due(reactor::Instant now) {
   if (now < next_state_) return;
   next_state_ = now + director_.pool().settings.snapshot_every;
@@ -286,11 +294,15 @@ void Controller::carry_out(const effect::KeepDefinition& effect) {
   const auto finish = [this, id = effect.migration](const Result<Unit>& result) {
     put(input::DefinitionDone{id, failure_of(result)});
   };
-  const auto keep = [this, effect, finish](const Result<std::string>& xml) {
-    if (!xml.ok()) return finish(reactor::Error{reactor::Errc::busy, xml.error().detail});
+  const auto keep = [this, effect, finish](const Result<ports::Description>& read) {
+    if (!read.ok()) return finish(reactor::Error{reactor::Errc::busy, read.error().detail});
+    const auto kept = [=, this, snapshots = read.value().snapshots](const Result<Unit>& result) {
+      if (!result.ok() || snapshots.empty() || !prepares(effect.migration)) return finish(result);
+      save_snapshots(effect, snapshots, finish);
+    };
     // Save the definition only if the migration is not over. Otherwise it would stay in Redis.
     if (director_.pool().migrations.contains(effect.migration))
-      ports_.stream.keep_definition(effect.move, xml.value(), finish);
+      ports_.stream.keep_definition(effect.move, read.value().xml, kept);
   };
   ports_.hypervisor.describe(effect.move.source, effect.move.vm, keep);
 }
@@ -306,6 +318,17 @@ void Controller::carry_out(const effect::ReadMoves&) {
   ports_.stream.read_moves([this](const Result<std::vector<ports::KeptMove>>& result) {
     put(input::MovesRead{result.ok() ? result.value() : std::vector<ports::KeptMove>{},
                          failure_of(result)});
+  });
+  ports_.stream.list_snapshots([this](const Result<std::vector<VmId>>& vms) {
+    if (!vms.ok()) return put(input::MovesRead{{}, failure_of(vms)});  // the director asks again
+    for (const VmId& vm : vms.value())
+      put(input::SnapshotsSaved{vm});
+  });
+}
+
+void Controller::carry_out(const effect::RestoreSnapshots& effect) {
+  restore_snapshots(effect, [this, effect](const Result<Unit>& result) {
+    put(input::SnapshotsRestored{effect.host, effect.vm, failure_of(result)});
   });
 }
 
@@ -395,6 +418,8 @@ void Controller::refuse(const Effect& effect, const Error& why) {
     put(input::DefinitionDone{keep->migration, not_tried});
   } else if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect)) {
     put(input::DefinitionDone{mark->migration, not_tried});
+  } else if (const auto* restore = std::get_if<effect::RestoreSnapshots>(&effect)) {
+    put(input::SnapshotsRestored{restore->host, restore->vm, not_tried});
   } else if (const auto* migrate = std::get_if<effect::Migrate>(&effect)) {
     put(input::MigrateDone{migrate->migration, not_tried});
   } else if (const auto* resume = std::get_if<effect::ResumePostcopy>(&effect)) {

@@ -53,11 +53,8 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
 
   const Director& director() const { return director_; }
   /// The number of running migrations. Broken ones do not count, because they may wait for a
-  /// person.
-  std::size_t migrations() const {
-    const Pool& pool = director_.pool();
-    return pool.migrations.size() - pool.in_state(VmState::stranded).size();
-  }
+  /// person. A migration counts until nemuri has tried once to restore the VM's snapshots.
+  std::size_t migrations() const;
 
   /// For each phase name: how many migrations have reached it since the controller started.
   const std::map<std::string, std::int64_t>& reached() const { return reached_; }
@@ -95,6 +92,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void carry_out(const effect::KeepDefinition& effect);
   void carry_out(const effect::MarkDefinition& effect);
   void carry_out(const effect::DropDefinition& effect);
+  void carry_out(const effect::RestoreSnapshots& effect);
   void carry_out(const effect::ReadMoves& effect);
   void carry_out(const effect::Migrate& effect);
   void carry_out(const effect::Act& effect);
@@ -109,6 +107,13 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void carry_out(const effect::WakeHost& effect);
   void carry_out(const effect::SendAlert& effect);
   void refuse(const Effect& effect, const reactor::Error& why);
+
+  // These are in snapshot_transfer.cpp.
+  bool prepares(const MigrationId& id) const;
+  void save_snapshots(const effect::KeepDefinition& effect, const ports::VmSnapshots& snapshots,
+                      const ports::Done<reactor::Unit>& done);
+  void restore_snapshots(const effect::RestoreSnapshots& effect,
+                         const ports::Done<reactor::Unit>& done);
 
   Duration since_1970() const;
 

@@ -64,6 +64,7 @@ void Director::keep_record(Host& host) {
 void Director::tick() {
   kept_moves_.tick();
   migrations_.tick();
+  restorer_.tick();
   vms_.tick();
 }
 

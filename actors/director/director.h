@@ -10,6 +10,7 @@
 #include "actors/director/kept_moves.h"
 #include "actors/director/moves.h"
 #include "actors/director/samples.h"
+#include "actors/director/snapshot_restorer.h"
 #include "actors/director/vm_commands.h"
 
 namespace actors {
@@ -57,6 +58,8 @@ class Director {
     hosts_.recall_use(event.host);
   }
   void take(const input::MovesRead& event) { kept_moves_.take(event); }
+  void take(const input::SnapshotsSaved& event) { restorer_.take(event); }
+  void take(const input::SnapshotsRestored& event) { restorer_.take(event); }
   void take(const input::DrillAsked& event) { readiness_.take(event); }
   void take(const input::MaintenanceAsked& event) {
     readiness_.take(event);
@@ -133,6 +136,7 @@ class Director {
   KeptMoves kept_moves_{stage_, guard_, sightings_};
   TargetChecks checks_{stage_, vms_};
   Moves moves_{stage_, vms_, surveys_, checks_, migrations_, readiness_};
+  SnapshotRestorer restorer_{stage_};
   Alerts alerts_;
   bool alert_failing_ = false;
   bool ticked_ = false;  ///< this turn has a tick among its inputs

@@ -96,7 +96,7 @@ struct ReadPower : OfHost {
 };
 
 /// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again
-/// before a lost VM is restarted.
+/// before a lost VM is restarted. Before the migration, also moves the VM's snapshots to Redis.
 struct KeepDefinition : OfMove {
   static constexpr auto kKind = "keep_definition"sv;
   static constexpr bool kConsequences = true;
@@ -113,6 +113,12 @@ struct DropDefinition {
   static constexpr bool kConsequences = false;  // the VM runs completely on one host, or has ended
   VmId vm;
   static void fields(auto& archive, auto& self) { archive("vm", self.vm); }
+};
+
+/// Moves the VM's saved snapshots from Redis to this host.
+struct RestoreSnapshots : OfDomain {
+  static constexpr auto kKind = "restore_snapshots"sv;
+  static constexpr bool kConsequences = true;
 };
 
 struct Migrate : OfCall {
@@ -161,7 +167,7 @@ struct ReadRecord : OfHost {
   static constexpr bool kConsequences = false;
 };
 
-/// Reads the migrations that an earlier controller saved.
+/// Reads the migrations that an earlier controller saved, and which VMs have saved snapshots.
 struct ReadMoves {
   static constexpr auto kKind = "read_moves"sv;
   static constexpr bool kConsequences = false;
@@ -211,6 +217,6 @@ using Effect =
                  effect::MarkDefinition, effect::DropDefinition, effect::ReadMoves, effect::Migrate,
                  effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
                  effect::KeepRecord, effect::ReadRecord, effect::GiveOrder, effect::Probe,
-                 effect::WakeHost, effect::SendAlert>;
+                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots>;
 
 }  // namespace actors

@@ -198,6 +198,24 @@ struct MovesRead {
   }
 };
 
+/// Redis has, or may have, snapshots of this VM.
+struct SnapshotsSaved {
+  static constexpr auto kKind = "snapshots_saved"sv;
+  VmId vm;
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm); }
+};
+
+/// The result of effect::RestoreSnapshots.
+struct SnapshotsRestored {
+  static constexpr auto kKind = "snapshots_restored"sv;
+  HostId host;
+  VmId vm;
+  std::optional<Failure> failure;
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("vm", self.vm)("failure", self.failure);
+  }
+};
+
 /// An operator wants to test that these hosts wake.
 struct DrillAsked {
   static constexpr auto kKind = "drill_asked"sv;
@@ -336,6 +354,7 @@ using Input =
                  input::RecordRead, input::MovesRead, input::DrillAsked, input::MaintenanceAsked,
                  input::HostWanted, input::HostReleased, input::PauseAsked, input::MoveAsked,
                  input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
-                 input::Leading, input::Blind, input::NewSettings, input::Ticked>;
+                 input::Leading, input::Blind, input::NewSettings, input::Ticked,
+                 input::SnapshotsSaved, input::SnapshotsRestored>;
 
 }  // namespace actors

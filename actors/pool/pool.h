@@ -116,6 +116,15 @@ struct Kept {
   }
 };
 
+/// The snapshots of a VM are in Redis, and must go back to libvirt.
+struct PendingRestore {
+  std::optional<reactor::Instant> due;  ///< none: an attempt is running
+  std::int64_t failures = 0;
+  static void fields(auto& archive, auto& self) {
+    archive("due", self.due)("failures", self.failures);
+  }
+};
+
 struct Host {
   HostPlan plan;
   HostActor actor;
@@ -262,6 +271,7 @@ struct Pool {
   std::map<VmId, Vm> vms;
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
+  std::map<VmId, PendingRestore> restores;
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
   bool kept_unread = false;  ///< reading them from Redis has failed
@@ -270,7 +280,7 @@ struct Pool {
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
-    archive("kept_unread", self.kept_unread);
+    archive("kept_unread", self.kept_unread)("restores", self.restores);
     archive("rules", self.rules);
   }
 

@@ -57,12 +57,6 @@ struct HostSample {
   std::vector<VmSample> vms;
 };
 
-/// The reason shown for a VM with snapshots. libvirt refuses to migrate such a VM.
-inline constexpr std::string_view kHasSnapshots = "it has snapshots";
-/// libvirt does not refuse to migrate a VM with checkpoints, so nemuri checks this itself.
-inline constexpr std::string_view kHasCheckpoints =
-    "it has checkpoints for backups, and a migration would lose them";
-
 /// One VM in the list that a host's agent reports.
 struct InventoryVm {
   VmId vm;

@@ -9,6 +9,7 @@
 #include "actors/ports/done.h"
 #include "actors/ports/facts.h"
 #include "actors/ports/preflight.h"
+#include "actors/ports/vm_snapshots.h"
 
 namespace actors::ports {
 
@@ -76,6 +77,12 @@ enum class Definition {
   add     ///< defines it, if the VM starts
 };
 
+/// What nemuri saves before a migration. It includes secrets.
+struct Description {
+  std::string xml;          ///< the domain's migratable XML
+  VmSnapshots snapshots{};  ///< empty for an incomplete copy of a VM
+};
+
 class HypervisorListener {
  public:
   virtual ~HypervisorListener() = default;
@@ -101,9 +108,18 @@ class Hypervisor {
   /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) = 0;
 
-  /// Reads the domain's migratable XML, including secrets. Errors: busy (the VM runs there, and
+  /// Reads the domain's definition and snapshots. Errors: busy (the VM runs there, and
   /// somebody migrates it), refused, unreachable.
-  virtual void describe(const HostId& host, const VmId& vm, Done<std::string> done) = 0;
+  virtual void describe(const HostId& host, const VmId& vm, Done<Description> done) = 0;
+
+  /// Removes the metadata of all snapshots, if it is still equal to `saved`. Errors: busy (nothing
+  /// was removed), unreachable, outcome_unknown.
+  virtual void remove_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                Done<reactor::Unit> done) = 0;
+  /// Adds the snapshots that the domain lacks, so the call can be repeated. If the domain has a new
+  /// snapshot, that one stays current. Errors: busy, refused, unreachable, outcome_unknown.
+  virtual void restore_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                 Done<reactor::Unit> done) = 0;
 
   /// Asks what the host offers, what its VMs need, and which CPU models it can run. Changes
   /// nothing. Errors: unreachable.

@@ -10,6 +10,7 @@
 
 #include "actors/ports/done.h"
 #include "actors/ports/facts.h"
+#include "actors/ports/vm_snapshots.h"
 
 namespace actors::ports {
 
@@ -100,6 +101,16 @@ class Stream {
   /// Reads all saved migrations, sorted by VM. Skips entries of other versions that cannot be
   /// parsed.
   virtual void read_moves(Done<std::vector<KeptMove>> done) = 0;
+
+  /// Saves the VM's snapshots until drop_snapshots(). Errors also: refused (they are too long, or
+  /// too many VMs of this source have saved snapshots).
+  virtual void save_snapshots(const HostId& source, const VmId& vm, const VmSnapshots& snapshots,
+                              Done<reactor::Unit> done) = 0;
+  /// The result is empty if none are saved. Errors also: malformed.
+  virtual void read_snapshots(const VmId& vm, Done<VmSnapshots> done) = 0;
+  virtual void drop_snapshots(const VmId& vm, Done<reactor::Unit> done) = 0;
+  /// Lists the VMs that have saved snapshots.
+  virtual void list_snapshots(Done<std::vector<VmId>> done) = 0;
 
   /// Saves the host's record (actors/host/host_record.h) for the next controller.
   virtual void keep_record(const HostId& host, const std::string& record,

@@ -104,6 +104,8 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
       in_use, [](const Resource& one) { return one.kind == actors::ports::ResourceKind::address; });
   std::vector<Resource> all;
   std::ranges::set_union(in_use, xml::read_resources(vm.next_start), std::back_inserter(all));
+  for (const std::string& snapshot : vm.snapshots)
+    std::ranges::move(xml::read_snapshot_resources(snapshot), std::back_inserter(all));
   // libvirt saves the definition there after the switch. If that fails, the VM is lost.
   all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
   std::erase_if(all, std::not_fn(wanted));

@@ -12,7 +12,8 @@
 namespace drivers::agent {
 
 struct Definitions {
-  std::string running, next_start;  ///< domain XML
+  std::string running, next_start;       ///< domain XML
+  std::vector<std::string> snapshots{};  ///< XML of its external snapshots
 };
 
 /// Make one for each round of questions, because it lists the host's connections only once.

@@ -91,6 +91,18 @@ Definitions definitions_of(virDomainPtr domain) {
   return {read(0), read(VIR_DOMAIN_XML_INACTIVE)};
 }
 
+std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
+  virDomainSnapshotPtr* array = nullptr;
+  const int count = virDomainListAllSnapshots(domain, &array, VIR_DOMAIN_SNAPSHOT_LIST_EXTERNAL);
+  std::vector<std::string> out;
+  for (int i = 0; i < count; ++i) {
+    const Owned<virDomainSnapshot> one{array[i], virDomainSnapshotFree};
+    out.push_back(take_text(virDomainSnapshotGetXMLDesc(one.get(), 0)));
+  }
+  std::free(array);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
+  return out;
+}
+
 Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const Probe& probe) {
   // After a restart of libvirtd, only a call shows that the connection is dead.
   if (virConnectNumOfDomains(connection) < 0)
@@ -99,7 +111,9 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
   const Owned<virDomain> domain{virDomainLookupByUUIDString(connection, probe.vm->text().c_str()),
                                 virDomainFree};
   if (!domain) return ProbeResult{.unmovable = last_error()};
-  return Inspection{prober, connection}.all_of(definitions_of(domain.get()));
+  Definitions definitions = definitions_of(domain.get());
+  definitions.snapshots = external_snapshots_of(domain.get());
+  return Inspection{prober, connection}.all_of(definitions);
 }
 
 Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {

@@ -12,12 +12,14 @@
 
 #include "actors/ports/text.h"
 #include "drivers/libvirt/mapping.h"
+#include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/xml/capabilities_xml.h"
 
 namespace drivers::libvirt {
 
 using actors::VmId;
 using actors::ports::ActCall;
+using actors::ports::Description;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::DomainState;
@@ -185,7 +187,7 @@ std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
 
 // The controller saves this definition together with the record of its own migration. If somebody
 // else migrates the VM, the next controller would take this migration for nemuri's. So refuse.
-Result<std::string> describe(const Conn& conn, const VmId& vm) {
+Result<Description> describe(const Conn& conn, const VmId& vm) {
   const auto look = look_up(conn, vm);
   if (look.ok() && runs_here(look.value().state) && look.value().job == Job::migration)
     return reactor::Error{Errc::busy, std::string{kMigrates} + ": it is left alone"};
@@ -196,7 +198,12 @@ Result<std::string> describe(const Conn& conn, const VmId& vm) {
   if (text && text->size() > xml::kLongestDefinition)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
-  if (text) return *std::move(text);
+  if (text && look.ok() && is_part(look.value().state)) return Description{*std::move(text)};
+  if (text) {
+    const auto snapshots = read_snapshots(domain);
+    if (!snapshots.ok()) return snapshots.error();
+    return Description{*std::move(text), snapshots.value()};
+  }
   const Fault fault = last_fault();
   if (!alive(conn)) return failed(Errc::unreachable, tried, fault, kRelinks);
   return failed(Errc::refused, tried, fault, "is it on this host, and may we read its secrets?");

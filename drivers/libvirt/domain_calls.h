@@ -40,8 +40,8 @@ std::optional<xml::DomainFacts> read_facts(const Conn& conn, const actors::VmId&
 
 inline constexpr std::string_view kMigrates = "you or another program migrates it";
 
-/// Reads the domain's migratable XML (see ports::Hypervisor). Errors: busy, refused, unreachable.
-reactor::Result<std::string> describe(const Conn& conn, const actors::VmId& vm);
+/// See ports::Hypervisor. Errors: busy, refused, unreachable.
+reactor::Result<actors::ports::Description> describe(const Conn& conn, const actors::VmId& vm);
 
 /// libvirt's jobs have no owner, so an abort or a switch would also hit somebody else's migration.
 /// `may_run` is true while our own migrate call waits for libvirt's answer. It stays true if the

@@ -6,12 +6,14 @@
 #include <utility>
 
 #include "drivers/libvirt/domain_calls.h"
+#include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/libvirt/survey.h"
 
 namespace drivers::libvirt {
 
 using actors::HostId;
 using actors::VmId;
+using actors::ports::Description;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::DomainNews;
@@ -23,6 +25,7 @@ using actors::ports::MigrationMode;
 using actors::ports::MigrationStats;
 using actors::ports::Survey;
 using actors::ports::SurveyCall;
+using actors::ports::VmSnapshots;
 using reactor::Duration;
 using reactor::Errc;
 using reactor::Error;
@@ -132,9 +135,25 @@ void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration paus
   });
 }
 
-void Hypervisor::describe(const HostId& host, const VmId& vm, Done<std::string> done) {
-  call<std::string>(host, "reading the definition of VM " + vm.text(), Errc::unreachable,
+void Hypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
+  call<Description>(host, "reading the definition of VM " + vm.text(), Errc::unreachable,
                     about(libvirt::describe, vm), std::move(done));
+}
+
+void Hypervisor::remove_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                  Done<Unit> done) {
+  call<Unit>(
+      host, "removing the metadata of snapshots", Errc::outcome_unknown,
+      [vm, saved](const Conn& conn) { return libvirt::remove_snapshots(conn, vm, saved); },
+      std::move(done));
+}
+
+void Hypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                   Done<Unit> done) {
+  call<Unit>(
+      host, "restoring the metadata of snapshots", Errc::outcome_unknown,
+      [vm, saved](const Conn& conn) { return libvirt::restore_snapshots(conn, vm, saved); },
+      std::move(done));
 }
 
 void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {

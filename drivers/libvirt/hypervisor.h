@@ -42,7 +42,13 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainLook> done) override;
   void describe(const actors::HostId& host, const actors::VmId& vm,
-                actors::ports::Done<std::string> done) override;
+                actors::ports::Done<actors::ports::Description> done) override;
+  void remove_snapshots(const actors::HostId& host, const actors::VmId& vm,
+                        const actors::ports::VmSnapshots& saved,
+                        actors::ports::Done<reactor::Unit> done) override;
+  void restore_snapshots(const actors::HostId& host, const actors::VmId& vm,
+                         const actors::ports::VmSnapshots& saved,
+                         actors::ports::Done<reactor::Unit> done) override;
   void survey(const actors::ports::SurveyCall& call,
               actors::ports::Done<actors::ports::Survey> done) override;
   void migrate(const actors::ports::MigrateCall& call,

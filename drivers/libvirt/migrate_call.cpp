@@ -82,7 +82,7 @@ std::optional<std::string_view> somebody_at_work(const Conn& conn, const actors:
   if (look.value().job == Job::other) return "somebody saves, copies or backs it up";
   const Domain domain{conn, vm};
   if (virDomainListAllCheckpoints(domain.get(), nullptr, 0) > 0)
-    return actors::ports::kHasCheckpoints;
+    return "it has a new checkpoint";  // libvirt would drop it, but refuses a new snapshot itself
   if (virDomainHasManagedSaveImage(domain.get(), 0) == 1)
     return "it has old saved memory, which would stay behind; type `virsh managedsave-remove`";
   return std::nullopt;

@@ -33,6 +33,8 @@ class Keys {
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }
   std::string definition(const actors::VmId& vm) const { return prefix_ + "domain:" + vm.text(); }
+  std::string snapshots() const { return prefix_ + "snapshots"; }
+  std::string snapshots(const actors::VmId& vm) const { return snapshots() + ":" + vm.text(); }
 
  private:
   std::string prefix_;

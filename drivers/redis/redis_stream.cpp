@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/json_text.h"
+#include "actors/ports/json.h"
 #include "drivers/log.h"
 #include "drivers/redis/wire.h"
 
@@ -64,6 +64,18 @@ if saved.source ~= move.source then
   text = cjson.encode(saved)
 end
 redis.call('HSET', KEYS[1], ARGV[1], text)
+return 1)";
+
+// A host can end any number of VMs while they migrate, so each source has a limit. KEYS: the VM's
+// snapshots, the hash of all such VMs. ARGV: JSON, VM, source, limit.
+constexpr const char* kSaveSnapshots = R"(#!lua flags=allow-oom
+local count = redis.call('HGET', KEYS[2], ARGV[2]) == ARGV[3] and 0 or 1
+for _, source in ipairs(redis.call('HVALS', KEYS[2])) do
+  if source == ARGV[3] then count = count + 1 end
+end
+if count > tonumber(ARGV[4]) then return 0 end
+redis.call('SET', KEYS[1], ARGV[1])
+redis.call('HSET', KEYS[2], ARGV[2], ARGV[3])
 return 1)";
 
 // KEYS: key. ARGV: new text.
@@ -255,6 +267,53 @@ void RedisStream::read_moves(Done<std::vector<KeptMove>> done) {
 
 void RedisStream::read_definition(const VmId& vm, Done<std::string> done) {
   get(settings_.keys.definition(vm), std::move(done));
+}
+
+void RedisStream::save_snapshots(const HostId& source, const VmId& vm, const VmSnapshots& snapshots,
+                                 Done<Unit> done) {
+  const std::string most_vms = "16", text = actors::json_text(snapshots);
+  if (text.size() > kMostSnapshotBytes)
+    return loop_.post([done] { done(Error{Errc::refused, kTooManySnapshots}); });
+  const Keys& keys = settings_.keys;
+  commands_.command(
+      {"EVAL", kSaveSnapshots, "2", keys.snapshots(vm), keys.snapshots(), text, vm.text(),
+       source.text, most_vms},
+      [most_vms, done = std::move(done)](const Result<Value>& reply) {
+        if (!reply.ok()) return done(not_written(reply.error()));
+        if (reply.value().integer == 1) return done(Unit{});
+        done(Error{Errc::refused, "Redis still holds the snapshots of " + most_vms +
+                                      " other VMs of this host; see docs/failures.md"});
+      });
+}
+
+void RedisStream::read_snapshots(const VmId& vm, Done<VmSnapshots> done) {
+  const std::string key = settings_.keys.snapshots(vm);
+  commands_.command({"GET", key}, [key, done = std::move(done)](const Result<Value>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    VmSnapshots out;
+    if (reply.value().kind != Value::Kind::nil && !actors::from_json_text(reply.value().text, out))
+      return done(Error{Errc::malformed, key + " in Redis is damaged; see docs/failures.md"});
+    done(std::move(out));
+  });
+}
+
+// Another controller may need these snapshots for its own migration.
+void RedisStream::drop_snapshots(const VmId& vm, Done<Unit> done) {
+  if (!leading_)
+    return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
+  const Keys& keys = settings_.keys;
+  set({"EVAL", kDrop, "2", keys.snapshots(vm), keys.snapshots(), vm.text()}, std::move(done));
+}
+
+void RedisStream::list_snapshots(Done<std::vector<VmId>> done) {
+  const auto answered = [done = std::move(done)](const Result<Value>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    std::vector<VmId> out;
+    for (const Value& item : reply.value().items)
+      if (const auto vm = VmId::parse(item.text)) out.push_back(*vm);
+    done(std::move(out));
+  };
+  commands_.command({"HKEYS", settings_.keys.snapshots()}, answered);
 }
 
 void RedisStream::get(const std::string& key, Done<std::string> done) {

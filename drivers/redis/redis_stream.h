@@ -50,6 +50,13 @@ class RedisStream final : public actors::ports::Stream, public actors::ports::Or
   void drop_definition(const actors::VmId& vm) override;
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
   void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override;
+  void save_snapshots(const actors::HostId& source, const actors::VmId& vm,
+                      const actors::ports::VmSnapshots& snapshots,
+                      actors::ports::Done<reactor::Unit> done) override;
+  void read_snapshots(const actors::VmId& vm,
+                      actors::ports::Done<actors::ports::VmSnapshots> done) override;
+  void drop_snapshots(const actors::VmId& vm, actors::ports::Done<reactor::Unit> done) override;
+  void list_snapshots(actors::ports::Done<std::vector<actors::VmId>> done) override;
   void keep_record(const actors::HostId& host, const std::string& record,
                    actors::ports::Done<reactor::Unit> done) override;
   void read_record(const actors::HostId& host, actors::ports::Done<std::string> done) override;

@@ -88,6 +88,7 @@ struct VmModel {
   std::int64_t resident_pct = 100;  ///< share of its memory that the VM uses
   std::int64_t dirty_bytes = 0;     ///< memory that it changes per second of CPU time
   LoadModel load;
+  bool has_snapshot = false;
 };
 
 enum class FaultKind {

@@ -4,12 +4,14 @@
 
 namespace drivers::sim {
 
+using actors::ports::Description;
 using actors::ports::DomainAct;
 using actors::ports::DomainLook;
 using actors::ports::Done;
 using actors::ports::MigrateCall;
 using actors::ports::Survey;
 using actors::ports::SurveyCall;
+using actors::ports::VmSnapshots;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -46,6 +48,10 @@ std::optional<std::string> somebody_at_work(const Domain* domain) {
   if (domain->job) return "you or another program migrates it";
   if (domain->busy) return "somebody saves, copies or backs it up";
   return std::nullopt;
+}
+
+bool may_change_snapshots(const DomainLook& look) {
+  return look.state != actors::ports::DomainState::absent && look.job == actors::ports::Job::none;
 }
 
 actors::ports::VmNeeds needs_of(const VmId& vm, const VmModel& model) {
@@ -211,14 +217,39 @@ void SimHypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook>
   });
 }
 
-void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<std::string> done) {
-  ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<std::string> {
+void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
+  ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<Description> {
     const auto known = world_.find(vm);
     const Domain* here = known ? world_.domain(place, *known) : nullptr;
     if (!here) return not_found(vm);
     if (runs_here(here->state) && here->job)
       return Error{Errc::busy, "you or another program migrates it: it is left alone"};
-    return definition_of(vm);
+    return Description{definition_of(vm), world_.vms()[*known].snapshots};
+  });
+}
+
+void SimHypervisor::remove_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                     Done<Unit> done) {
+  ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) -> Result<Unit> {
+    const auto known = world_.find(vm);
+    if (!known || !may_change_snapshots(world_.look(place, *known)) ||
+        world_.snapshots(*known) != saved)
+      return Error{Errc::busy, "somebody works on the VM"};
+    world_.snapshots(*known).clear();
+    return Unit{};
+  });
+}
+
+// Snapshots that go to an old definition do not reach the VM.
+void SimHypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmSnapshots& saved,
+                                      Done<Unit> done) {
+  ask(host, kLibvirtAnswers, std::move(done), [=, this](std::size_t place) -> Result<Unit> {
+    const auto known = world_.find(vm);
+    if (!known || !may_change_snapshots(world_.look(place, *known)))
+      return Error{Errc::busy, "somebody works on the VM"};
+    if (world_.domain(place, *known) || world_.vms()[*known].on.empty())
+      world_.snapshots(*known) = saved;
+    return Unit{};
   });
 }
 
@@ -275,6 +306,8 @@ void SimHypervisor::migrate_now(const MigrateCall& call, const Done<Unit>& done)
                                          ": operation is not supported by this hypervisor"});
   if (const auto why = somebody_at_work(world_.domain(*source, *vm)))
     return done(Error{Errc::refused, "migrating " + world_.vms()[*vm].model.name + ": " + *why});
+  if (!world_.snapshots(*vm).empty())
+    return done(Error{Errc::refused, "cannot migrate domain with snapshots"});
   const Error closed{Errc::outcome_unknown,
                      "migrating " + world_.vms()[*vm].model.name + ": client socket is closed"};
   if (faults_.now(FaultKind::request_lost, call.source) || !daemon_runs(*target))

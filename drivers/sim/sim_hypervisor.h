@@ -33,7 +33,13 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void close(const HostId& host) override;
   void look_up(const HostId& host, const VmId& vm,
                actors::ports::Done<actors::ports::DomainLook> done) override;
-  void describe(const HostId& host, const VmId& vm, actors::ports::Done<std::string> done) override;
+  void describe(const HostId& host, const VmId& vm,
+                actors::ports::Done<actors::ports::Description> done) override;
+  void remove_snapshots(const HostId& host, const VmId& vm, const actors::ports::VmSnapshots& saved,
+                        actors::ports::Done<reactor::Unit> done) override;
+  void restore_snapshots(const HostId& host, const VmId& vm,
+                         const actors::ports::VmSnapshots& saved,
+                         actors::ports::Done<reactor::Unit> done) override;
   void survey(const actors::ports::SurveyCall& call,
               actors::ports::Done<actors::ports::Survey> done) override;
   void migrate(const actors::ports::MigrateCall& call,

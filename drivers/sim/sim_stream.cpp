@@ -13,6 +13,7 @@ using actors::ports::Done;
 using actors::ports::HostHello;
 using actors::ports::HostSample;
 using actors::ports::KeptMove;
+using actors::ports::VmSnapshots;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Unit;
@@ -74,6 +75,8 @@ void SimStream::empty() {
   hellos_.clear();
   definitions_.clear();
   moves_.clear();
+  for (const auto& [vm, snapshots] : std::exchange(snapshots_, {}))
+    lost_snapshots_.insert(vm);
   wakes_.clear();
   delivered_ = stats_.size();
   epoch_ = 1;
@@ -147,6 +150,34 @@ void SimStream::read_moves(Done<std::vector<KeptMove>> done) {
     std::vector<KeptMove> out;
     for (const auto& [vm, move] : moves_)
       out.push_back(move);
+    done(std::move(out));
+  });
+}
+
+void SimStream::save_snapshots(const HostId& /*source*/, const VmId& vm,
+                               const VmSnapshots& snapshots, Done<Unit> done) {
+  if (!gone()) snapshots_[vm] = snapshots;
+  kept(std::move(done));
+}
+
+void SimStream::read_snapshots(const VmId& vm, Done<VmSnapshots> done) {
+  loop_.after(kRedisAnswers, [this, vm, done = std::move(done)] {
+    if (gone()) return done(Error{Errc::unreachable, "GET: Redis does not answer"});
+    done(has_snapshots(vm) ? snapshots_.at(vm) : VmSnapshots{});
+  });
+}
+
+void SimStream::drop_snapshots(const VmId& vm, Done<Unit> done) {
+  if (!gone()) snapshots_.erase(vm);
+  kept(std::move(done));
+}
+
+void SimStream::list_snapshots(Done<std::vector<VmId>> done) {
+  loop_.after(kRedisAnswers, [this, done = std::move(done)] {
+    if (gone()) return done(Error{Errc::unreachable, "HKEYS snapshots: Redis does not answer"});
+    std::vector<VmId> out;
+    for (const auto& [vm, snapshots] : snapshots_)
+      out.push_back(vm);
     done(std::move(out));
   });
 }

@@ -38,6 +38,13 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
                        actors::ports::Done<reactor::Unit> done) override;
   void drop_definition(const actors::VmId& vm) override;
   void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override;
+  void save_snapshots(const actors::HostId& source, const actors::VmId& vm,
+                      const actors::ports::VmSnapshots& snapshots,
+                      actors::ports::Done<reactor::Unit> done) override;
+  void read_snapshots(const actors::VmId& vm,
+                      actors::ports::Done<actors::ports::VmSnapshots> done) override;
+  void drop_snapshots(const actors::VmId& vm, actors::ports::Done<reactor::Unit> done) override;
+  void list_snapshots(actors::ports::Done<std::vector<actors::VmId>> done) override;
   void keep_record(const actors::HostId& host, const std::string& record,
                    actors::ports::Done<reactor::Unit> done) override;
   void read_record(const actors::HostId& host, actors::ports::Done<std::string> done) override;
@@ -66,6 +73,9 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
   /// The VMs whose definitions are saved, with their migrations.
   const std::map<actors::VmId, actors::ports::KeptMove>& moves() const { return moves_; }
+  bool has_snapshots(const actors::VmId& vm) const { return snapshots_.contains(vm); }
+  /// True if empty() has deleted snapshots of this VM.
+  bool lost_snapshots(const actors::VmId& vm) const { return lost_snapshots_.contains(vm); }
   std::vector<actors::ports::HostSample> samples(const actors::HostId& host,
                                                  const actors::StreamId& first,
                                                  const actors::StreamId& last) const;
@@ -104,6 +114,8 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   std::map<actors::HostId, actors::ports::HostHello> hellos_;
   std::map<actors::VmId, std::string> definitions_;
   std::map<actors::VmId, actors::ports::KeptMove> moves_;  ///< same keys as definitions_
+  std::map<actors::VmId, actors::ports::VmSnapshots> snapshots_;
+  std::set<actors::VmId> lost_snapshots_;
   std::set<actors::VmId> to_drop_;
   std::map<actors::HostId, std::string> wakes_;
 };

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "actors/ports/facts.h"
+#include "actors/ports/vm_snapshots.h"
 #include "drivers/sim/load_tape.h"
 #include "drivers/sim/scenario.h"
 #include "drivers/sim/sla.h"
@@ -80,6 +81,8 @@ struct Vm {
   bool lost = false;         ///< its memory, or a part of it, is gone
   Wish wish = Wish::runs;
   bool end_forgotten = false;  ///< libvirt forgot in a host crash that the owner stopped the VM
+  /// The snapshots that libvirt knows. An owner who moves the VM takes them along.
+  actors::ports::VmSnapshots snapshots = actors::ports::VmSnapshots(model.has_snapshot ? 1 : 0);
   bool runs_nowhere() const { return lost || wish == Wish::off; }
 };
 
@@ -134,6 +137,7 @@ class World {
   void define(std::size_t host, std::size_t vm) { hosts_[host].defined[vm] = {}; }
   void undefine(std::size_t host, std::size_t vm) { hosts_[host].defined.erase(vm); }
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
+  actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
   void set_busy(std::size_t host, std::size_t vm, bool busy);
   void wish(std::size_t vm, Wish wish);
   void lose(std::size_t vm) { vms_[vm].lost = true; }

@@ -150,6 +150,13 @@ std::vector<Resource> read_resources(std::string_view xml) {
   return {found.begin(), found.end()};
 }
 
+std::vector<Resource> read_snapshot_resources(std::string_view xml) {
+  std::vector<Resource> out;
+  for (const std::string& file : texts_at(xml, "domainsnapshot/memory/@file"))
+    out.push_back({ResourceKind::path, file});
+  return out;
+}
+
 Consoles read_consoles(std::string_view xml) {
   Consoles out{{}, texts_at(xml, "domain/devices/graphics/listen/@socket")};
   for (const std::string& text : texts_at(

@@ -9,6 +9,9 @@ namespace drivers::xml {
 /// have: sorted, and each once. Only the XML of a running domain lists all backing files.
 std::vector<actors::ports::Resource> read_resources(std::string_view xml);
 
+/// Returns the memory file of an external snapshot. A revert needs it.
+std::vector<actors::ports::Resource> read_snapshot_resources(std::string_view xml);
+
 /// Where the VNC and SPICE consoles of a running domain listen.
 struct Consoles {
   std::vector<std::int64_t> ports;

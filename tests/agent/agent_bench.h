@@ -45,14 +45,6 @@ class TestHost {
     REQUIRE(domain != nullptr);
     virDomainFree(domain);
   }
-  void take_snapshot(const std::string& name) {
-    virDomainPtr domain = virDomainLookupByName(connection_, name.c_str());
-    REQUIRE(domain != nullptr);
-    virDomainSnapshotPtr snapshot = virDomainSnapshotCreateXML(domain, "<domainsnapshot/>", 0);
-    REQUIRE(snapshot != nullptr);
-    virDomainSnapshotFree(snapshot);
-    virDomainFree(domain);
-  }
   /// The caller frees the domain.
   virDomainPtr define(const std::string& name, const std::string& devices) {
     const std::string xml = "<domain type='test'><name>" + name + "</name><uuid>" +

@@ -15,6 +15,7 @@
 
 using actors::HostId;
 using actors::VmId;
+using actors::ports::Description;
 using actors::ports::DomainLook;
 using actors::ports::DomainState;
 using actors::ports::MigrateCall;
@@ -167,9 +168,9 @@ TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both ho
   CHECK(before.name == "g1");
   CHECK_FALSE(before.job);
   const auto xml =
-      pool.world.answer<std::string>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
+      pool.world.answer<Description>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
   REQUIRE(xml);
-  CHECK(xml->value().find(vm.text()) != std::string::npos);
+  CHECK(xml->value().xml.find(vm.text()) != std::string::npos);
 
   pool.lab.run("load g1 50 20 40");
   pool.lab.run("slow h1 100");  // so that pages are left when it switches
@@ -314,9 +315,9 @@ TEST_CASE("hypervisor: a migration that cannot begin: refused, the guest stays")
   CHECK(absent.error().code == Errc::refused);
 
   // A stranger of the same name is where it should go.
-  auto xml = pool.world.answer<std::string>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
+  auto xml = pool.world.answer<Description>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
   REQUIRE(xml);
-  std::string text = xml->value();
+  std::string text = xml->value().xml;
   text.replace(text.find(vm.text()), vm.text().size(), "00000000-0000-4000-8000-000000000002");
   auto created = std::async(std::launch::async, [&] {
     virConnectPtr conn = virConnectOpen(pool.uris[kH2].c_str());
@@ -338,11 +339,11 @@ TEST_CASE("hypervisor: a migration that cannot begin: refused, the guest stays")
 TEST_CASE("hypervisor: a guest that is defined: defined at the target, no more at the source") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
-  auto xml = pool.world.answer<std::string>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
+  auto xml = pool.world.answer<Description>([&](auto d) { pool.hypervisor->describe(kH1, vm, d); });
   REQUIRE(xml);
   auto defined = std::async(std::launch::async, [&] {
     virConnectPtr conn = virConnectOpen(pool.uris[kH1].c_str());
-    virDomainPtr domain = virDomainDefineXML(conn, xml->value().c_str());
+    virDomainPtr domain = virDomainDefineXML(conn, xml->value().xml.c_str());
     const bool done = domain != nullptr;
     if (done) virDomainFree(domain);
     virConnectClose(conn);

@@ -17,9 +17,11 @@
 
 using actors::HostId;
 using actors::VmId;
+using actors::ports::Description;
 using actors::ports::DomainLook;
 using actors::ports::DomainState;
 using actors::ports::News;
+using actors::ports::VmSnapshots;
 using drivers::LibvirtSettings;
 using drivers::libvirt::Hypervisor;
 using reactor::Errc;
@@ -90,6 +92,49 @@ struct Linked {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
+};
+
+/// A VM with the snapshots z, y (its child) and x (its grandchild).
+struct WithSnapshots : Linked {
+  WithSnapshots() {
+    for (const char* name : {"z", "y", "x"})
+      take(name);
+  }
+  ~WithSnapshots() {
+    virDomainDestroy(domain);
+    virDomainFree(domain);
+  }
+  void take(const std::string& name, const std::string& description = "") const {
+    const std::string xml = "<domainsnapshot><name>" + name + "</name><description>." +
+                            description + "</description></domainsnapshot>";
+    REQUIRE(virDomainSnapshotFree(virDomainSnapshotCreateXML(domain, xml.c_str(), 0)) == 0);
+  }
+  /// libvirt's test driver cannot delete only the metadata. tests/lab/snapshots_test.py does that.
+  void delete_all() const {
+    for (const char* name : {"x", "y", "z"}) {
+      virDomainSnapshotPtr one = virDomainSnapshotLookupByName(domain, name, 0);
+      CHECK(virDomainSnapshotDelete(one, 0) == 0);
+      virDomainSnapshotFree(one);
+    }
+  }
+  Result<Description> describe() {
+    return *world.answer<Description>([&](auto done) { hypervisor.describe(kHost, vm, done); });
+  }
+  VmSnapshots present() { return describe().value().snapshots; }
+  Result<Unit> remove(const VmSnapshots& saved) {
+    return *world.answer<Unit>(
+        [&](auto done) { hypervisor.remove_snapshots(kHost, vm, saved, done); });
+  }
+  Result<Unit> restore(const VmSnapshots& saved) {
+    return *world.answer<Unit>(
+        [&](auto done) { hypervisor.restore_snapshots(kHost, vm, saved, done); });
+  }
+
+  const VmId vm = vm_id("00000000-0000-4000-8000-0000000005a9");
+  Operator somebody;
+  virDomainPtr domain =
+      somebody.create("<domain type='test'><name>snapped</name><uuid>" + vm.text() +
+                      "</uuid><memory>1</memory><os><type>hvm</type></os></domain>");
 };
 
 }  // namespace
@@ -244,12 +289,12 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: look up: a domain that is not there is ab
 TEST_CASE_FIXTURE(Linked,
                   "hypervisor: describe: the XML, or refused for a domain that is not there") {
   const auto ask = [&](const VmId& vm) {
-    return world.answer<std::string>([&](auto done) { hypervisor.describe(kHost, vm, done); });
+    return world.answer<Description>([&](auto done) { hypervisor.describe(kHost, vm, done); });
   };
   const auto xml = ask(kTestVm);
   REQUIRE(xml);
   REQUIRE(xml->ok());
-  CHECK(xml->value().find("<uuid>" + kTestVm.text()) != std::string::npos);
+  CHECK(xml->value().xml.find("<uuid>" + kTestVm.text()) != std::string::npos);
   const auto none = ask(kNobody);
   REQUIRE(none);
   CHECK(none->error().code == Errc::refused);
@@ -316,14 +361,14 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a definition of more than 256 KiB is refu
                       "</uuid><description>" + std::string(256 << 10, 'x') +
                       "</description><memory>1</memory><os><type>hvm</type></os></domain>");
   const auto read =
-      world.answer<std::string>([&](auto done) { hypervisor.describe(kHost, vm, done); });
+      world.answer<Description>([&](auto done) { hypervisor.describe(kHost, vm, done); });
   virDomainDestroy(domain);
   virDomainFree(domain);
   REQUIRE((read && !read->ok()));
   CHECK(read->error().detail.find("longer than 256 KiB") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint is not migrated") {
+TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint that was not saved is not migrated") {
   const VmId vm = *VmId::parse("00000000-0000-0000-0000-00000000c4ec");
   Operator somebody;
   virDomainPtr domain = somebody.create(
@@ -343,7 +388,41 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint is not migrated") 
   virDomainDestroy(domain);
   virDomainFree(domain);
   REQUIRE(migrated);
-  CHECK(migrated->error().detail.find("it has checkpoints") != std::string::npos);
+  CHECK(migrated->error().detail.find("it has a new checkpoint") != std::string::npos);
+}
+
+TEST_CASE_FIXTURE(WithSnapshots, "hypervisor: a restore of snapshots continues after a failure") {
+  const VmSnapshots saved = present();
+  delete_all();
+  VmSnapshots damaged = saved;
+  damaged.at(2).xml = "<";
+  CHECK_FALSE(restore(damaged).ok());
+  CHECK(present().size() == 2);
+  CHECK(restore(saved).ok());
+  CHECK(present() == saved);
+}
+
+TEST_CASE_FIXTURE(WithSnapshots, "hypervisor: a new snapshot is kept, and stays current") {
+  const VmSnapshots saved = present();
+  SUBCASE("before the removal") {
+    take("new");
+    CHECK(remove(saved).error().code == Errc::busy);
+  }
+  SUBCASE("before the restore") {
+    delete_all();
+    take("new");
+    CHECK(restore(saved).ok());
+  }
+  CHECK(present().size() == 4);
+  for (const auto& one : present())
+    CHECK(one.current == (one.name == "new"));
+}
+
+TEST_CASE_FIXTURE(WithSnapshots, "hypervisor: snapshots of more than 2 MiB are refused") {
+  take("a", std::string(1 << 20, 'x'));
+  CHECK(describe().ok());
+  take("b", std::string(1 << 20, 'x'));
+  CHECK(describe().error().detail == actors::ports::kTooManySnapshots);
 }
 
 TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can: others migrate") {

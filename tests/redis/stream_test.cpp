@@ -29,6 +29,34 @@ TEST_CASE("stream: Redis is there: leading, samples and replies come, journal an
   CHECK(decode_order(as_value(given[0].fields)).value().kind == OrderKind::identify);
 }
 
+TEST_CASE("stream: snapshots are saved unchanged, up to a limit for each source") {
+  using actors::ports::VmSnapshots;
+  StreamBench bench;
+  RedisStream& stream = bench.lead();
+  VmSnapshots snapshots{{.name = "a", .xml = "<a b=\"ä\">\n\t\\</a>", .current = true}};
+  const auto save = [&](const char* source, std::uint64_t vm) {
+    return bench.answer<Unit>([&](auto done) {
+      stream.save_snapshots({source}, {1, vm}, snapshots, done);
+    });
+  };
+  const auto first = [&] {
+    return bench.answer<VmSnapshots>([&](auto done) { stream.read_snapshots({1, 1}, done); });
+  };
+  for (std::uint64_t vm = 1; vm <= 16; ++vm)
+    CHECK(save("h1", vm).ok());
+  CHECK(save("h1", 16).ok());
+  CHECK(save("h1", 17).error().code == Errc::refused);
+  CHECK(save("h2", 17).ok());
+  CHECK(first().value() == snapshots);
+  CHECK(bench.answer<Unit>([&](auto done) { stream.drop_snapshots({1, 1}, done); }).ok());
+  CHECK(first().value().empty());
+  const auto listed =
+      bench.answer<std::vector<actors::VmId>>([&](auto done) { stream.list_snapshots(done); });
+  CHECK(listed.value().size() == 16);
+  snapshots[0].xml.assign(1 << 20, '\n');  // twice as long in JSON
+  CHECK(save("h2", 17).error().code == Errc::refused);
+}
+
 TEST_CASE(
     "stream: definitions and hellos: kept, dropped, read; a host that never spoke is refused") {
   StreamBench bench;

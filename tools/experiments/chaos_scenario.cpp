@@ -156,7 +156,8 @@ VmModel vm(Random random, std::int64_t place, const actors::HostId& on) {
           .vcpus = vcpus,
           .memory = {random.between(256, 2'048) * kKibPerMib},
           .dirty_bytes = random.between(0, kMostDirty),
-          .load = load(random.branch(0), vcpus)};
+          .load = load(random.branch(0), vcpus),
+          .has_snapshot = place % 3 == 1};
 }
 
 // Most VMs begin on warehouse nodes. Some have a server node to themselves.

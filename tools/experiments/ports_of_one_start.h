@@ -28,8 +28,18 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
   }
   void describe(const actors::HostId& host, const actors::VmId& vm,
-                actors::ports::Done<std::string> done) override {
+                actors::ports::Done<actors::ports::Description> done) override {
     to_.hypervisor.describe(host, vm, guard(std::move(done)));
+  }
+  void remove_snapshots(const actors::HostId& host, const actors::VmId& vm,
+                        const actors::ports::VmSnapshots& saved,
+                        actors::ports::Done<reactor::Unit> done) override {
+    to_.hypervisor.remove_snapshots(host, vm, saved, guard(std::move(done)));
+  }
+  void restore_snapshots(const actors::HostId& host, const actors::VmId& vm,
+                         const actors::ports::VmSnapshots& saved,
+                         actors::ports::Done<reactor::Unit> done) override {
+    to_.hypervisor.restore_snapshots(host, vm, saved, guard(std::move(done)));
   }
   void survey(const actors::ports::SurveyCall& call,
               actors::ports::Done<actors::ports::Survey> done) override {
@@ -82,6 +92,21 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   void drop_definition(const actors::VmId& vm) override { to_.stream.drop_definition(vm); }
   void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override {
     to_.stream.read_definition(vm, guard(std::move(done)));
+  }
+  void save_snapshots(const actors::HostId& source, const actors::VmId& vm,
+                      const actors::ports::VmSnapshots& snapshots,
+                      actors::ports::Done<reactor::Unit> done) override {
+    to_.stream.save_snapshots(source, vm, snapshots, guard(std::move(done)));
+  }
+  void read_snapshots(const actors::VmId& vm,
+                      actors::ports::Done<actors::ports::VmSnapshots> done) override {
+    to_.stream.read_snapshots(vm, guard(std::move(done)));
+  }
+  void drop_snapshots(const actors::VmId& vm, actors::ports::Done<reactor::Unit> done) override {
+    to_.stream.drop_snapshots(vm, guard(std::move(done)));
+  }
+  void list_snapshots(actors::ports::Done<std::vector<actors::VmId>> done) override {
+    to_.stream.list_snapshots(guard(std::move(done)));
   }
   void keep_record(const actors::HostId& host, const std::string& record,
                    actors::ports::Done<reactor::Unit> done) override {

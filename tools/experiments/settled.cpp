@@ -50,6 +50,7 @@ class Look {
     const std::string& name = physical.model.name;
     if (models_.migrator().migrating(vm)) wrong("under way", name);
     if (!can_be_started(vm)) wrong("defined nowhere", name);
+    if (physical.model.has_snapshot) look_at_snapshots(physical);
     if (physical.runs_nowhere()) {
       if (found != known.end())
         wrong("runs nowhere, but " + std::string{name_of(found->second.actor.state())}, name);
@@ -62,6 +63,13 @@ class Look {
     if (actor.host() != *runs) wrong("thought to be on " + actor.host().text, name);
     if (!rests(actor.state()) && physical.wish == Wish::runs)
       wrong(std::string{name_of(actor.state())}, name);
+  }
+
+  void look_at_snapshots(const Vm& vm) {
+    const bool saved = models_.stream().has_snapshots(vm.id);
+    if (saved && !vm.runs_nowhere()) wrong("its snapshots are still in Redis", vm.model.name);
+    if (!saved && vm.snapshots.empty() && !models_.stream().lost_snapshots(vm.id))
+      wrong("its snapshots are lost", vm.model.name);
   }
 
   bool runs_in_part(const Vm& vm) const {

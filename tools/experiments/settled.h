@@ -16,6 +16,7 @@ namespace sim = drivers::sim;
 ///   director has reported that,
 /// - no VM has a ticket or waits in a queue,
 /// - no definition of a complete VM is still saved,
+/// - every VM that runs has its snapshots,
 /// - every host is awake or asleep, and hosts without VMs are asleep if they may sleep and are
 ///   not needed as a reserve or for a test.
 std::vector<std::string> unsettled(const sim::Models& models, const actors::Director& director,
