@@ -1,7 +1,12 @@
 #include "drivers/redis/access.h"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cstdlib>
+#include <filesystem>
 #include <set>
+#include <sstream>
 #include <utility>
 
 #include "drivers/log.h"
@@ -143,7 +148,19 @@ void run_in_turn(Connection& connection, Commands commands, Done<Unit> done) {
   });
 }
 
+bool is_in_path(const std::string& program) {
+  const char* path = std::getenv("PATH");
+  std::istringstream folders{path != nullptr ? path : "/usr/bin"};
+  for (std::string folder; std::getline(folders, folder, ':');)
+    if (access((std::filesystem::path{folder} / program).c_str(), X_OK) == 0) return true;
+  return false;
+}
+
 }  // namespace
+
+std::string installed_variant() {
+  return !is_in_path("redis-server") && is_in_path("valkey-server") ? "valkey" : "redis";
+}
 
 std::string password_rule(const std::string& secret) {
   return "#" + digest_of(secret);

@@ -21,13 +21,16 @@ namespace drivers::redis {
 inline constexpr const char* kSecrets = "/secrets";
 inline constexpr const char* kCertificate = "/secrets/redis.pem";
 
+/// Returns "valkey" if PATH has valkey-server but no redis-server, and otherwise "redis".
+std::string installed_variant();
+
 struct ServerSettings {
   std::string state_dir;  ///< mode 0700; locked by this controller (see Holder)
   std::string pool;
   std::string user = "nemuri-controller";
   std::string listen;  ///< host:port for agents; empty: unix socket only
   std::vector<actors::HostId> hosts;
-  std::string program = "redis-server";
+  std::string program = installed_variant() + "-server";
   std::int64_t stream_bytes = 1 << 30;  ///< size to which all streams together are trimmed
 };
 

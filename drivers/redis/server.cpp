@@ -39,7 +39,7 @@ constexpr Duration kTryAgain{500};
 constexpr Duration kSetUpAgain{10'000};
 constexpr Duration kSteady{60'000};  ///< a server that ran this long restarts quickly again
 
-// True if the process is a redis-server whose working folder (its `dir`) is `folder`.
+// True if the process is a Redis or Valkey whose working folder (its `dir`) is `folder`.
 bool is_server_of(pid_t pid, const std::string& folder) {
   const std::string proc = "/proc/" + std::to_string(pid);
   std::error_code error;
@@ -47,7 +47,8 @@ bool is_server_of(pid_t pid, const std::string& folder) {
   std::ifstream comm{proc + "/comm"};
   std::string name;
   std::getline(comm, name);
-  return !error && in_folder && name.starts_with("redis-server");
+  return !error && in_folder &&
+         (name.starts_with("redis-server") || name.starts_with("valkey-server"));
 }
 
 Words command_line(const std::string& program, const std::string& folder) {
@@ -161,8 +162,9 @@ Result<Unit> Server::spawn(int lock) {
   if (log.get() < 0) return cannot_open(path);
   auto spawned = process_.spawn(command_line(settings_.program, folder_), log.get(), lock);
   if (spawned.ok()) return spawned;
-  return Error{Errc::refused, spawned.error().detail +
-                                  "; install redis-server, or set redis.url to one that runs"};
+  return Error{Errc::refused,
+               spawned.error().detail +
+                   "; install redis-server or valkey-server, or set redis.url to one that runs"};
 }
 
 // The server may not have written its PID yet. Then the next try finds it.

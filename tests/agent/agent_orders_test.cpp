@@ -10,9 +10,9 @@ using Texts = std::vector<std::string>;
 TEST_CASE("agent: suspend: accepted, down, acknowledged, command, hello anew, resumed") {
   Bench bench;
   write_script(bench.folder.file("suspend"),
-               "redis-cli -s " + bench.server.socket_path() + " HGET '" + kKeys.host(kHost) +
-                   "' state >" + bench.folder.file("seen") + "; sleep 0.4; cat /proc/uptime >" +
-                   bench.folder.file("woke"));
+               drivers::redis::installed_variant() + "-cli -s " + bench.server.socket_path() +
+                   " HGET '" + kKeys.host(kHost) + "' state >" + bench.folder.file("seen") +
+                   "; sleep 0.4; cat /proc/uptime >" + bench.folder.file("woke"));
   REQUIRE(bench.start_and_wait());
   const auto before = bench.controller.hello();
   const auto order = bench.suspend();

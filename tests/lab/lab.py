@@ -12,7 +12,7 @@ import time
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(REPO, "tools", "lab.d"))
-from fault import LAB_TOOL, RunningLab, fault, run  # noqa: E402, F401
+from fault import LAB_TOOL, REDIS, RunningLab, fault, run  # noqa: E402, F401
 
 NEMURI = os.environ.get("NEMURI", os.path.join(REPO, "build", "nemuri"))
 SCRATCH = "nemuri-lab-test."

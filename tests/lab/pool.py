@@ -14,7 +14,7 @@ import subprocess
 import time
 import unittest
 
-from lab import BUSY, IDLE, LAB_TOOL, NEMURI, Lab, content_of, merged, run, until
+from lab import BUSY, IDLE, LAB_TOOL, NEMURI, REDIS, Lab, content_of, merged, run, until
 from tail import Tail
 
 
@@ -88,7 +88,7 @@ class Redis:
 
     def __call__(self, *words, check=True, text=None):
         password = content_of(self.secret).strip()
-        return run("redis-cli", "-s", self.socket, "--user", self.user, *words, check=check,
+        return run(f"{REDIS}-cli", "-s", self.socket, "--user", self.user, *words, check=check,
                    env=dict(os.environ, REDISCLI_AUTH=password), input=text,
                    limit=20).stdout.strip()
 

@@ -8,7 +8,7 @@ import subprocess
 import time
 import unittest
 
-from lab import ADDRESS, BUSY, IDLE, REDIS_PORT, WINDOW_S, content_of, fault, until
+from lab import ADDRESS, BUSY, IDLE, REDIS, REDIS_PORT, WINDOW_S, content_of, fault, until
 from pool import PoolTest, Redis
 
 BLIND_WITHIN = 3.5  # s: 3, and what a busy machine adds
@@ -239,7 +239,7 @@ class OtherRedis(RedisTest):
 
     def start_server(self):
         self.server = subprocess.Popen(
-            ["redis-server", "--bind", ADDRESS, "--port", str(REDIS_PORT), "--dir", str(self.folder),
+            [f"{REDIS}-server", "--bind", ADDRESS, "--port", str(REDIS_PORT), "--dir", str(self.folder),
              "--unixsocket", str(self.socket), "--aclfile", str(self.folder / "users.acl"), "--appendonly", "yes", "--save", "",
              "--logfile", "redis.log"])
 

@@ -21,6 +21,7 @@
 #include <thread>
 #include <vector>
 
+#include "drivers/redis/access.h"
 #include "drivers/redis/connection.h"
 #include "reactor/loop.h"
 #include "reactor/timer.h"
@@ -75,7 +76,7 @@ class RedisServer {
 
   /// Starts it (again) and waits until it accepts connections.
   void start() {
-    std::vector<std::string> words{"redis-server",
+    std::vector<std::string> words{drivers::redis::installed_variant() + "-server",
                                    "--port",
                                    std::to_string(port_),
                                    "--bind",
@@ -93,7 +94,7 @@ class RedisServer {
     for (std::string& word : words)
       arguments.push_back(word.data());
     arguments.push_back(nullptr);
-    if (posix_spawnp(&pid_, "redis-server", nullptr, nullptr, arguments.data(), environ) != 0)
+    if (posix_spawnp(&pid_, arguments[0], nullptr, nullptr, arguments.data(), environ) != 0)
       std::abort();
     for (int i = 0; i < 1'000 && !accepts(); ++i)
       std::this_thread::sleep_for(std::chrono::milliseconds{10});

@@ -99,6 +99,24 @@ TEST_CASE("own server: our run is killed: the next one adopts the server, with i
   stopped(loop, server);
 }
 
+TEST_CASE("own server: without redis-server, valkey-server is started and adopted") {
+  const State state;
+  const TempFolder programs;
+  const std::string link = "ln -s \"$(command -v valkey-server || command -v redis-server)\" " +
+                           programs.file("valkey-server");
+  REQUIRE(std::system(link.c_str()) == 0);
+  const std::string path = std::getenv("PATH");
+  setenv("PATH", programs.path.c_str(), 1);
+  const pid_t pid = server_of_a_killed_run(state.settings());
+  setenv("PATH", path.c_str(), 1);
+  REQUIRE(pid > 0);
+  Loop loop;
+  Server server{loop, state.settings()};
+  REQUIRE(started(loop, server).ok());
+  CHECK(server.pid() == pid);
+  stopped(loop, server);
+}
+
 TEST_CASE("own server: the one left over hangs: ended, a new one started") {
   const State state;
   const pid_t pid = server_of_a_killed_run(state.settings());

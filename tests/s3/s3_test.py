@@ -20,7 +20,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(HERE), "lab"))
 
 import guest  # noqa: E402
 from bmc import Bmc, free_port  # noqa: E402
-from lab import NEMURI, content_of, run, until  # noqa: E402
+from lab import NEMURI, REDIS, content_of, run, until  # noqa: E402
 from tail import Tail  # noqa: E402
 
 AGENT_INI = """host=s1
@@ -145,7 +145,7 @@ class S3Test(unittest.TestCase):
     def redis(self, *words):
         environment = dict(os.environ,
                            REDISCLI_AUTH=content_of(f"{self.state}/secrets/controller").strip())
-        return run("redis-cli", "-s", f"{self.state}/redis/redis.sock", "--user", "nemuri-controller", *words,
+        return run(f"{REDIS}-cli", "-s", f"{self.state}/redis/redis.sock", "--user", "nemuri-controller", *words,
                    env=environment, limit=20).stdout.strip()
 
     def hash_of_s1(self):

@@ -15,13 +15,13 @@ lab_down() {
   remove_folder
 }
 
-# The controller's own redis-server outlives a controller that is killed.
+# The controller's own redis-server or valkey-server outlives a controller that is killed.
 stop_redis() {
   local pid
   pid=$(cat "$LAB/nemuri/redis/redis.pid" 2>/dev/null)
-  process_is "$pid" redis-server || return 0
+  process_is "$pid" -server || return 0
   kill -KILL "$pid"
-  wait_until 5 process_is_gone "$pid" redis-server
+  wait_until 5 process_is_gone "$pid" -server
 }
 
 # An `up` still at work would make anew what is removed here.

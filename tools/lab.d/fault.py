@@ -17,6 +17,7 @@ import sys
 import time
 
 LAB_TOOL = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lab")
+REDIS = "valkey" if shutil.which("valkey-server") and not shutil.which("redis-server") else "redis"
 SLOW_MBIT = "24"
 LIMIT_S = 60  # of one command of the lab: its host may fall asleep meanwhile, and freeze it
 STEP_S = 3600
@@ -74,7 +75,7 @@ class RunningLab:
                 environment = dict(os.environ, REDISCLI_AUTH=secret.read().strip())
         except OSError as error:
             raise Broken(f"the controller's Redis: {error}") from None
-        said = run("redis-cli", "-s", f"{folder}/redis/redis.sock", "--user", "nemuri-controller",
+        said = run(f"{REDIS}-cli", "-s", f"{folder}/redis/redis.sock", "--user", "nemuri-controller",
                    "CONFIG", "SET", *words, limit=20, env=environment, stdin=subprocess.DEVNULL)
         if said.stdout.strip() != "OK":
             raise Broken(f"the controller's Redis: CONFIG SET {words}: {said.stdout.strip()}")
