@@ -3,8 +3,6 @@
 # `lab` libvirt hosts (root), `power` the other end of a way of waking. Tests that also have the label
 # `long` belong to `tools/test --long` only. See tests/README.md.
 set(CMAKE_UNITY_BUILD OFF)
-find_package(doctest REQUIRED)
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 add_library(test_main STATIC main.cpp)
 target_link_libraries(test_main PUBLIC doctest::doctest)

@@ -1,7 +1,5 @@
 # embed_page(TARGET NAMESPACE PAGE SCRIPT...): gives the library TARGET a function NAMESPACE::embedded_page().
 # The chart library is Debian's package libjs-dygraphs, built in.
-find_path(DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs NO_DEFAULT_PATH REQUIRED)
-find_file(DYGRAPHS_LICENCE copyright PATHS /usr/share/doc/libjs-dygraphs NO_DEFAULT_PATH REQUIRED)
 set(EMBED ${CMAKE_CURRENT_LIST_DIR})
 
 function(embed_page target namespace page)

@@ -6,7 +6,8 @@
 # shellcheck disable=SC2016 # much is for the shell of the machines
 set -u
 HERE=$(cd "${BASH_SOURCE[0]%/*}" && pwd) REPO=${BASH_SOURCE[0]%/*}/../..
-SCRATCH=$(mktemp -d)
+. "$REPO/tools/packages.sh"
+SCRATCH=$(mktemp -d -p "${TMPDIR:-/var/tmp}") # on Debian 13, /tmp is in memory and allows no devices
 LOG=$SCRATCH/log SWITCH=${SCRATCH##*.}-switch
 MACHINES=(srv1 srv2 srv3)
 declare -A INIT=() # the first process of each machine
@@ -69,8 +70,8 @@ quick_start() { # quick_start N: the commands of its Nth block
 # The machines reach only each other. So apt gets all packages before they start. The card of a container has no Wake-on-LAN.
 make_disk() {
   local mirror disk=$SCRATCH/srv1
-  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' | head -n 1)
-  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,udev,iproute2,openssh-server bookworm "$disk" "$mirror" ||
+  mirror=$(debian_mirror) || return 1
+  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,udev,iproute2,openssh-server "$(release_name)" "$disk" "$mirror" ||
     return 1
   echo 'APT::Install-Recommends "false";' >"$disk/etc/apt/apt.conf.d/small"
   mkdir -p "$disk"/root/nemuri/{tools,build}
