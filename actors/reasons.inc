@@ -28,7 +28,7 @@ ROW(host_unusable, "{about} cannot take VMs now"),
 // Host.
 ROW(host_empty, "has no VMs; waited {0d}"),
 ROW(no_sample, "no samples from its agent for {0d} (limit {1d}); check the host and its agent"),
-ROW(no_libvirt, "libvirt has not answered for {0d} (limit {1d}); check libvirtd on the host"),
+ROW(no_libvirt, "libvirt has not answered for {0d} (limit {1d}); check its daemon on the host"),
 ROW(samples_zero, "its samples are ignored: all figures are zero"),
 ROW(samples_frozen, "its samples are ignored: the figures of the last {0n} are identical"),
 ROW(samples_too_much,
@@ -205,7 +205,7 @@ ROW(looked, "a check of {about} shows: {detail}"),
 ROW(precopy_too_long, "precopy did not end within {0d} and was stopped"),
 ROW(switched_at_limit, "precopy did not end within {0d}: switched to postcopy"),
 ROW(switch_late,
-    "nemuri has seen no switch to {about} within {0d}; check libvirtd, the network and the "
+    "nemuri has seen no switch to {about} within {0d}; check libvirt, the network and the "
     "storage on both hosts"),
 ROW(migration_complete,
     "to {about} in {1d}, with {0d} downtime; {2k} sent, {3n page request}, {4n dirty page}/s"),

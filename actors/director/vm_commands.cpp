@@ -157,10 +157,10 @@ void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const
   else if (stage_.now < start.until)
     stage_.agenda.look_again(host, start.until);
   else
-    refuse(
-        host, vm,
-        "it may run on " + other.text +
-            ", whose libvirt did not answer within 30 s; restart libvirtd there, then try again");
+    refuse(host, vm,
+           "it may run on " + other.text +
+               ", whose libvirt did not answer within 30 s; restart libvirtd or virtqemud there, "
+               "then try again");
 }
 
 // Waits while evacuate() moves other VMs away. Refuses the start if no room appears in time.

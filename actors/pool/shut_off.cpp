@@ -120,7 +120,7 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
            "` ends that";
   if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
     return "libvirt has not answered the order to start it, and may still start it; nemuri "
-           "waits two minutes; if libvirtd hangs there, restart it";
+           "waits two minutes; if libvirt hangs there, restart it";
   if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
   const auto other = may_run_on(pool, vm);

@@ -128,7 +128,7 @@ class Explanation {
     if (host.actor.state() == HostState::silent)
       return say("now", plain(host.record.in_maintenance()
                                   ? "is in maintenance, and does not answer"
-                                  : "does not answer; check the host, its libvirtd and its agent"));
+                                  : "does not answer; check the host, its libvirt and its agent"));
     if (host.actor.state() == HostState::faulty && host.plan.verify == SuspendProof::watts)
       return say(
           "now",

@@ -65,7 +65,7 @@ void on_job_completed(virConnectPtr, virDomainPtr domain, virTypedParameterPtr p
 void on_close(virConnectPtr, int reason, void* opaque) {
   const auto why = [&] {
     switch (reason) {
-      case VIR_CONNECT_CLOSE_REASON_EOF: return "libvirtd closed the connection";
+      case VIR_CONNECT_CLOSE_REASON_EOF: return "libvirt closed the connection";
       case VIR_CONNECT_CLOSE_REASON_KEEPALIVE: return "no answer to keepalives";
       case VIR_CONNECT_CLOSE_REASON_CLIENT: return "closed from here";
       default: return "I/O error";
@@ -138,7 +138,7 @@ Result<Conn> connect(const std::string& uri, Owner owner) {
   if (!own.allowed()) return Error{Errc::unreachable, "connecting to " + uri + ": nemuri ends"};
   const auto error = [&] {
     return failed(Errc::unreachable, "connecting to " + uri, last_fault(),
-                  "is the host up, and does its libvirtd listen there?");
+                  "is the host up, and does its libvirtd or virtproxyd listen there?");
   };
   Conn conn{virConnectOpen(without_prompts(uri).c_str())};
   if (conn.get() == nullptr) return error();

@@ -315,7 +315,7 @@ TEST_CASE("hands: libvirt needs long for a start: that is no failure, unless it 
   world.run(50s);
   CHECK(off()["why_not"] ==
         "libvirt has not answered the order to start it, and may still start it; nemuri waits two "
-        "minutes; if libvirtd hangs there, restart it");
+        "minutes; if libvirt hangs there, restart it");
   world.run(3min);
   CHECK(world.pool().vms.contains(vm_id("a")) == ends);
   CHECK(world.count("a", ReasonCode::not_started) == (ends ? 0 : 1));
