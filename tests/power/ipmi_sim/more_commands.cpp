@@ -26,12 +26,16 @@ int number_in(const char* name) {
   return value;
 }
 
-void power_state(lmc_data_t*, msg_t*, unsigned char* reply, unsigned int* size, void*) {
+// Sees each message of a channel, and returns 1 if it answers. A module of OpenIPMI 2.0.37 cannot
+// register a handler for one command.
+int power_state(channel_t*, msg_t* message, unsigned char* reply, unsigned int* size) {
+  if (message->netfn != IPMI_APP_NETFN || message->cmd != IPMI_GET_ACPI_POWER_STATE_CMD) return 0;
   const int value = number_in("power");
   reply[0] = 0;
   reply[1] = value == 1 ? 0 : value == 3 ? 3 : 5;
   reply[2] = value == 1 ? 0 : 3;
   *size = 3;
+  return 1;
 }
 
 // Also the least, the most and the average are what it uses now.
@@ -61,8 +65,6 @@ extern "C" int ipmi_sim_module_print_version(sys_data_t*, char*) {
 extern "C" int ipmi_sim_module_init(sys_data_t*, const char* option) {
   constexpr unsigned char kDcmi = 0xdc;
   folder = option == nullptr ? "." : option;
-  ipmi_emu_register_cmd_handler(IPMI_APP_NETFN, IPMI_GET_ACPI_POWER_STATE_CMD, power_state,
-                                nullptr);
   ipmi_emu_register_group_extension_handler(kDcmi, power_reading, nullptr);
   return 0;
 }
@@ -70,9 +72,11 @@ extern "C" int ipmi_sim_module_init(sys_data_t*, const char* option) {
 // ipmi_sim takes commands that it does not know only from administrators. DCMI lets users measure.
 extern "C" int ipmi_sim_module_post_init(sys_data_t* system) {
   for (int i = 0; i < IPMI_MAX_CHANNELS; ++i)
-    if (channel_t* channel = system->chan_set[i])
+    if (channel_t* channel = system->chan_set[i]) {
+      channel->oem_intf_recv_handler = power_state;
       channel->oem.oem_check_permitted = [](unsigned char, unsigned char function, unsigned char) {
         return function == IPMI_GROUP_EXTENSION_NETFN ? IPMI_PRIV_PERMITTED : IPMI_PRIV_INVALID;
       };
+    }
   return 0;
 }
