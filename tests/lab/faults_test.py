@@ -4,7 +4,7 @@ import time
 import unittest
 
 from lab import ADDRESS, BUSY, IDLE, fault
-from pool import PoolTest
+from pool import PoolTest, needs_postcopy
 
 NO_LIBVIRT, NO_SAMPLE = "libvirt has not answered", "no samples from its agent"
 
@@ -26,6 +26,7 @@ class Broken(PoolTest):
                     f"{awake.read_at - undone:.1f} s after its end")
 
 
+@needs_postcopy
 class ThereAndBack(Broken):
     # One after the other: at rest, on the way out, and on the way back. The guest lives through all.
     def test_parts_go_and_come_back(self):
@@ -60,6 +61,7 @@ class ThereAndBack(Broken):
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
 
+@needs_postcopy
 class Crashed(Broken):
     # nemuri starts nothing of a host that crashed.
     def test_warehouse_node_then_target(self):

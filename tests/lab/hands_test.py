@@ -11,7 +11,7 @@ import time
 import unittest
 
 from lab import BUSY, IDLE, NEMURI, WINDOW_S, fault, run, until
-from pool import PoolTest
+from pool import PoolTest, needs_postcopy
 
 OWN = {"migration": {"on_lost": "restart", "cool_down": "2s"}}  # the setting that started VMs a second time
 A_WHILE_S = 15
@@ -293,6 +293,7 @@ class Ends(ByHand):
         return target
 
     # The new libvirtd does not know how the VM ended.
+    @needs_postcopy
     def test_destroyed_on_its_source_unheard(self):
         self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "doubt_limit": "4s"}})
         self.settled()
@@ -324,11 +325,13 @@ class Ends(ByHand):
         return resumed, target
 
     # libvirt needs more than `libvirt.call_limit` to destroy the remains on the target.
+    @needs_postcopy
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
         resumed, _ = self.loses_its_source()
         self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
 
     # libvirt delays the command until nemuri's destroy is over.
+    @needs_postcopy
     def test_undefined_while_nemuri_destroys_its_remains(self):
         resumed, target = self.loses_its_source()
         self.wait(actor="migration", to="clearing", after=resumed)
@@ -338,6 +341,7 @@ class Ends(ByHand):
         self.assertEqual(self.states("vm0"), {"h1": "shut off"})
 
     # Without Redis, nemuri cannot destroy the remains itself.
+    @needs_postcopy
     def test_destroyed_while_nemuri_wants_to_restart_it(self):
         resumed = self.slow_postcopy()
         target = next(host for host in self.states("vm0") if host != "h1")
@@ -348,12 +352,14 @@ class Ends(ByHand):
         self.assertIn("somebody may have ended", self.wait(actor="migration", to="lost", after=resumed)["text"])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
+    @needs_postcopy
     def test_halted_by_a_snapshot_on_its_target(self):
         self.ends_on_its_target("snapshot-create-as", "vm0", "--memspec", "file=/var/lib/libvirt/vm0.mem", "--halt",
                                 "--no-metadata")
         self.no_harm_is_said()
         self.assertEqual(set(self.states("vm0").values()), {"shut off"})
 
+    @needs_postcopy
     def test_saved_on_its_target(self):
         target = self.ends_on_its_target("managedsave", "vm0")
         self.assertEqual(self.seen()["host"], target)
@@ -609,6 +615,7 @@ class LeftOver(ByHand):
         self.stays("vm0", {"h1": "paused", "h2": "running"}, 5)
         self.lab("verify", "vm0")
 
+    @needs_postcopy
     def test_a_third_host_ran_it_and_the_controller_restarts(self):
         settings = {"power": {"never_sleep": self.lab.names}, "migration": {"doubt_limit": "3s"}}
         self.run_pool(settings)

@@ -7,7 +7,7 @@ import time
 import unittest
 
 from lab import BUSY, IDLE, NEMURI, WINDOW_S, content_of, until
-from pool import PoolTest
+from pool import USES_POSTCOPY, PoolTest, needs_postcopy
 
 NEVER = {"distribution": {"threshold": "100%"}}
 
@@ -41,6 +41,7 @@ class Operator(PoolTest):
         self.replay()
 
     # virsh waits until the VM has arrived, so the label is set just before the migration is complete.
+    @needs_postcopy
     def test_a_label_that_is_set_during_a_migration_counts(self):
         self.run_pool({**NEVER, "migration": {"postcopy_bandwidth": "8MiB/s"}})
         self.settled()
@@ -136,6 +137,7 @@ class Operator(PoolTest):
         return (done.stdout + done.stderr).strip()
 
     # So slow that the next controller finds it in the middle.
+    @needs_postcopy
     def test_killed_in_mid_postcopy(self):
         self.run_pool()
         self.settled()
@@ -172,7 +174,7 @@ class Operator(PoolTest):
         self.lab.load("vm0", BUSY)
         waits = self.wait(actor="vm", name="vm0", to="waiting", after=at_rest)
         self.wait(actor="vm", name="vm0", to="resting", after=waits,
-                  text="dry run: nemuri would migrate it to h2 by postcopy, once it is awake")
+                  text=f"dry run: nemuri would migrate it to h2 by {'post' if USES_POSTCOPY else 'pre'}copy, once it is awake")
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.assertEqual(self.tail.find(actor="migration"), [])
         self.assertEqual(self.tail.find(actor="host", to="waking"), [])

@@ -17,6 +17,10 @@ import unittest
 from lab import BUSY, IDLE, LAB_TOOL, NEMURI, REDIS, Lab, content_of, merged, run, until
 from tail import Tail
 
+USES_POSTCOPY = not run("virsh", "--version").stdout.startswith(("11.2.", "11.3."))
+needs_postcopy = unittest.skipUnless(
+    USES_POSTCOPY, "libvirt 11.2 and 11.3 cannot resume a postcopy, so nemuri avoids it; install libvirt from backports")
+
 
 class Controller:
     """A `nemuri run` with its tail. `clocked`: by a clock that faults can step."""

@@ -5,7 +5,7 @@ import time
 import unittest
 
 from lab import IDLE, fault
-from pool import PoolTest
+from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 48                # 6 MB/s
 ONE_PASS_MBIT = 24            # what is sent until the limit is less than a pass (docs/lab.md, Guests)
@@ -17,6 +17,7 @@ BY = {mode: {"migration": {"mode": mode, "precopy_limit_per_gib": "80s", "cool_d
 
 
 class NeverEnds(PoolTest):
+    @needs_postcopy
     def test_precopy_is_given_up_and_one_that_is_switched_then_ends(self):
         self.run_pool(BY["precopy"])
         self.settled()

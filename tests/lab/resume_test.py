@@ -7,7 +7,7 @@ import time
 import unittest
 
 from lab import BUSY, IDLE, fault, mentions, until
-from pool import PoolTest
+from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
 SWITCH_MBIT = 6     # the switch then takes about 1 s
@@ -17,6 +17,7 @@ IN_ITS_STRIDE = 0.3
 SETTINGS = {"migration": {"doubt_limit": "4s", "resume_wait": "1s", "half_open_after": "5s"}}
 
 
+@needs_postcopy
 class HalfWay(PoolTest):
     """vm0 runs on h2 already, and the rest of its memory comes slowly."""
     settings = SETTINGS
@@ -161,6 +162,7 @@ class NearlyThere(HalfWay):
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
 
+@needs_postcopy
 class NobodyCanSave(PoolTest):
     """It breaks before the guest has run on its target."""
     guests = ["vm0"]

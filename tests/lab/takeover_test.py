@@ -6,7 +6,7 @@ import signal
 import unittest
 
 from lab import BUSY, IDLE, content_of, fault, until
-from pool import PoolTest, Redis
+from pool import PoolTest, Redis, needs_postcopy
 
 FAR_MBIT = 48  # the memory of a guest follows for some 10 s
 RESTART = {"migration": {"doubt_limit": "4s", "on_lost": "restart"}, "power": {"never_sleep": ["h1"]}}
@@ -51,6 +51,7 @@ class Killed(Takeover):
         self.replay("--all")
 
 
+@needs_postcopy
 class EndsInTheMiddle(Takeover):
     """Its memory is on two hosts as somebody dies."""
 

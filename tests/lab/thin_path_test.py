@@ -5,7 +5,7 @@ import os
 import unittest
 
 from lab import BUSY, IDLE, NEMURI, run
-from pool import PoolTest, replay
+from pool import USES_POSTCOPY, PoolTest, replay
 
 LINK_MBIT = 100  # so that most of the guest's 128 MiB come after the switch
 
@@ -32,10 +32,12 @@ class ThinPath(PoolTest):
         self.wait(actor="vm", name="vm0", to="waiting", after=mark)
         self.wait(actor="host", name="h2", to="waking", after=mark)
         call = self.wait(actor="migration", name="vm0", to="copying", after=mark)
-        done = self.postcopy_of("vm0", after=mark)
-        self.assertEqual(done["from"], "resumed")
-        self.assertRegex(done["text"], r", [1-9]\d* page requests?,")
-        heal()
+        if USES_POSTCOPY:
+            done = self.postcopy_of("vm0", after=mark)
+            self.assertEqual(done["from"], "resumed")
+            self.assertRegex(done["text"], r", [1-9]\d* page requests?,")
+        heal()  # a precopy would not end on the slow link
+        done = self.wait(actor="migration", name="vm0", to="complete", after=call)
         self.assertEqual(self.lab("where", "vm0"), "h2")
         status = self.controller.status()
         vm = next(vm for vm in status["vms"] if vm["name"] == "vm0")

@@ -4,7 +4,7 @@ import pathlib
 import unittest
 
 from lab import BUSY, IDLE, run, until
-from pool import PoolTest
+from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
 HANGS_S = 10     # longer than keepalives wait (6 s)
@@ -31,6 +31,7 @@ class Twice(PoolTest):
 
     # libvirt 9.0 keeps a shell of it at its source then, which lets no vm0 come back, until it is
     # started anew.
+    @needs_postcopy
     def test_postcopy_runs_once(self):
         copying = self.target_hangs("postcopy", lambda: self.tail.find(actor="migration", to="switched"))
         self.wait(actor="migration", name="vm0", to="complete", after=copying)
