@@ -58,6 +58,7 @@ class Reader {
 };
 
 /// Reads `in` into `value`. Returns false if the JSON is malformed. Then do not use `value`.
+/// Templates must call it as actors::from_json, because the JSON library has this name, too.
 template <class T>
 bool from_json(const Json& in, T& value);
 
@@ -137,7 +138,7 @@ bool read(const Json& in, T& value) {
 
 template <class T>
 bool read(const Json& in, std::optional<T>& value) {
-  return from_json(in, value.emplace(T{}));  // clang 14 needs the T{}
+  return actors::from_json(in, value.emplace(T{}));  // clang 14 needs the T{}
 }
 
 template <class T>
@@ -147,7 +148,7 @@ bool read(const Json& in, std::vector<T>& value) {
   value.clear();
   for (const Json* item : *items) {
     T one{};
-    if (!from_json(*item, one)) return false;
+    if (!actors::from_json(*item, one)) return false;
     value.push_back(std::move(one));
   }
   return true;
@@ -161,7 +162,7 @@ bool read(const Json& in, std::map<Key, T>& value) {
   for (const auto& [key, item] : *members) {
     Key id{};
     T one{};
-    if (!from_text(key, id) || !from_json(*item, one)) return false;
+    if (!from_text(key, id) || !actors::from_json(*item, one)) return false;
     value.emplace(std::move(id), std::move(one));
   }
   return true;
@@ -184,14 +185,15 @@ bool from_json(const Json& in, T& value) {
 template <class T>
 Reader& Reader::operator()(const char* key, T& value) {
   if constexpr (fields_detail::kOptional<T>) value.reset();
-  if (const Json* found = find(key, fields_detail::kOptional<T>)) ok_ = from_json(*found, value);
+  if (const Json* found = find(key, fields_detail::kOptional<T>))
+    ok_ = actors::from_json(*found, value);
   return *this;
 }
 
 /// Reads the output of json_text(). Returns false if it is malformed. Then do not use `value`.
 template <class T>
 bool from_json_text(std::string_view text, T& value) {
-  return from_json(ParsedJson{text}.tree(), value);
+  return actors::from_json(ParsedJson{text}.tree(), value);
 }
 
 }  // namespace actors
