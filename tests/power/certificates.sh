@@ -20,7 +20,7 @@ new_key ca
 openssl req -x509 -new -key ca.key -subj "/CN=Test CA" -days 2 -out ca.pem
 pin ca
 sign good IP:127.0.0.1 2
-sign expired IP:127.0.0.1 -1
+sign expired IP:127.0.0.1 0 # expires at once
 sign elsewhere DNS:bmc.example 2
 new_key selfsigned
 openssl req -x509 -new -key selfsigned.key -subj "/CN=bmc" -addext subjectAltName=IP:127.0.0.1 -days 2 -out selfsigned.pem
