@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdarg>
 #include <cstdlib>
+#include <utility>
 
 #include "reactor/invariant.h"
 #include "reactor/uv_handle.h"
@@ -76,13 +77,14 @@ int free_timer(os_handler_t* /*handler*/, os_hnd_timer_id_t* id) {
   return 0;
 }
 
+// Not uv_is_active(): since libuv 1.45, a due timer is inactive while it waits for its callback.
 bool is_running(const os_hnd_timer_id_t* id) {
-  return uv_is_active(reinterpret_cast<const uv_handle_t*>(id->timer.get())) != 0;
+  return id->due != nullptr;
 }
 
 void on_due(uv_timer_t* timer) {
   auto* id = static_cast<os_hnd_timer_id_t*>(timer->data);
-  if (id != nullptr) id->due(id->data, id);
+  if (id != nullptr) std::exchange(id->due, nullptr)(id->data, id);
 }
 
 int start_timer(os_handler_t* /*handler*/, os_hnd_timer_id_t* id, timeval* after,
@@ -97,6 +99,7 @@ int start_timer(os_handler_t* /*handler*/, os_hnd_timer_id_t* id, timeval* after
 // ESRCH: the timer has already fired, or is just firing.
 int stop_timer(os_handler_t* /*handler*/, os_hnd_timer_id_t* id) {
   if (!is_running(id)) return ESRCH;
+  id->due = nullptr;
   uv_timer_stop(id->timer.get());
   return 0;
 }
