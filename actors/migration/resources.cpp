@@ -32,6 +32,10 @@ constexpr Problem kOtherFirmware{"{it} on {host} has another version, and may re
                                  "install the same QEMU and firmware packages on all hosts",
                                  Severity::precopy};
 
+constexpr Problem kUnproven{
+    "the agent of {host} may not open {it}, so it may be read-only there",
+    "let all users enter its folders (chmod o+x), and let QEMU's user own it", Severity::precopy};
+
 Problem problem_of(Condition condition) {
   switch (condition) {
     case Condition::ok: break;
@@ -126,7 +130,7 @@ ResourceStatus status_in(const ports::ProbeResult& result, const Resource& resou
   return found == result.resources.end() ? ResourceStatus{resource, Condition::timeout} : *found;
 }
 
-// With root_squash, NFS denies both agents what it allows both QEMUs.
+// With root_squash, NFS may deny both agents what it allows both QEMUs.
 std::optional<Finding> compare(const Move& move, const ResourceStatus& here, ResourceStatus there) {
   const HostId& target = move.target.host;
   const bool lacks_mount = here.backend.starts_with('/') && there.backend.empty() &&
@@ -136,7 +140,9 @@ std::optional<Finding> compare(const Move& move, const ResourceStatus& here, Res
   const bool both_denied = there.condition == Condition::denied && here.condition != Condition::ok;
   if (!is_acceptable(move, there) && !both_denied)
     return describe(problem_of(there.condition), there, target);
-  if (here.identity == there.identity) return std::nullopt;
+  if (here.identity == there.identity)
+    return both_denied && here.resource.writable ? std::optional{describe(kUnproven, there, target)}
+                                                 : std::nullopt;
   if (is_firmware(here.resource.kind)) return describe(kOtherFirmware, there, target);
   if (is_allowed(move, here.resource)) return std::nullopt;
   there.detail = there.identity + ", not " + here.identity;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <fnmatch.h>
 #include <openssl/evp.h>
+#include <sys/fsuid.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
@@ -31,11 +32,25 @@ Probed from_errno(int error) {
   }
 }
 
+// An image belongs to QEMU's user. The agent may not override its rights, and NFS may squash root.
+// setfsuid() changes only this thread.
+reactor::Fd open_as_owner(const std::string& path, int flags) {
+  const reactor::Fd place{open(path.c_str(), O_PATH | O_CLOEXEC)};
+  struct stat state {};
+  if (place.get() < 0 || fstat(place.get(), &state) != 0) return reactor::Fd{};
+  errno = EINVAL;
+  if (!S_ISREG(state.st_mode)) return reactor::Fd{};  // it was replaced just now
+  const std::string same = "/proc/self/fd/" + std::to_string(place.get());
+  const auto agent = static_cast<uid_t>(setfsuid(state.st_uid));
+  reactor::Fd file{open(same.c_str(), flags | O_CLOEXEC)};
+  setfsuid(agent);
+  return file;
+}
+
 // Returns an errno, or 0. A client may answer stat() and open() from its cache, but only the server
 // knows locks and free space. A read-only GlusterFS volume refuses the question about locks.
 int try_to_use(const std::string& path, bool writable) {
-  const reactor::Fd file{
-      open(path.c_str(), (writable ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NONBLOCK)};
+  const reactor::Fd file = open_as_owner(path, writable ? O_RDWR : O_RDONLY);
   struct statvfs space {};
   if (file.get() < 0 || fstatvfs(file.get(), &space) != 0) return errno;
   struct flock lock {};

@@ -354,3 +354,16 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a console is open while a client is c
   }
   CHECK(attachments(vm).console_open);
 }
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: an image is opened with the rights of its owner") {
+  const auto image = h2.path("/srv/shared/vm.qcow2");
+  CHECK((chown(image.c_str(), 64'055, 64'055) == 0 || geteuid() != 0));
+  chmod(image.c_str(), 0600);
+  expect(sample("storage-read-only"), "yes");
+  chmod(image.c_str(), 0400);
+  expect(sample("storage-read-only"), "no: h2 may not open");
+  share_image(kNfs);
+  CHECK((chown(image.c_str(), 64'055, 64'055) == 0 || geteuid() != 0));
+  chmod(image.c_str(), 0400);
+  expect(sample("storage-read-only"), "precopy: the agent of h2 may not open");
+}
