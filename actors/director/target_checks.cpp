@@ -11,11 +11,6 @@ namespace {
 
 constexpr Duration kProbeAgain{500};
 
-bool has_timeout(const ports::ProbeResult& result) {
-  return std::ranges::count(result.resources, ports::Condition::timeout,
-                            &ports::ResourceStatus::condition) > 0;
-}
-
 bool can_be_probed(const Host& host) {
   return host.linked && host.actor.state() == HostState::awake;
 }

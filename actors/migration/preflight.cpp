@@ -120,7 +120,7 @@ void ties(const Move& move, Report& report) {
                text_of(tie.kind).mend, "{}", tie.what);
 }
 
-// A probe has just read the VM's definition. The hello may be older, and has only local resources.
+// A probe has just read the VM's definition. The hello may be older, and has only the blockers.
 void resources(const Move& move, Report& report) {
   const auto add = [&](const std::optional<std::string>& unmovable,
                        const std::vector<ports::ResourceStatus>& statuses) {
@@ -137,7 +137,7 @@ void resources(const Move& move, Report& report) {
                       "it has too many disks and backing files to check them all");
   }
   if (const ports::InventoryVm* vm = listed(move))
-    vm->attachments ? add(vm->unmovable, vm->attachments->local) : add(vm->unmovable, {});
+    vm->attachments ? add(vm->unmovable, vm->attachments->blockers) : add(vm->unmovable, {});
 }
 
 void libvirt(const Move& move, Report& report) {

@@ -151,8 +151,9 @@ std::optional<Finding> compare(const Move& move, const ResourceStatus& here, Res
 
 // True if the problem is with one file, on a shared file system that works.
 bool concerns_one_file(const ResourceStatus& there) {
-  return is_storage(there.resource.kind) && !there.backend.empty() &&
-         (there.condition == Condition::missing || there.condition == Condition::denied);
+  return !is_backend(there.resource.kind) && !there.backend.empty() &&
+         (there.condition == Condition::missing || there.condition == Condition::denied ||
+          there.condition == Condition::timeout);
 }
 
 std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {

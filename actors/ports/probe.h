@@ -4,6 +4,8 @@
 // Source: design.md §7 "The target check".
 #pragma once
 
+#include <algorithm>
+
 #include "actors/ports/fields.h"
 
 namespace actors::ports {
@@ -12,23 +14,24 @@ using namespace std::string_view_literals;
 
 /// The comments give the form of Resource::id.
 enum class ResourceKind {
-  file,          ///< path of a file or block device whose content the guest sees
-  volume,        ///< POOL/VOLUME of libvirt
-  server,        ///< HOST:PORT,HOST:PORT,... of a network disk; one of them must answer
-  network,       ///< name of a libvirt network
-  interface,     ///< name of a bridge, or of the network card below a macvtap
-  user_network,  ///< type of an <interface> that QEMU or a script connects, such as "user"
-  emulator,      ///< path of QEMU; stands for its ROM files, too
-  firmware,      ///< path of a UEFI image or ROM
-  path,          ///< path of a folder, socket, program or CPU that only has to exist
-  secret,        ///< UUID or usage of a libvirt secret
-  filter,        ///< name of a libvirt network filter
-  address,       ///< IP address that QEMU listens on
+  file,             ///< path of a file or block device whose content the guest sees
+  volume,           ///< POOL/VOLUME of libvirt
+  server,           ///< HOST:PORT,HOST:PORT,... of a network disk; one of them must answer
+  network,          ///< name of a libvirt network
+  interface,        ///< name of a bridge, or of the network card below a macvtap
+  user_network,     ///< type of an <interface> that QEMU or a script connects, such as "user"
+  emulator,         ///< path of QEMU; stands for its ROM files, too
+  firmware,         ///< path of a UEFI image or ROM
+  path,             ///< path of a folder, socket, program or CPU that only has to exist
+  secret,           ///< UUID or usage of a libvirt secret
+  filter,           ///< name of a libvirt network filter
+  security_driver,  ///< "apparmor" or "selinux"
+  address,          ///< IP address that QEMU listens on
 };
 constexpr auto names(ResourceKind) {
-  return std::array{"file"sv,      "volume"sv,       "server"sv,   "network"sv,
-                    "interface"sv, "user_network"sv, "emulator"sv, "firmware"sv,
-                    "path"sv,      "secret"sv,       "filter"sv,   "address"sv};
+  return std::array{"file"sv,         "volume"sv,          "server"sv,   "network"sv, "interface"sv,
+                    "user_network"sv, "emulator"sv,        "firmware"sv, "path"sv,    "secret"sv,
+                    "filter"sv,       "security_driver"sv, "address"sv};
 }
 constexpr bool is_storage(ResourceKind kind) {
   return kind == ResourceKind::file || kind == ResourceKind::volume || kind == ResourceKind::server;
@@ -36,6 +39,11 @@ constexpr bool is_storage(ResourceKind kind) {
 constexpr bool is_network(ResourceKind kind) {
   return kind == ResourceKind::network || kind == ResourceKind::interface ||
          kind == ResourceKind::user_network;
+}
+/// True if many VMs name the same resource. It is then its own backend (ResourceStatus).
+constexpr bool is_backend(ResourceKind kind) {
+  return is_network(kind) || kind == ResourceKind::server || kind == ResourceKind::secret ||
+         kind == ResourceKind::filter || kind == ResourceKind::security_driver;
 }
 constexpr bool is_firmware(ResourceKind kind) {
   return kind == ResourceKind::emulator || kind == ResourceKind::firmware;
@@ -86,7 +94,7 @@ struct ResourceStatus {
   std::string detail{};    ///< more about the condition, for people
   std::string identity{};  ///< equal on two hosts if they have the same resource; may be empty
   /// The part of the host that serves this resource and those of other VMs: the mount point of a
-  /// shared file system, a storage server, or a network. Empty: there is none.
+  /// shared file system, a LUN, or see is_backend(). Empty: there is none.
   std::string backend{};
   friend bool operator==(const ResourceStatus&, const ResourceStatus&) = default;
   static void fields(auto& archive, auto& self) {
@@ -100,11 +108,12 @@ struct ResourceStatus {
 struct Attachments {
   static constexpr std::size_t kMost = 8;  ///< of each list; the target check finds the others
   std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
-  std::vector<ResourceStatus> local{};     ///< see is_local()
+  std::vector<ResourceStatus> blockers{};  ///< local resources, and files that were deleted
   bool console_open = false;               ///< a VNC or SPICE client is connected
   friend bool operator==(const Attachments&, const Attachments&) = default;
   static void fields(auto& archive, auto& self) {
-    archive("backends", self.backends)("local", self.local)("console_open", self.console_open);
+    archive("backends", self.backends)("blockers", self.blockers)("console_open",
+                                                                  self.console_open);
   }
 };
 
@@ -135,6 +144,10 @@ struct ProbeResult {
     archive("console_open", self.console_open);
   }
 };
+
+inline bool has_timeout(const ProbeResult& result) {
+  return std::ranges::count(result.resources, Condition::timeout, &ResourceStatus::condition) > 0;
+}
 
 inline std::vector<Resource> resources_of(const ProbeResult& result) {
   std::vector<Resource> out;

@@ -47,9 +47,14 @@ std::set<std::string> connected_unix_sockets(std::string_view table) {
   return out;
 }
 
-bool may_be_local(const Resource& resource) {
-  return is_network(resource.kind) ||
-         (is_storage(resource.kind) && (resource.writable || resource.id.starts_with("/dev/")));
+// Storage servers are left out, because they would log a connection every 30 s.
+bool may_block(const Resource& resource) {
+  return is_network(resource.kind) || (is_storage(resource.kind) && !is_backend(resource.kind));
+}
+
+bool blocks(const ResourceStatus& status) {
+  return is_local(status.condition) ||
+         (is_storage(status.resource.kind) && status.condition == Condition::missing);
 }
 
 }  // namespace
@@ -64,18 +69,17 @@ Inspection::Inspection(Prober& prober, virConnectPtr libvirt)
       connected_ports_.insert(one.local_port);
 }
 
-// Storage servers are not probed here, because they would log a connection every 30 s.
 std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
   const auto facts = xml::read_domain(vm.running);
   if (!facts) return std::nullopt;
   Attachments attachments{.console_open = has_open_console(vm.running)};
   std::set<std::string> backends;
   for (const Resource& resource : xml::read_resources(vm.running))
-    if (resource.kind == actors::ports::ResourceKind::server) backends.insert(resource.id);
-  for (ResourceStatus& status : probe(vm, may_be_local, {})) {
+    if (is_backend(resource.kind)) backends.insert(resource.id);
+  for (ResourceStatus& status : probe(vm, may_block, Checksums::skip)) {
     if (!status.backend.empty()) backends.insert(status.backend);
-    if (is_local(status.condition) && attachments.local.size() < Attachments::kMost)
-      attachments.local.push_back(std::move(status));
+    if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
+      attachments.blockers.push_back(std::move(status));
   }
   attachments.backends.assign(backends.begin(), backends.end());
   attachments.backends.resize(std::min(backends.size(), Attachments::kMost));
@@ -89,14 +93,14 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   if (!facts) return {.unmovable = "its definition cannot be read"};
   const auto since = process_began(prober_.settings(), facts->needs.name);
   return {.resources = probe(
-              vm, [](const Resource&) { return true; }, since),
+              vm, [](const Resource&) { return true; }, Checksums::compute, since),
           .unmovable = why_unmovable(vm),
           .console_open = has_open_console(vm.running)};
 }
 
-// If the next start needs something that this host lacks, no other host is worse.
+// Ignores a resource of the next start if this host lacks it, too.
 std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
-                                              bool (*wanted)(const Resource&),
+                                              bool (*wanted)(const Resource&), Checksums checksums,
                                               std::optional<reactor::Duration> since) {
   std::vector<Resource> in_use = xml::read_resources(vm.running);
   // A running VM also shows the address from qemu.conf, for which the target uses its own.
@@ -109,7 +113,7 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
   // libvirt saves the definition there after the switch. If that fails, the VM is lost.
   all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
   std::erase_if(all, std::not_fn(wanted));
-  std::vector<ResourceStatus> out = prober_.probe(libvirt_, all, since);
+  std::vector<ResourceStatus> out = prober_.probe(libvirt_, all, checksums, since);
   std::erase_if(out, [&](const ResourceStatus& one) {
     return one.condition == Condition::missing && !std::ranges::binary_search(in_use, one.resource);
   });

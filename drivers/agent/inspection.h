@@ -21,7 +21,7 @@ class Inspection {
  public:
   Inspection(Prober& prober, virConnectPtr libvirt);
 
-  /// The VM's entry in the hello. It probes only disks that the VM writes, and networks. None: the
+  /// The VM's entry in the hello. It probes only files and networks. None: the
   /// running definition is no domain XML with a name.
   std::optional<actors::ports::InventoryVm> summary(const Definitions& vm);
   /// The answer to a probe of the VM, without its id.
@@ -29,7 +29,8 @@ class Inspection {
 
  private:
   std::vector<ResourceStatus> probe(const Definitions& vm, bool (*wanted)(const Resource&),
-                                    std::optional<reactor::Duration> since);
+                                    Checksums checksums,
+                                    std::optional<reactor::Duration> since = {});
   bool has_open_console(const std::string& xml) const;
 
   Prober& prober_;

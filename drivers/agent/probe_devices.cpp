@@ -129,7 +129,7 @@ Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writ
   if (stack.working_paths == 0) return found(Condition::unavailable, "all its paths are down");
   Probed out = found(stack.local_disks > 0 ? Condition::local_device : Condition::ok);
   out.status.identity = fmt::format("{}", fmt::join(stack.ids, " "));
-  if (stack.local_disks == 0) out.status.backend = "SAN";
+  if (stack.local_disks == 0) out.status.backend = out.status.identity;
   return out;
 }
 

@@ -59,7 +59,10 @@ Probed probe_volume(const AgentSettings& settings, virConnectPtr libvirt, const 
   Probed out = probe_file(settings, file);
   const Condition condition = out.status.condition;
   const bool exists = condition != Condition::missing && condition != Condition::unavailable;
-  return exists && !find_volume(pool.get(), name) ? not_found(VIR_ERR_NO_STORAGE_VOL) : out;
+  if (!exists || find_volume(pool.get(), name)) return out;
+  out.status.condition = Condition::timeout;  // libvirt refreshes no pool while it builds a volume
+  out.status.detail = virGetLastErrorMessage();
+  return out;
 }
 
 // In all other modes, libvirt builds a bridge of its own on each host.
@@ -85,6 +88,12 @@ Probed probe_secret(virConnectPtr libvirt, const std::string& id) {
        {VIR_SECRET_USAGE_TYPE_CEPH, VIR_SECRET_USAGE_TYPE_ISCSI, VIR_SECRET_USAGE_TYPE_VOLUME})
     if (!secret) secret.reset(virSecretLookupByUsage(libvirt, usage, id.c_str()));
   return secret ? Probed{} : not_found(VIR_ERR_NO_SECRET);
+}
+
+Probed probe_security_driver(virConnectPtr libvirt, const std::string& name) {
+  virSecurityModel driver{};
+  virNodeGetSecurityModel(libvirt, &driver);
+  return name == driver.model ? Probed{} : found(Condition::missing, "see qemu.conf");
 }
 
 Probed probe_filter(virConnectPtr libvirt, const std::string& name) {

@@ -29,6 +29,7 @@ Probed probe_any(const AgentSettings& settings, virConnectPtr libvirt, const Res
     case ResourceKind::path: return probe_path(settings, resource);
     case ResourceKind::secret: return probe_secret(libvirt, id);
     case ResourceKind::filter: return probe_filter(libvirt, id);
+    case ResourceKind::security_driver: return probe_security_driver(libvirt, id);
     case ResourceKind::address: break;
   }
   return found(is_here(id) == false ? Condition::missing : Condition::ok);
@@ -59,16 +60,16 @@ bool has_ended(const std::pair<const std::string, std::shared_future<Probed>>& j
 // Each resource gets half of the time that is left, so one hung mount does not fail the others.
 std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
                                           const std::vector<Resource>& resources,
+                                          Checksums checksums,
                                           std::optional<reactor::Duration> in_use_since) {
   const Deadline end = Deadline::clock::now() + settings_.probe_limit;
   std::vector<ResourceStatus> out;
   for (const Resource& resource : resources) {
     const Deadline deadline = end - (end - Deadline::clock::now()) / 2;
     Probed one = within(deadline, libvirt, resource);
-    if (!one.copy.empty()) one = digest(deadline, one);
+    if (!one.copy.empty() && checksums == Checksums::compute) one = digest(deadline, one);
     if (in_use_since && one.installed > *in_use_since) one.status.condition = Condition::replaced;
-    if (is_network(resource.kind) || resource.kind == ResourceKind::server)
-      one.status.backend = resource.id;
+    if (is_backend(resource.kind)) one.status.backend = resource.id;
     one.status.resource = resource;
     out.push_back(std::move(one.status));
   }

@@ -13,6 +13,8 @@
 
 namespace drivers::agent {
 
+enum class Checksums { skip, compute };
+
 class Prober {
  public:
   explicit Prober(AgentSettings settings) : settings_(std::move(settings)) {}
@@ -22,6 +24,7 @@ class Prober {
   /// Returns a status for each resource, in their order. Blocks for about `probe_limit` at most.
   /// Several threads may call it. `in_use_since`: when the VM's process began, since 1970.
   std::vector<ResourceStatus> probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
+                                    Checksums checksums = Checksums::compute,
                                     std::optional<reactor::Duration> in_use_since = {});
 
  private:

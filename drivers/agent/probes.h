@@ -45,6 +45,7 @@ Probed probe_servers(const std::string& list);
 Probed probe_volume(const AgentSettings& settings, virConnectPtr libvirt, const Resource& volume);
 Probed probe_network(const AgentSettings& settings, virConnectPtr libvirt, const std::string& name);
 Probed probe_secret(virConnectPtr libvirt, const std::string& id);
+Probed probe_security_driver(virConnectPtr libvirt, const std::string& name);
 Probed probe_filter(virConnectPtr libvirt, const std::string& name);
 
 }  // namespace drivers::agent

@@ -90,6 +90,9 @@ constexpr auto kReferences = std::to_array<Reference>({
     {ResourceKind::path, "vcpu/@cpuset | cputune/*/@cpuset", last_cpu},
     {ResourceKind::path, "numatune/*/@nodeset", last_numa_node},
     {ResourceKind::secret, "devices//secret/@uuid | devices//secret/@usage | devices/tpm//@secret"},
+    {ResourceKind::path, "devices/disk//source/config/@file"},
+    {ResourceKind::security_driver,
+     "seclabel[not(@type='none')]/@model[.='apparmor' or .='selinux']"},
     {ResourceKind::filter, "devices/interface/filterref/@filter"},
     {ResourceKind::address, "devices/graphics/listen[@type='address']/@address", own_address},
 });
@@ -118,6 +121,8 @@ std::string servers_of(const xml_node& source) {
 // `image` is a <disk>, a <backingStore> or a <dataStore>. Only the top of a chain is written.
 Resource image_of(const xml_node& image, const xml_node& disk) {
   const xml_node source = image.child("source");
+  if (attribute(source, "protocol") == "rbd" && !source.child("host") && !source.child("config"))
+    return {ResourceKind::path, "/etc/ceph/ceph.conf"};
   if (source.attribute("protocol")) return {ResourceKind::server, servers_of(source)};
   const bool is_top = image == disk || image.parent() == disk.child("source");
   const bool writable = is_top && !disk.child("readonly") && attribute(disk, "device") != "cdrom";

@@ -258,7 +258,7 @@ TEST_CASE("preflight: the agent names a tie that the definition shows: said once
 
 TEST_CASE("preflight: a NAT network in the hello keeps the VM, unless a rule allows it") {
   Pair pair;
-  pair.source_hello.vms[0].attachments.emplace().local = {
+  pair.source_hello.vms[0].attachments.emplace().blockers = {
       {{ports::ResourceKind::network, "default"}, ports::Condition::local_network}};
   preflight::Move move = pair.move();
   move.source.probe = move.target.probe = nullptr;

@@ -192,7 +192,9 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a local read-only file must have an e
   for (const auto& [name, path] :
        {std::pair<std::string, std::string>{"local-iso", "/var/local/seed.iso"},
         {"local-backing-file", "/var/local/base.img"}}) {
+    CHECK(attachments(sample(name)).blockers.size() == 1);  // deleted while the VM runs
     h1.file(path, "one");
+    CHECK(attachments(sample(name)).blockers.empty());
     expect(sample(name), "no: h2 has no " + path + " []");
     h2.file(path, "two");
     fs::last_write_time(h2.path(path), fs::file_time_type::clock::now() - std::chrono::hours{1});
@@ -206,10 +208,10 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: FUSE is local, unless qemu.conf says 
   h1.mount("fuse.bindfs /data rw", "/srv/pool rw");
   h1.file("/srv/pool/vm.qcow2");
   expect(sample("local-fuse"), "no: /srv/pool/vm.qcow2 is a local disk of h1");
-  CHECK(attachments(sample("local-fuse")).local.size() == 1);
+  CHECK(attachments(sample("local-fuse")).blockers.size() == 1);
   h1.put("qemu.conf",
          "#shared_filesystems = [\"/a\"]\nshared_filesystems = [\n\"/b\",\n\"/srv/pool\"]\n");
-  CHECK(attachments(sample("local-fuse")).local.empty());
+  CHECK(attachments(sample("local-fuse")).blockers.empty());
 }
 
 TEST_CASE_FIXTURE(WrittenPair,
@@ -301,6 +303,7 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: all else that the definition names mu
   expect(with("", "<vcpu cpuset='2,8-47,^60'>1</vcpu>"),
          "no: h2 has no /sys/devices/system/cpu/cpu47");
   expect(with("<disk><auth><secret usage='ceph'/></auth></disk>"), "no: secret ceph");
+  expect(with("", "<seclabel type='dynamic' model='apparmor'/>"), "no: h2 has no security_driver");
   h1.file("/a.ign");
   expect(with("",
               "<qemu:commandline><qemu:arg value='-fw_cfg'/><qemu:arg "
