@@ -98,7 +98,8 @@ void Director::note_due(Host& host) {
   const Settings& settings = stage_.pool.settings;
   at(host.actor.due(host.plan, settings.power));
   at(host.desk.due());
-  if (stage_.now < host.rejections.awake_until()) at(host.rejections.awake_until());
+  if (const Instant until = host.rejections.awake_until(host.actor.since()); stage_.now < until)
+    at(until);
   at(host.record.maintenance_until());
   if (host.reading_hello) at(host.read_hello_again);
   if (!host.passing.empty()) at(host.look_again);

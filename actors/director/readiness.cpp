@@ -189,8 +189,8 @@ Needed Readiness::needs_of(Host& host) {
   drop_impossible_drill(host);
   if (host.record.in_maintenance()) return {};  // its operator may have switched it off
   const bool act = guard_.may_act() && !pool_.settings.dry_run;
-  const bool known =
-      act && host.known && weighed(host) && stage_.now >= host.rejections.awake_until();
+  const bool known = act && host.known && weighed(host) &&
+                     stage_.now >= host.rejections.awake_until(host.actor.since());
   const bool asleep = host.actor.state() == HostState::asleep;
   if (known || (act && asleep)) drills_.consider(stage_.now, host, pool_.settings);
   const bool drill = drills_.runs(host.plan.name);

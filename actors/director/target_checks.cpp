@@ -149,7 +149,11 @@ void TargetChecks::recheck(Host& host) {
   stage_.touch(host);
   if (!rests || !can_be_probed(*source)) return;
   Check& check = find_or_begin(first.vm, host.plan.name);
-  if (const auto verdict = advance(check)) record(check, verdict->no);
+  const auto verdict = advance(check);
+  if (!verdict) return;
+  if (check.at_target) return record(check, verdict->no);
+  host.rejections.add(
+      {first.vm, first.why, first.backend, first.since, stage_.now});  // no news about this host
 }
 
 void TargetChecks::say(const VmId& vm, Reason why) {

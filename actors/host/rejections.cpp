@@ -7,7 +7,7 @@ namespace actors {
 namespace {
 
 constexpr reactor::Duration kFirstRecheck{5'000}, kLatestRecheck{120'000};
-constexpr reactor::Duration kRepairTime{1'800'000}, kRejectionLasts{3'600'000};
+constexpr reactor::Duration kRepairTime{1'800'000};
 
 auto concerning(const VmId& vm, const std::vector<std::string>& backends) {
   return [&](const Rejection& one) {
@@ -21,8 +21,9 @@ reactor::Instant Rejection::due() const {
   return checked_at + std::clamp((checked_at - since) / 4, kFirstRecheck, kLatestRecheck);
 }
 
+// Each new try costs a wake. A host that is not ready has an alert, so a person can wake it sooner.
 reactor::Instant Rejection::expires() const {
-  return checked_at + kRejectionLasts;
+  return checked_at + std::chrono::hours{backend.empty() ? 2 : 24};
 }
 
 void Rejections::add(Rejection next) {
@@ -49,9 +50,10 @@ const Rejection* Rejections::why_not_ready() const {
   return found == all_.end() ? nullptr : &*found;
 }
 
-reactor::Instant Rejections::awake_until() const {
+reactor::Instant Rejections::awake_until(reactor::Instant awake_since) const {
   const Rejection* first = why_not_ready();
-  return first ? first->since + kRepairTime : reactor::Instant{};
+  return first ? std::max(first->since + kRepairTime, awake_since + kLatestRecheck + kFirstRecheck)
+               : reactor::Instant{};
 }
 
 }  // namespace actors

@@ -36,8 +36,8 @@ class Rejections {
   const Rejection* against(const VmId& vm, const std::vector<std::string>& backends) const;
   /// The oldest rejection with a backend. Null: the host is ready.
   const Rejection* why_not_ready() const;
-  /// A host that is not ready stays awake until this time, so that it can be repaired.
-  reactor::Instant awake_until() const;
+  /// A host that is not ready stays awake until this time, so that it can be repaired and checked.
+  reactor::Instant awake_until(reactor::Instant awake_since) const;
 
   static void fields(auto& archive, auto& self) { archive("rejections", self.all_); }
 

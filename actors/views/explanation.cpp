@@ -138,7 +138,7 @@ class Explanation {
       return say("now", plain(why + about_residents(host)));
     if (const auto why = host.actor.left_awake(now_, host.plan, power))
       return say("now", wait_of(now_, *why));
-    if (now_ < host.rejections.awake_until())
+    if (now_ < host.rejections.awake_until(host.actor.since()))
       return say("now", plain("stays awake for a while, so that you can repair it"));
     if (host.reserve)
       return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));

@@ -58,11 +58,14 @@ TEST_CASE("target check: storage never comes: another host wakes, and there is a
     CHECK(not_ready_alerts(world) == 0);
     world.check_replays();
   }
-  SUBCASE("nobody repairs it: it sleeps, and is tried again later") {
+  SUBCASE("nobody repairs it: it sleeps, until a person wakes it") {
     CHECK(world.run_until([&] { return !world.up("s1"); }, 30min));
     CHECK(not_ready_alerts(world) == 1);
     world.mend("s1", FaultKind::storage_lost);
-    CHECK(world.run_until([&] { return world.place("b") == "s1"; }, 61min));
+    world.run(3min);
+    CHECK(world.wakes("s1") == 1);
+    world.give(input::HostWanted{{"s1"}});
+    CHECK(world.run_until([&] { return world.place("b") == "s1"; }, 1min));
   }
 }
 
