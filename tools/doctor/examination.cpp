@@ -217,6 +217,7 @@ void Examination::compared(HostSeen& host, const Result<Survey>& survey) {
 void Examination::probe_sources() {
   next_ = &Examination::probe_targets;
   waiting_ = 1 + pool_.hosts.size();
+  retry_until_ = loop_.now() + limit_;
   for (HostSeen& host : pool_.hosts) {
     if (host.seen() && host.hello) host.probed.emplace();
     std::vector<Probe> probes;
@@ -230,6 +231,7 @@ void Examination::probe_sources() {
 void Examination::probe_targets() {
   next_ = &Examination::finish;
   waiting_ = 1 + pool_.hosts.size();
+  retry_until_ = loop_.now() + limit_;
   std::set<Resource> all;
   for (const NewVm& vm : subjects_.new_vms)
     all.insert(vm.resources.begin(), vm.resources.end());
@@ -245,9 +247,11 @@ void Examination::probe_targets() {
 // Sends one probe at a time, and no more to an agent that does not answer.
 void Examination::send_probes(HostSeen& host, std::vector<Probe> probes) {
   if (probes.empty() || !host.probed) return answered();
-  const Probe next = std::move(probes.back());
-  probes.pop_back();
-  redis_->probe(*host.hello, next, [this, &host, vm = next.vm, probes](auto result) {
+  const Probe next = probes.back();
+  redis_->probe(*host.hello, next, [this, &host, vm = next.vm, probes](auto result) mutable {
+    if (result && has_timeout(*result) && loop_.now() < retry_until_)
+      return loop_.after(Duration{500}, [this, &host, probes] { send_probes(host, probes); });
+    probes.pop_back();
     clean_texts(result);
     if (!result)
       host.probed.reset();

@@ -55,6 +55,7 @@ class Examination final : private actors::ports::HypervisorListener {
   reactor::Loop& loop_;
   const drivers::config::Loaded& config_;
   reactor::Duration limit_;
+  reactor::Instant retry_until_{};  ///< for probes that need a checksum or a refresh of a pool
   Subjects subjects_;
   PoolSeen pool_;
   std::function<void(PoolSeen)> done_;
