@@ -4,7 +4,7 @@ import json
 import os
 import unittest
 
-from lab import BUSY, IDLE, NEMURI, run
+from lab import BUSY, IDLE, NEMURI, run, until
 from pool import USES_POSTCOPY, PoolTest, replay
 
 LINK_MBIT = 100  # so that most of the guest's 128 MiB come after the switch
@@ -20,6 +20,7 @@ class ThinPath(PoolTest):
         back = self.comes_back(there)
         self.assert_lines_say_why()
         self.assert_socat_reads()
+        until(self.shows_io, 60, "the status has the I/O of h1 and vm1")
         self.report_numbers(call, there, back)
         self.replay()
         self.replay("--from-snapshot")
@@ -65,6 +66,14 @@ class ThinPath(PoolTest):
             self.assertTrue(line["text"] and line["reason"]["code"], line)
         why = self.tail.find(actor="vm", name="vm0", to="waiting")[0]
         self.assertRegex(why["text"], r"h1 is overloaded: \d+ % for 4\.0 s \(limit 50 %\)")
+
+    def shows_io(self):
+        """The guest reads two blocks for each that it writes. Its host gets them over the network."""
+        status = self.controller.status()
+        io = {one["name"]: one.get("io_bytes_per_s") for one in status["hosts"] + status["vms"]}
+        host, vm = io["h1"], io["vm1"]
+        self.assertIsNone(io["h2"])  # it sleeps
+        return host and vm and all(vm.values()) and min(host["net_in"], vm["disk_read"]) > vm["disk_write"]
 
     def assert_socat_reads(self):
         request = '{"op":"tail","since_ms":60000}\n'
