@@ -9,10 +9,10 @@
 
 namespace actors {
 
-enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong, not_ready };
+enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong, not_ready, snapshots };
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv, "lost"sv,      "twice"sv,    "faulty"sv,
-                    "held"sv,     "ping_pong"sv, "not_ready"sv};
+  return std::array{"stranded"sv, "lost"sv,      "twice"sv,     "faulty"sv,
+                    "held"sv,     "ping_pong"sv, "not_ready"sv, "snapshots"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

@@ -56,10 +56,19 @@ void SnapshotRestorer::take(const input::SnapshotsRestored& event) {
 }
 
 void SnapshotRestorer::report(const input::SnapshotsRestored& event, ReasonCode code) {
-  if (const Host* host = pool_.find(event.host))
-    stage_.say_of(*host, {.code = code,
-                          .about = pool_.name_of_vm(event.vm),
-                          .detail = event.failure ? event.failure->detail : ""});
+  const auto vm = pool_.vms.find(event.vm);
+  const std::string state{
+      name_of(vm == pool_.vms.end() ? VmState::gone : vm->second.actor.state())};
+  const Reason why{
+      .code = code, .about = event.host.text, .detail = event.failure ? event.failure->detail : ""};
+  stage_.say({ActorKind::vm,
+              event.vm.text(),
+              pool_.name_of_vm(event.vm),
+              state,
+              state,
+              why,
+              {},
+              event.host.text});
 }
 
 }  // namespace actors

@@ -218,3 +218,11 @@ TEST_CASE("alerts: a VM runs twice: told until one copy is gone, even if the oth
     CHECK(people.after(1s, {end}) == Told{"twice cleared 1"});
   }
 }
+
+TEST_CASE("alerts: snapshots that only Redis has: until they are restored") {
+  People people;
+  CHECK(people.hear({vm("resting", "resting", ReasonCode::snapshots_not_restored)}) ==
+        Told{"snapshots raised 1"});
+  CHECK(people.hear({vm("resting", "resting", ReasonCode::snapshots_restored)}) ==
+        Told{"snapshots cleared 1"});
+}

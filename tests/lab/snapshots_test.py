@@ -67,7 +67,7 @@ class Snapshots(PoolTest):
     # h1 accepts only the checkpoint. So the next migration must add it to the saved snapshots.
     def target_refuses_the_snapshots(self):
         self.lab("in", "h1", "sh", "-c", "cd /var/lib/libvirt/qemu/snapshot && rm -rf vm0 && touch vm0")
-        self.report(self.wait(actor="host", text="cannot restore", after=self.migrate("h1"))["text"])
+        self.report(self.wait(actor="vm", text="cannot restore", after=self.migrate("h1"))["text"])
         self.assertEqual(set(self.metadata("h1")), {"current", "tuesday"})
 
     def controller_is_killed(self):
