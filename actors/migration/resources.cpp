@@ -145,7 +145,9 @@ std::optional<Finding> compare(const Move& move, const ResourceStatus& here, Res
                                                  : std::nullopt;
   if (is_firmware(here.resource.kind)) return describe(kOtherFirmware, there, target);
   if (is_allowed(move, here.resource)) return std::nullopt;
-  there.detail = there.identity + ", not " + here.identity;
+  // The checksum of a local file stays hidden, because the file may be a secret.
+  if (!here.backend.empty() && !there.backend.empty())
+    there.detail = there.identity + ", not " + here.identity;
   return describe(kOtherData, there, target);
 }
 
@@ -156,11 +158,18 @@ bool concerns_one_file(const ResourceStatus& there) {
           there.condition == Condition::timeout);
 }
 
+bool is_broken(Condition condition) {
+  return condition == Condition::missing || condition == Condition::unavailable ||
+         condition == Condition::timeout;
+}
+
+// If the resource is broken on the source, too, that says nothing against the target.
 std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
   if (!move.source.probe || !move.target.probe) return std::nullopt;
   const ResourceStatus there = status_in(*move.target.probe, here.resource);
   auto finding = compare(move, here, there);
-  if (finding && !concerns_one_file(there)) finding->backend = here.backend;
+  if (finding && !is_broken(here.condition) && !concerns_one_file(there))
+    finding->backend = here.backend;
   return finding;
 }
 

@@ -20,6 +20,8 @@ namespace drivers::agent {
 
 namespace {
 
+constexpr std::int64_t kLargestCopy = 64LL << 30;  // bytes; its checksum takes minutes
+
 Probed from_errno(int error) {
   switch (error) {
     case 0: return {};
@@ -42,7 +44,7 @@ reactor::Fd open_as_owner(const std::string& path, int flags) {
   if (!S_ISREG(state.st_mode)) return reactor::Fd{};  // it was replaced just now
   const std::string same = "/proc/self/fd/" + std::to_string(place.get());
   const auto agent = static_cast<uid_t>(setfsuid(state.st_uid));
-  reactor::Fd file{open(same.c_str(), flags | O_CLOEXEC)};
+  reactor::Fd file{open(same.c_str(), flags | O_CLOEXEC | O_NONBLOCK)};
   setfsuid(agent);
   return file;
 }
@@ -138,12 +140,12 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
     return out;
   }
   if (error != 0) return from_errno(error);
-  if (file.writable) return found(Condition::local_file);
+  if (file.writable || state.st_size > kLargestCopy) return found(Condition::local_file);
   // Not ctime: libvirt changes a file's owner at each start of a VM.
   const std::string version =
       fmt::format("{} {} {} {}.{}", state.st_dev, state.st_ino, state.st_size, state.st_mtim.tv_sec,
                   state.st_mtim.tv_nsec);
-  return {{.identity = version}, state.st_size > 0 ? reached : "/dev/null"};  // not /proc/kmsg
+  return {{.identity = version}, reached, state.st_size};
 }
 
 // A migration carries the content of all ROMs, so only their sizes must agree. A package keeps the
@@ -167,8 +169,8 @@ Probed probe_firmware(const AgentSettings& settings, const Resource& firmware) {
   return out;
 }
 
-Probed digest_of(const std::string& copy) {
-  const reactor::Fd file{open(copy.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK)};
+Probed digest_of(const std::string& copy, std::int64_t bytes) {
+  const reactor::Fd file = open_as_owner(copy, O_RDONLY);
   const auto unreadable = [] {
     return found(Condition::unavailable, std::generic_category().message(errno));
   };
@@ -177,13 +179,16 @@ Probed digest_of(const std::string& copy) {
   if (EVP_DigestInit(sum.get(), EVP_sha256()) != 1)
     return found(Condition::unavailable, "no SHA-256");
   std::vector<unsigned char> block(1 << 20);
-  while (const ssize_t length = read(file.get(), block.data(), block.size())) {
+  for (std::int64_t left = bytes; left > 0;) {
+    const ssize_t length = read(file.get(), block.data(), block.size());
     if (length < 0) return unreadable();
+    if (length == 0) break;
+    left -= length;
     EVP_DigestUpdate(sum.get(), block.data(), static_cast<std::size_t>(length));
   }
   EVP_DigestFinal(sum.get(), block.data(), nullptr);
   block.resize(16);
-  return {{.identity = fmt::format("a local file with SHA-256 {:02x}", fmt::join(block, ""))}};
+  return {{.identity = fmt::format("{:02x}", fmt::join(block, ""))}};
 }
 
 }  // namespace drivers::agent

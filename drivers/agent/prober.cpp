@@ -14,6 +14,8 @@ using actors::ports::ResourceKind;
 
 constexpr std::size_t kMostLate = 128, kMostDigests = 4'096;
 constexpr std::ptrdiff_t kDigestsAtOnce = 2;
+constexpr std::int64_t kSmallFile = 16 << 20;  // bytes; its checksum waits for no other
+constexpr reactor::Duration kLeastTime{20};    // with less, a probe would only be left behind
 
 Probed probe_any(const AgentSettings& settings, virConnectPtr libvirt, const Resource& resource) {
   const std::string& id = resource.id;
@@ -79,7 +81,8 @@ std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
 Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& resource) {
   const std::string group = std::string{actors::name_of(resource.kind)} + ' ' +
                             resource.id.substr(0, resource.id.rfind('/'));
-  if (is_blocked(group)) return found(Condition::timeout);
+  if (deadline - Deadline::clock::now() < kLeastTime || is_blocked(group))
+    return found(Condition::timeout);
   virConnectRef(libvirt);
   const auto job =
       on_own_thread([settings = settings_, own = Owned<virConnect>{libvirt, virConnectClose},
@@ -101,9 +104,10 @@ Probed Prober::digest(Deadline deadline, const Probed& file) {
   const std::string& version = file.status.identity;
   std::unique_lock lock{mutex_};
   if (!digests_.contains(version)) {
-    if (std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce) return not_yet;
+    if (file.bytes > kSmallFile && std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce)
+      return not_yet;
     if (digests_.size() >= kMostDigests) std::erase_if(digests_, has_ended);
-    digests_[version] = on_own_thread([copy = file.copy] { return digest_of(copy); });
+    digests_[version] = on_own_thread([file] { return digest_of(file.copy, file.bytes); });
   }
   const auto job = digests_.at(version);
   lock.unlock();

@@ -20,6 +20,7 @@ struct Probed {
   /// Set for a read-only local file: its path for digest_of(), which gives its identity. Until
   /// then, `status.identity` tells the versions of this file apart.
   std::string copy{};
+  std::int64_t bytes = 0;         ///< of `copy`
   reactor::Duration installed{};  ///< for firmware: when its newest file came, since 1970
 };
 
@@ -32,8 +33,8 @@ Probed probe_path(const AgentSettings& settings, const Resource& path);
 /// `file.id` is the path of a file or a block device.
 Probed probe_file(const AgentSettings& settings, const Resource& file);
 Probed probe_firmware(const AgentSettings& settings, const Resource& firmware);
-/// Reads the whole file, and gives its SHA-256 as identity.
-Probed digest_of(const std::string& copy);
+/// Reads a file of this length, and gives its SHA-256 as identity.
+Probed digest_of(const std::string& copy, std::int64_t bytes);
 
 // probe_devices.cpp
 Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writable);

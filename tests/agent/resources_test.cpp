@@ -198,7 +198,9 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a local read-only file must have an e
     expect(sample(name), "no: h2 has no " + path + " []");
     h2.file(path, "two");
     fs::last_write_time(h2.path(path), fs::file_time_type::clock::now() - std::chrono::hours{1});
-    expect(sample(name), "no: " + path + " on h2 is not the same");
+    expect(sample(name), "no: " + path + " on h2 is not the same as on the VM's host []");
+    fs::resize_file(h2.path(path), 100LL << 30);
+    expect(sample(name), "no: " + path + " is not on shared storage on h2");
     h2.file(path, "one");
     expect(sample(name), "yes");
   }
@@ -267,6 +269,8 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a network must lead to the LAN, and f
   const std::string by_name =
       with("<interface type='bridge'><source network='lan' bridge='br7'/></interface>");
   expect(by_name, "yes");
+  expect(sample("missing-bridge"), "no: h2 has no interface br9 []");
+  fs::create_symlink("br0", h1.place("sys/class/net/br9"));
   expect(sample("missing-bridge"), "no: h2 has no interface br9 [br9]");
   expect(sample("nat-network"), "no: network default on h1 is not bridged to the LAN");
   expect(with("<interface type='user'/>"), "no: the interface of type user on h1 is not bridged");

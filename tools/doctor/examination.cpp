@@ -237,7 +237,9 @@ void Examination::probe_targets() {
     all.insert(vm.resources.begin(), vm.resources.end());
   for (const HostSeen& host : pool_.hosts)
     for (const auto& [vm, result] : host.probed_vms)
-      std::ranges::move(resources_of(result), std::inserter(all, all.end()));
+      if (const auto named = resources_of(result);
+          actors::json_text(named).size() <= actors::ports::kLongestProbe)
+        all.insert(named.begin(), named.end());
   const std::vector<Probe> probes = probes_for(all);
   for (HostSeen& host : pool_.hosts)
     send_probes(host, probes);
@@ -246,6 +248,7 @@ void Examination::probe_targets() {
 
 // Sends one probe at a time, and no more to an agent that does not answer.
 void Examination::send_probes(HostSeen& host, std::vector<Probe> probes) {
+  if (loop_.now() > retry_until_ + std::chrono::minutes{1}) host.probed.reset();
   if (probes.empty() || !host.probed) return answered();
   const Probe next = probes.back();
   redis_->probe(*host.hello, next, [this, &host, vm = next.vm, probes](auto result) mutable {
