@@ -41,7 +41,8 @@ Problem problem_of(Condition condition) {
     case Condition::ok: break;
     case Condition::missing:
       return {"{host} has no {it}",
-              "add it on {host}, remove it from the VM, or give the VM a rule with `hosts`"};
+              "add it on {host}; or remove or eject it from the VM; or give the VM a rule with "
+              "`hosts`"};
     case Condition::unavailable: return {"{it} does not work on {host}", "repair it on {host}"};
     case Condition::timeout:
       return {"the check of {it} on {host} has not ended in time",
@@ -67,6 +68,10 @@ Problem problem_of(Condition condition) {
           "GlusterFS on {host} caches the length of {it}, so the VM could read zeros there",
           "mount it on all hosts with `-o "
           "attribute-timeout=0,xlator-option=*-md-cache.pass-through=true`, or use a raw image"};
+    case Condition::deleted:
+      return {"{it} was deleted or replaced while the VM uses it",
+              "eject an ISO with `virsh change-media --eject --live --config`; for a backing file, "
+              "type `virsh blockpull` before the VM stops"};
     case Condition::replaced:
       return {"{it} on {host} was upgraded while the VM ran, so a new QEMU may reject the VM",
               "nothing to do: postcopy returns after one migration, or a stop and start of the VM",

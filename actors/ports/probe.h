@@ -74,13 +74,14 @@ enum class Condition {
   local_network,  ///< a NAT, routed or isolated network
   stp,            ///< a bridge that blocks each new port for a while
   stale_length,   ///< a growing file on a mount that caches its length (libvirt.md §6)
+  deleted,        ///< the running VM uses a disk image that is no longer at its path
   replaced,       ///< QEMU or firmware that was installed after the VM's process began
 };
 constexpr auto names(Condition) {
-  return std::array{"ok"sv,         "missing"sv,      "unavailable"sv,
-                    "timeout"sv,    "read_only"sv,    "denied"sv,
-                    "local_file"sv, "local_device"sv, "local_network"sv,
-                    "stp"sv,        "stale_length"sv, "replaced"sv};
+  return std::array{
+      "ok"sv,           "missing"sv,    "unavailable"sv,  "timeout"sv,       "read_only"sv,
+      "denied"sv,       "local_file"sv, "local_device"sv, "local_network"sv, "stp"sv,
+      "stale_length"sv, "deleted"sv,    "replaced"sv};
 }
 /// True if no other host can have the same resource.
 constexpr bool is_local(Condition condition) {

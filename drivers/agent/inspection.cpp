@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "drivers/agent/incoming.h"
 #include "drivers/xml/domain_resources.h"
@@ -27,14 +28,6 @@ std::optional<std::string> why_unmovable(const Definitions& vm) {
   return later ? "after its next start: " + *later : later;
 }
 
-// libvirt writes the pid file when it starts QEMU, also for an incoming migration.
-std::optional<reactor::Duration> process_began(const AgentSettings& settings,
-                                               const std::string& name) {
-  struct stat file {};
-  if (stat((settings.pid_folder + '/' + name + ".pid").c_str(), &file) != 0) return std::nullopt;
-  return std::chrono::seconds{file.st_mtime};
-}
-
 // The columns are Num, RefCount, Protocol, Flags, Type, St, Inode and Path.
 std::set<std::string> connected_unix_sockets(std::string_view table) {
   std::set<std::string> out;
@@ -53,9 +46,40 @@ bool may_block(const Resource& resource) {
 }
 
 bool blocks(const ResourceStatus& status) {
-  return is_local(status.condition) ||
+  return is_local(status.condition) || status.condition == Condition::deleted ||
          (is_storage(status.resource.kind) && status.condition == Condition::missing);
 }
+
+/// The VM's QEMU. It keeps the files that it has opened, even if others take their place.
+struct QemuProcess {
+  // libvirt writes the pid file when it starts QEMU, also for an incoming migration. These files of
+  // /proc answer even if a mount hangs.
+  QemuProcess(const AgentSettings& settings, const std::string& name) {
+    const std::string pid_file = settings.pid_folder + '/' + name + ".pid";
+    struct stat state {};
+    if (stat(pid_file.c_str(), &state) != 0) return;
+    began = std::chrono::seconds{state.st_mtime};
+    if (wall_time() - began < std::chrono::seconds{5}) return;  // it may still be opening its disks
+    const auto folder = std::filesystem::path{settings.proc} / first_word(pid_file);
+    std::error_code closed;
+    for (const std::string& fd : names_in(folder / "fd"))
+      if (const auto path = read_symlink(folder / "fd" / fd, closed); path.is_absolute())
+        open_files.emplace(path, read_file(folder / "fdinfo" / fd).value_or(""));
+  }
+
+  // After a reconnect, a network file system may show a file as deleted that is still there.
+  bool has_lost(const Probed& image) const {
+    if (open_files.empty()) return false;
+    if (!image.file) return image.status.condition == Condition::missing;
+    const std::string inode = "\nino:\t" + std::to_string(image.file->inode) + '\n';
+    return std::ranges::none_of(open_files, [&](const auto& one) {
+      return one.first == image.file->path || one.second.find(inode) != std::string::npos;
+    });
+  }
+
+  reactor::Duration began = reactor::Duration::max();  ///< since 1970
+  std::multimap<std::string, std::string> open_files;  ///< path and fdinfo; empty: not known
+};
 
 }  // namespace
 
@@ -76,7 +100,7 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   std::set<std::string> backends;
   for (const Resource& resource : xml::read_resources(vm.running))
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  for (ResourceStatus& status : probe(vm, may_block, Checksums::skip)) {
+  for (ResourceStatus& status : probe(vm, facts->needs.name, may_block, Checksums::skip)) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
       attachments.blockers.push_back(std::move(status));
@@ -91,17 +115,16 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
 actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   const auto facts = xml::read_domain(vm.running);
   if (!facts) return {.unmovable = "its definition cannot be read"};
-  const auto since = process_began(prober_.settings(), facts->needs.name);
   return {.resources = probe(
-              vm, [](const Resource&) { return true; }, Checksums::compute, since),
+              vm, facts->needs.name, [](const Resource&) { return true; }, Checksums::compute),
           .unmovable = why_unmovable(vm),
           .console_open = has_open_console(vm.running)};
 }
 
 // Ignores a resource of the next start if this host lacks it, too.
-std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
-                                              bool (*wanted)(const Resource&), Checksums checksums,
-                                              std::optional<reactor::Duration> since) {
+std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::string& name,
+                                              bool (*wanted)(const Resource&),
+                                              Checksums checksums) {
   std::vector<Resource> in_use = xml::read_resources(vm.running);
   // A running VM also shows the address from qemu.conf, for which the target uses its own.
   std::erase_if(
@@ -113,10 +136,19 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm,
   // libvirt saves the definition there after the switch. If that fails, the VM is lost.
   all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
   std::erase_if(all, std::not_fn(wanted));
-  std::vector<ResourceStatus> out = prober_.probe(libvirt_, all, checksums, since);
-  std::erase_if(out, [&](const ResourceStatus& one) {
-    return one.condition == Condition::missing && !std::ranges::binary_search(in_use, one.resource);
-  });
+  std::vector<Probed> probed = prober_.probe(libvirt_, all, checksums);
+  const QemuProcess qemu{prober_.settings(), name};  // now the kernel knows which files are gone
+  const std::vector<Resource> images = xml::read_images(vm.running);
+  std::vector<ResourceStatus> out;
+  for (Probed& one : probed) {
+    const Resource& resource = one.status.resource;
+    Condition& condition = one.status.condition;
+    if (condition == Condition::missing && !std::ranges::binary_search(in_use, resource)) continue;
+    if (one.installed > qemu.began) condition = Condition::replaced;
+    if (std::ranges::binary_search(images, resource) && qemu.has_lost(one))
+      condition = Condition::deleted;
+    out.push_back(std::move(one.status));
+  }
   return out;
 }
 

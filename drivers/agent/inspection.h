@@ -28,9 +28,8 @@ class Inspection {
   actors::ports::ProbeResult all_of(const Definitions& vm);
 
  private:
-  std::vector<ResourceStatus> probe(const Definitions& vm, bool (*wanted)(const Resource&),
-                                    Checksums checksums,
-                                    std::optional<reactor::Duration> since = {});
+  std::vector<ResourceStatus> probe(const Definitions& vm, const std::string& name,
+                                    bool (*wanted)(const Resource&), Checksums checksums);
   bool has_open_console(const std::string& xml) const;
 
   Prober& prober_;

@@ -133,10 +133,12 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
   if (error == 0 && S_ISBLK(state.st_mode))
     return probe_block_device(settings, state.st_rdev, file.writable);
   if (error == 0 && !S_ISREG(state.st_mode)) return found(Condition::local_device);
+  const RegularFile regular{path, state.st_ino, state.st_size};
   if (const Mount mount = mount_of(settings, path); is_shared(settings, mount, path)) {
     Probed out = use_shared(settings, resolved, mount, error);
     out.status.identity = identity_on(mount, path, state.st_ino);
     out.status.backend = mount.point;
+    if (error == 0) out.file = regular;
     return out;
   }
   if (error != 0) return from_errno(error);
@@ -145,7 +147,7 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
   const std::string version =
       fmt::format("{} {} {} {}.{}", state.st_dev, state.st_ino, state.st_size, state.st_mtim.tv_sec,
                   state.st_mtim.tv_nsec);
-  return {{.identity = version}, reached, state.st_size};
+  return {.file = regular, .version = version};
 }
 
 // A migration carries the content of all ROMs, so only their sizes must agree. A package keeps the
@@ -169,8 +171,8 @@ Probed probe_firmware(const AgentSettings& settings, const Resource& firmware) {
   return out;
 }
 
-Probed digest_of(const std::string& copy, std::int64_t bytes) {
-  const reactor::Fd file = open_as_owner(copy, O_RDONLY);
+Probed digest_of(const AgentSettings& settings, const RegularFile& copy) {
+  const reactor::Fd file = open_as_owner(reach(settings, copy.path), O_RDONLY);
   const auto unreadable = [] {
     return found(Condition::unavailable, std::generic_category().message(errno));
   };
@@ -179,7 +181,7 @@ Probed digest_of(const std::string& copy, std::int64_t bytes) {
   if (EVP_DigestInit(sum.get(), EVP_sha256()) != 1)
     return found(Condition::unavailable, "no SHA-256");
   std::vector<unsigned char> block(1 << 20);
-  for (std::int64_t left = bytes; left > 0;) {
+  for (std::int64_t left = copy.bytes; left > 0;) {
     const ssize_t length = read(file.get(), block.data(), block.size());
     if (length < 0) return unreadable();
     if (length == 0) break;

@@ -60,21 +60,27 @@ bool has_ended(const std::pair<const std::string, std::shared_future<Probed>>& j
 }  // namespace
 
 // Each resource gets half of the time that is left, so one hung mount does not fail the others.
-std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
-                                          const std::vector<Resource>& resources,
-                                          Checksums checksums,
-                                          std::optional<reactor::Duration> in_use_since) {
+std::vector<Probed> Prober::probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
+                                  Checksums checksums) {
   const Deadline end = Deadline::clock::now() + settings_.probe_limit;
-  std::vector<ResourceStatus> out;
+  std::vector<Probed> out;
   for (const Resource& resource : resources) {
     const Deadline deadline = end - (end - Deadline::clock::now()) / 2;
     Probed one = within(deadline, libvirt, resource);
-    if (!one.copy.empty() && checksums == Checksums::compute) one = digest(deadline, one);
-    if (in_use_since && one.installed > *in_use_since) one.status.condition = Condition::replaced;
+    if (!one.version.empty() && checksums == Checksums::compute)
+      one.status = digest(deadline, one).status;
     if (is_backend(resource.kind)) one.status.backend = resource.id;
     one.status.resource = resource;
-    out.push_back(std::move(one.status));
+    out.push_back(std::move(one));
   }
+  return out;
+}
+
+std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
+                                          const std::vector<Resource>& resources) {
+  std::vector<ResourceStatus> out;
+  std::ranges::transform(probe(libvirt, resources, Checksums::compute), std::back_inserter(out),
+                         &Probed::status);
   return out;
 }
 
@@ -99,15 +105,17 @@ bool Prober::is_blocked(const std::string& group) {
   return late_.contains(group) || late_.size() >= kMostLate;
 }
 
-Probed Prober::digest(Deadline deadline, const Probed& file) {
+Probed Prober::digest(Deadline deadline, const Probed& copy) {
   Probed not_yet = found(Condition::timeout, "its checksum is not ready");
-  const std::string& version = file.status.identity;
+  const std::string& version = copy.version;
   std::unique_lock lock{mutex_};
   if (!digests_.contains(version)) {
-    if (file.bytes > kSmallFile && std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce)
+    if (copy.file->bytes > kSmallFile &&
+        std::ranges::count(digests_, false, has_ended) >= kDigestsAtOnce)
       return not_yet;
     if (digests_.size() >= kMostDigests) std::erase_if(digests_, has_ended);
-    digests_[version] = on_own_thread([file] { return digest_of(file.copy, file.bytes); });
+    digests_[version] = on_own_thread(
+        [settings = settings_, file = *copy.file] { return digest_of(settings, file); });
   }
   const auto job = digests_.at(version);
   lock.unlock();

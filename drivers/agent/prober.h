@@ -22,17 +22,18 @@ class Prober {
   const AgentSettings& settings() const { return settings_; }
 
   /// Returns a status for each resource, in their order. Blocks for about `probe_limit` at most.
-  /// Several threads may call it. `in_use_since`: when the VM's process began, since 1970.
-  std::vector<ResourceStatus> probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
-                                    Checksums checksums = Checksums::compute,
-                                    std::optional<reactor::Duration> in_use_since = {});
+  /// Several threads may call it.
+  std::vector<Probed> probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
+                            Checksums checksums);
+  /// The same, with checksums, as a target needs it.
+  std::vector<ResourceStatus> probe(virConnectPtr libvirt, const std::vector<Resource>& resources);
 
  private:
   using Deadline = std::chrono::steady_clock::time_point;
   using Jobs = std::map<std::string, std::shared_future<Probed>>;
 
   Probed within(Deadline deadline, virConnectPtr libvirt, const Resource& resource);
-  Probed digest(Deadline deadline, const Probed& file);
+  Probed digest(Deadline deadline, const Probed& copy);
   bool is_blocked(const std::string& group);
 
   const AgentSettings settings_;

@@ -15,12 +15,18 @@ using actors::ports::Condition;
 using actors::ports::Resource;
 using actors::ports::ResourceStatus;
 
+struct RegularFile {
+  std::string path;  ///< on the host, without links
+  std::uint64_t inode = 0;
+  std::int64_t bytes = 0;
+};
+
 struct Probed {
   ResourceStatus status{};
-  /// Set for a read-only local file: its path for digest_of(), which gives its identity. Until
-  /// then, `status.identity` tells the versions of this file apart.
-  std::string copy{};
-  std::int64_t bytes = 0;         ///< of `copy`
+  std::optional<RegularFile> file{};
+  /// Set for a read-only local file, whose identity must come from digest_of(). It changes whenever
+  /// the file does.
+  std::string version{};
   reactor::Duration installed{};  ///< for firmware: when its newest file came, since 1970
 };
 
@@ -33,8 +39,8 @@ Probed probe_path(const AgentSettings& settings, const Resource& path);
 /// `file.id` is the path of a file or a block device.
 Probed probe_file(const AgentSettings& settings, const Resource& file);
 Probed probe_firmware(const AgentSettings& settings, const Resource& firmware);
-/// Reads a file of this length, and gives its SHA-256 as identity.
-Probed digest_of(const std::string& copy, std::int64_t bytes);
+/// Reads the file, and gives its SHA-256 as identity.
+Probed digest_of(const AgentSettings& settings, const RegularFile& copy);
 
 // probe_devices.cpp
 Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writable);

@@ -137,17 +137,29 @@ Resource image_of(const xml_node& image, const xml_node& disk) {
   return out;
 }
 
-}  // namespace
-
-std::vector<Resource> read_resources(std::string_view xml) {
-  pugi::xml_document document;
-  document.load_buffer(xml.data(), xml.size());
-  const xml_node domain = document.child("domain");
+std::set<Resource> images_of(const xml_node& domain) {
   std::set<Resource> found;
   for (const xml_node& disk : domain.child("devices").children("disk"))
     for (const auto& image : disk.select_nodes(
              ". | .//*[self::backingStore or self::dataStore][not(ancestor::mirror)]"))
       found.insert(image_of(image.node(), disk));
+  return found;
+}
+
+}  // namespace
+
+std::vector<Resource> read_images(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  const std::set<Resource> found = images_of(document.child("domain"));
+  return {found.begin(), found.end()};
+}
+
+std::vector<Resource> read_resources(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  const xml_node domain = document.child("domain");
+  std::set<Resource> found = images_of(domain);
   for (const Reference& reference : kReferences)
     for (const std::string& text : texts_at(domain, reference.xpath))
       found.insert({reference.kind, reference.id_of(text)});

@@ -12,6 +12,9 @@ std::vector<actors::ports::Resource> read_resources(std::string_view xml);
 /// Returns the memory file of an external snapshot. A revert needs it.
 std::vector<actors::ports::Resource> read_snapshot_resources(std::string_view xml);
 
+/// The disks and backing files among these resources, sorted. QEMU keeps them open.
+std::vector<actors::ports::Resource> read_images(std::string_view xml);
+
 /// Where the VNC and SPICE consoles of a running domain listen.
 struct Consoles {
   std::vector<std::int64_t> ports;

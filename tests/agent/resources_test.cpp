@@ -374,3 +374,18 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: an image is opened with the rights of
   chmod(image.c_str(), 0400);
   expect(sample("storage-read-only"), "precopy: the agent of h2 may not open");
 }
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: an image that was replaced under the running VM keeps it") {
+  h1.put("volume.pid", "77");
+  fs::last_write_time(h1.place("volume.pid"),
+                      fs::file_time_type::clock::now() - std::chrono::hours{1});
+  fs::create_symlink("/proc/self", h1.place("proc/77"));
+  const auto image = h1.path("/srv/shared/vm.qcow2");
+  const reactor::Fd of_qemu{open(image.c_str(), O_RDONLY)};
+  expect(sample("volume"), "yes");
+  fs::remove(image);
+  h1.file("/srv/shared/vm.qcow2");
+  expect(sample("volume"), "no: volume images/vm.qcow2 was deleted or replaced");
+  CHECK(attachments(sample("volume")).blockers.size() == 1);
+}

@@ -91,6 +91,8 @@ class TargetCheck(PoolTest):
             until(lambda: "open console" in run(NEMURI, "explain", "web", "--socket", self.controller.socket).stdout,
                   60, "the console counts as open")
         self.lab.verify("web")
+        self.shell("h1", f"cd {SHARED}; cp web.qcow2 new; mv new web.qcow2")
+        self.assertIn("was deleted or replaced", self.migrate("web", "h1").stdout)
         self.virsh("h2", "destroy", "web")
         self.replay()
 
