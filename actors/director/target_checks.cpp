@@ -21,7 +21,8 @@ std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
   const VmActor& actor = pool_.vms.at(vm).actor;
   Check& check = find_or_begin(vm, actor.target());
   if (check.at_source && check.at_source->console_open && saves_power(actor.motive())) {
-    vms_.tell(vm, Stayed{{.code = console_open}});
+    pool_.vms.at(vm).attachments.console_open = true;  // until the next hello
+    vms_.tell(vm, Refused{{.code = console_open}});
     return std::nullopt;
   }
   const auto verdict = advance(check);
@@ -84,13 +85,13 @@ void TargetChecks::take(const HostId& host, const ports::ProbeResult& result) {
 }
 
 void TargetChecks::fail(Check& check, const Finding& no) {
+  pool_.vms.at(check.vm).last_error = no.what;
   if (may_pass_soon(check, no)) {
     if (++check.failures == 1) say(check.vm, {.code = check_repeated, .detail = no.what});
     check.at_source = check.at_target = std::nullopt;
     check.restart_at = stage_.now + kProbeAgain;
     return;
   }
-  pool_.vms.at(check.vm).last_error = no.what;
   Reason why{.code = target_rejected, .about = check.target.text, .detail = with_fix(no)};
   if (check.at_target) {
     record(check, no);

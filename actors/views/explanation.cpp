@@ -51,7 +51,7 @@ class Explanation {
     else if (const auto why = why_fixed(actor))
       say("now", *why);
     if (vm.attachments.console_open) say("now", wait_of(now_, {.code = ReasonCode::console_open}));
-    if (vm.last_error) say("last try", plain(*vm.last_error));
+    if (vm.last_error) say("earlier", plain(*vm.last_error));
     if (vm.needs) say_labels(id, vm.needs->labels);
     for (const Host* host : pool_.in_order())
       say(host->plan.name.text, host->plan.name == actor.host()     ? plain("runs here")

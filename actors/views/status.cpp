@@ -142,6 +142,8 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
                                 "; if it stays, nemuri tail says what to do"}};
   else if (const auto reason = vm.actor.waits(now))
     out["waits"] = wait_of(now, *reason);
+  else if (known && host->second.record.in_maintenance() && vm.last_error)
+    out["waits"] = {{"why", *vm.last_error}};
   return out;
 }
 

@@ -184,6 +184,7 @@ void Agent::end_incoming(const HeardOrder& heard) {
 void Agent::probe(const HeardOrder& heard) {
   libvirt_.probe(*heard.order.probe, [this, heard](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
+    if (result.value().console_open) look_at_inventory();  // so that a hello also reports its end
     Reply answer{.host = {}, .order = heard.id, .detail = {}, .probe = result.value()};
     answer.probe->id = heard.order.probe->id;
     reply(std::move(answer));
