@@ -283,7 +283,7 @@ void half_started(const Move& move, Report& report) {
   if (!move.target.offers) return;
   for (const ports::DefinedDomain& left : move.target.offers->defined)
     if (left.vm == move.vm.vm && !left.persistent)
-      report.add(no, Check::name, "restart libvirtd there; its VMs continue",
+      report.add(no, Check::name, "restart libvirtd or virtqemud there; its VMs continue",
                  "libvirt of {} still waits for an earlier start of it", move.target.host.text);
 }
 
@@ -302,7 +302,8 @@ void same_host(const Move& move, Report& report) {
   if (!move.source.offers || !move.target.offers) return;
   const std::string& uuid = move.source.offers->uuid;
   if (uuid.empty() || uuid != move.target.offers->uuid) return;
-  report.add(no, Check::same_host, "give each host its own host_uuid in libvirtd.conf",
+  report.add(no, Check::same_host,
+             "give each host its own host_uuid in libvirtd.conf or virtqemud.conf",
              "libvirt takes {} and {} for the same host: both have UUID {}", move.source.host.text,
              move.target.host.text, as_name(uuid));
 }
