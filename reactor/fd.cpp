@@ -16,7 +16,7 @@ namespace {
 // any secret and send it to a false server.
 std::string why_not_secret(const std::string& path, const struct stat& info, mode_t forbidden) {
   if (!S_ISREG(info.st_mode)) return "is not a regular file";
-  struct stat name {};
+  struct stat name{};
   if (lstat(path.c_str(), &name) != 0 || (name.st_uid != 0 && name.st_uid != info.st_uid))
     return "is a link to the file of another user";
   if ((info.st_mode & forbidden) == 0) return {};
@@ -59,7 +59,7 @@ Result<SecretFile> read_secret_file(const std::string& path, mode_t forbidden,
   };
   // O_NONBLOCK, because opening a pipe would otherwise wait for its writer.
   const Fd file{open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)};
-  struct stat info {};
+  struct stat info{};
   if (file.get() < 0 || fstat(file.get(), &info) != 0) return failed("open");
   if (const auto why = why_not_secret(path, info, forbidden); !why.empty())
     return Error{Errc::refused, why};

@@ -28,8 +28,7 @@ class RunningLoop {
     met_ = false;
     uv_update_time(loop.uv());
     deadline_ = loop.now() + limit;
-    uv_timer_start(
-        &timer_, [](uv_timer_t*) {}, 2, 2);
+    uv_timer_start(&timer_, [](uv_timer_t*) {}, 2, 2);
     loop.run();
     uv_timer_stop(&timer_);
     condition_ = nullptr;

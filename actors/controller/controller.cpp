@@ -376,11 +376,11 @@ void Controller::carry_out(const effect::StartAnew& effect) {
 }
 
 void Controller::carry_out(const effect::Create& effect) {
-  ports_.hypervisor.start(
-      effect.host, definitions_[effect.vm], ports::Definition::add,
-      [this, effect](const Result<Unit>& result) {
-        done({{effect.host, effect.vm, ports::DomainAct::start}}, failure_of(result));
-      });
+  ports_.hypervisor.start(effect.host, definitions_[effect.vm], ports::Definition::add,
+                          [this, effect](const Result<Unit>& result) {
+                            done({{effect.host, effect.vm, ports::DomainAct::start}},
+                                 failure_of(result));
+                          });
 }
 
 void Controller::carry_out(const effect::GiveOrder& effect) {

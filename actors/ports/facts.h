@@ -22,7 +22,7 @@ struct Io {
 };
 struct IoKind {
   const char* name;
-  std::int64_t Io::*field;
+  std::int64_t Io::* field;
 };
 inline constexpr std::array<IoKind, 4> kIoKinds{{{"net_in", &Io::net_in},
                                                  {"net_out", &Io::net_out},

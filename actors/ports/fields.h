@@ -29,9 +29,7 @@ using Json = nlohmann::ordered_json;
 namespace fields_detail {
 
 template <class T>
-concept Named = std::is_enum_v<T> && requires(T value) {
-  names(value);
-};
+concept Named = std::is_enum_v<T> && requires(T value) { names(value); };
 
 }  // namespace fields_detail
 

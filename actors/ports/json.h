@@ -91,9 +91,7 @@ bool from_number(std::int64_t number, Amount<Tag>& value) {
 }
 
 template <class T>
-requires requires(T& value) {
-  from_number(0, value);
-}
+  requires requires(T& value) { from_number(0, value); }
 bool read(const Json& in, T& value) {
   std::int64_t number = 0;
   return read(in, number) && from_number(number, value);
@@ -121,9 +119,7 @@ bool from_text(const std::string& text, Enum& value) {
 }
 
 template <class T>
-requires requires(T& value) {
-  from_text({}, value);
-}
+  requires requires(T& value) { from_text({}, value); }
 bool read(const Json& in, T& value) {
   std::string text;
   return read(in, text) && from_text(text, value);

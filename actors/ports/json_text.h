@@ -22,9 +22,7 @@ struct AnyArchive {
 };
 
 template <class T>
-concept Described = requires(AnyArchive& archive, T& value) {
-  T::fields(archive, value);
-};
+concept Described = requires(AnyArchive& archive, T& value) { T::fields(archive, value); };
 
 template <class T>
 inline constexpr bool kOptional = false;
@@ -98,9 +96,7 @@ void append(std::string& out, const Text& value) {
 }
 
 template <class AnyId>
-requires requires(const AnyId& id) {
-  id_text(id);
-}
+  requires requires(const AnyId& id) { id_text(id); }
 void append(std::string& out, const AnyId& value) {
   append_quoted(out, id_text(value));
 }

@@ -132,7 +132,7 @@ std::vector<std::string> other_duties(const AgentSettings& settings) {
 std::optional<std::string> person_at_work(const std::string& folder, reactor::Duration within) {
   std::error_code none;
   for (const auto& entry : std::filesystem::directory_iterator{folder, none}) {
-    struct stat terminal {};
+    struct stat terminal{};
     const bool found = actors::to_number(entry.path().filename().string()) &&  // skips ptmx
                        stat(entry.path().c_str(), &terminal) == 0;
     // time() is too coarse here: it can be behind the time of a file.

@@ -56,7 +56,7 @@ struct QemuProcess {
   // /proc answer even if a mount hangs.
   QemuProcess(const AgentSettings& settings, const std::string& name) {
     const std::string pid_file = settings.pid_folder + '/' + name + ".pid";
-    struct stat state {};
+    struct stat state{};
     if (stat(pid_file.c_str(), &state) != 0) return;
     began = std::chrono::seconds{state.st_mtime};
     if (wall_time() - began < std::chrono::seconds{5}) return;  // it may still be opening its disks

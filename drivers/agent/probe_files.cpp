@@ -38,7 +38,7 @@ Probed from_errno(int error) {
 // setfsuid() changes only this thread.
 reactor::Fd open_as_owner(const std::string& path, int flags) {
   const reactor::Fd place{open(path.c_str(), O_PATH | O_CLOEXEC)};
-  struct stat state {};
+  struct stat state{};
   if (place.get() < 0 || fstat(place.get(), &state) != 0) return reactor::Fd{};
   errno = EINVAL;
   if (!S_ISREG(state.st_mode)) return reactor::Fd{};  // it was replaced just now
@@ -53,9 +53,9 @@ reactor::Fd open_as_owner(const std::string& path, int flags) {
 // knows locks and free space. A read-only GlusterFS volume refuses the question about locks.
 int try_to_use(const std::string& path, bool writable) {
   const reactor::Fd file = open_as_owner(path, writable ? O_RDWR : O_RDONLY);
-  struct statvfs space {};
+  struct statvfs space{};
   if (file.get() < 0 || fstatvfs(file.get(), &space) != 0) return errno;
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = F_WRLCK;
   const bool failed = writable && fcntl(file.get(), F_OFD_GETLK, &lock) != 0;
   return failed && errno != EINVAL && errno != ENOSYS ? errno : 0;
@@ -113,7 +113,7 @@ std::vector<std::string> builtin_roms(const AgentSettings& settings) {
 }  // namespace
 
 Probed probe_path(const AgentSettings& settings, const Resource& path) {
-  struct statvfs space {};
+  struct statvfs space{};
   if (statvfs(reach(settings, resolve(settings, path.id)).c_str(), &space) != 0)
     return from_errno(errno);
   if (!path.writable) return {};
@@ -128,7 +128,7 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
   Resource resolved = file;
   const std::string& path = resolved.id = resolve(settings, file.id);
   const std::string reached = reach(settings, path);
-  struct stat state {};
+  struct stat state{};
   const int error = stat(reached.c_str(), &state) == 0 ? 0 : errno;
   if (error == 0 && S_ISBLK(state.st_mode))
     return probe_block_device(settings, state.st_rdev, file.writable);
@@ -159,7 +159,7 @@ Probed probe_firmware(const AgentSettings& settings, const Resource& firmware) {
   files.push_back(firmware.id);
   std::uint64_t sizes = 0;
   for (const std::string& file : files) {
-    struct statx state {};
+    struct statx state{};
     const std::string path = reach(settings, resolve(settings, file));
     if (statx(AT_FDCWD, path.c_str(), 0, STATX_BASIC_STATS | STATX_BTIME, &state) != 0) continue;
     sizes = sizes * 1'000'003 + state.stx_size;

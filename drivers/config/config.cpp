@@ -29,8 +29,7 @@ std::optional<Fault> strange_character(std::string_view text) {
   int number = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;
-    std::ranges::replace_if(
-        line, [](char c) { return c == '\t' || c == '\r'; }, ' ');
+    std::ranges::replace_if(line, [](char c) { return c == '\t' || c == '\r'; }, ' ');
     if (actors::clean(line, line.size()) != line)
       return Fault{number, 1, "", "contains a character that is not text in UTF-8; remove it"};
   }

@@ -61,8 +61,7 @@ std::string header() {
 
 std::string line_of(const EnergyEntry& minute) {
   std::string name = minute.name;
-  std::ranges::replace_if(
-      name, [](char c) { return c == ',' || c == ';' || c == '"'; }, '_');
+  std::ranges::replace_if(name, [](char c) { return c == ',' || c == ';' || c == '"'; }, '_');
   if (name.find_first_of("=+-@ ") == 0) name.insert(0, 1, '_');  // or it looks like a formula
   std::string out = std::to_string(minute.at.count() / kMsPerSecond) + ',' + name;
   columns(minute.joules,

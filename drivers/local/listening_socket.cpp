@@ -47,7 +47,7 @@ bool is_alive(const std::string& path) {
 }
 
 std::optional<Error> clear_the_way(const std::string& path) {
-  struct stat there {};
+  struct stat there{};
   if (lstat(path.c_str(), &there) != 0) {
     if (errno == ENOENT) return {};
     return failed(path, "stat");
@@ -64,7 +64,7 @@ std::optional<Error> clear_the_way(const std::string& path) {
 
 std::optional<Error> give_to(const std::string& path, const std::string& group) {
   std::array<char, 16UL * 1024> room{};
-  struct group entry {};
+  struct group entry{};
   struct group* found = nullptr;
   getgrnam_r(group.c_str(), &entry, room.data(), room.size(), &found);
   if (found == nullptr)
@@ -96,13 +96,13 @@ reactor::Result<BoundSocket> bind_socket(const std::string& path, const std::str
     close(fd);
     return *error;
   }
-  struct stat made {};
+  struct stat made{};
   stat(path.c_str(), &made);
   return BoundSocket{fd, made.st_dev, made.st_ino};
 }
 
 void remove_socket(const BoundSocket& socket, const std::string& path) {
-  struct stat there {};
+  struct stat there{};
   if (lstat(path.c_str(), &there) != 0) return;
   if (there.st_dev == socket.device && there.st_ino == socket.inode) unlink(path.c_str());
 }

@@ -121,8 +121,7 @@ void Children::Run::start(const Command& command) {
     return;
   }
   const auto limit = static_cast<std::uint64_t>(command.limit.count());
-  uv_timer_start(
-      &deadline_, [](uv_timer_t* timer) { of(timer).on_deadline(); }, limit, limit);
+  uv_timer_start(&deadline_, [](uv_timer_t* timer) { of(timer).on_deadline(); }, limit, limit);
   on_lines_ = command.on_lines;
   open_streams_ = {stream(&out_), stream(&err_)};
   listen();
@@ -165,8 +164,7 @@ void Children::Run::listen() {
 void Children::Run::pause(uv_stream_t* from) {
   constexpr std::uint64_t kPauseMs = 20;
   uv_read_stop(from);
-  uv_timer_start(
-      &pause_, [](uv_timer_t* timer) { of(timer).listen(); }, kPauseMs, 0);
+  uv_timer_start(&pause_, [](uv_timer_t* timer) { of(timer).listen(); }, kPauseMs, 0);
 }
 
 void Children::Run::on_read(uv_stream_t* from, ssize_t size, const char* text) {

@@ -28,7 +28,7 @@ void allow_many_files() {
 
 reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir) {
   constexpr const char* kName = "nemuri";
-  struct stat folder {};
+  struct stat folder{};
   if (geteuid() != 0 || stat(state_dir.c_str(), &folder) != 0) return reactor::Unit{};
   const passwd* user = getpwnam(kName);
   if (user == nullptr || user->pw_uid != folder.st_uid) return reactor::Unit{};

@@ -44,7 +44,7 @@ Result<Unit> make_private_folder(const std::string& path, unsigned allowed) {
   std::error_code error;
   if (!parent.empty()) std::filesystem::create_directories(parent, error);
   if (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST) return failed(path, "make the folder");
-  struct stat info {};
+  struct stat info{};
   if (stat(path.c_str(), &info) != 0) return failed(path, "look at the folder");
   if (!S_ISDIR(info.st_mode)) return Error{Errc::refused, path + ": not a folder"};
   if (info.st_uid != geteuid())

@@ -123,9 +123,8 @@ void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
   if (gone()) return kept(std::move(done));
   const bool same = found != moves_.end() && found->second.source == move.source;
   if (found == moves_.end() || (!same && !is_over(move.stage)))
-    return loop_.after(kRedisAnswers, [done = std::move(done)] {
-      done(Error{Errc::refused, "none is kept"});
-    });
+    return loop_.after(kRedisAnswers,
+                       [done = std::move(done)] { done(Error{Errc::refused, "none is kept"}); });
   if (same) found->second = move;
   found->second.stage = move.stage;
   kept(std::move(done));

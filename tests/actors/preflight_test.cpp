@@ -122,11 +122,8 @@ const std::vector<Case> kCases{
      "h2 runs no kvm guests of x86_64"},
     {"machine", [](Pair& p) { p.vm.machine = "pc-q35-8.0"; }, Check::machine, Severity::no,
      "pc-q35-8.0 is not known"},
-    {"CPU",
-     [](Pair& p) {
-       p.fit = {{"c1"}, CpuFit::incompatible, "no svm"};
-     },
-     Check::cpu, Severity::no, "no svm"},
+    {"CPU", [](Pair& p) { p.fit = {{"c1"}, CpuFit::incompatible, "no svm"}; }, Check::cpu,
+     Severity::no, "no svm"},
     {"CPU unknown", [](Pair& p) { p.fit.reset(); }, Check::cpu, Severity::warning, "not known"},
     {"passthrough", [](Pair& p) { p.cpu.of_host = true; }, Check::cpu, Severity::warning,
      "exactly the CPU of h1"},
@@ -158,30 +155,15 @@ const std::vector<Case> kCases{
      Severity::no, "has 1024 MiB in all"},
     {"memory free", [](Pair& p) { p.target.free = {kGib}; }, Check::memory, Severity::warning,
      "has 1024 MiB free"},
-    {"name defined",
-     [](Pair& p) {
-       p.target.defined = {{vm_id("x"), "web1"}};
-     },
-     Check::name, Severity::no, "name web1 is taken on h2, by a domain that is defined"},
-    {"UUID defined",
-     [](Pair& p) {
-       p.target.defined = {{vm_id("web1"), "x"}};
-     },
-     Check::name, Severity::no, "UUID"},
-    {"runs at both",
-     [](Pair& p) {
-       p.running = {{vm_id("web1"), "web1"}};
-     },
-     Check::name, Severity::no, "it runs on h2, too, or migrates"},
-    {"half started",
-     [](Pair& p) {
-       p.target.defined = {{vm_id("web1"), "web1", false}};
-     },
+    {"name defined", [](Pair& p) { p.target.defined = {{vm_id("x"), "web1"}}; }, Check::name,
+     Severity::no, "name web1 is taken on h2, by a domain that is defined"},
+    {"UUID defined", [](Pair& p) { p.target.defined = {{vm_id("web1"), "x"}}; }, Check::name,
+     Severity::no, "UUID"},
+    {"runs at both", [](Pair& p) { p.running = {{vm_id("web1"), "web1"}}; }, Check::name,
+     Severity::no, "it runs on h2, too, or migrates"},
+    {"half started", [](Pair& p) { p.target.defined = {{vm_id("web1"), "web1", false}}; },
      Check::name, Severity::no, "libvirt of h2 still waits for an earlier start of it"},
-    {"saved there",
-     [](Pair& p) {
-       p.target.defined = {{vm_id("web1"), "web1", true, true}};
-     },
+    {"saved there", [](Pair& p) { p.target.defined = {{vm_id("web1"), "web1", true, true}}; },
      Check::name, Severity::no, "h2 still has saved memory of a VM with its UUID"},
     {"one host", [](Pair& p) { p.target.uuid = "uuid-1"; }, Check::same_host, Severity::no,
      "for the same host"},

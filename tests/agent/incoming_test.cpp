@@ -57,7 +57,7 @@ class Pair {
   Pair& operator=(const Pair&) = delete;
 
   std::uint64_t inode() const {
-    struct stat found {};
+    struct stat found{};
     fstat(target_, &found);
     return found.st_ino;
   }

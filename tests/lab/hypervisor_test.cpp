@@ -219,9 +219,8 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   CHECK(pool.look(kH1, vm).job == actors::ports::Job::migration);
   CHECK(pool.look(kH2, vm).state == DomainState::paused_migrating);
   CHECK(pool.look(kH2, vm).job == actors::ports::Job::migration);
-  const auto aborted = pool.world.answer<Unit>([&](auto done) {
-    pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done);
-  });
+  const auto aborted = pool.world.answer<Unit>(
+      [&](auto done) { pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done); });
   REQUIRE(aborted);
   CHECK_MESSAGE(aborted->ok(), aborted->error().detail);
   REQUIRE(pool.world.until([&] { return ended.has_value(); }));
@@ -231,9 +230,8 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   CHECK(pool.look(kH1, vm).state == DomainState::running);
   CHECK_FALSE(pool.look(kH1, vm).job);
   CHECK(pool.look(kH2, vm).state == DomainState::absent);
-  const auto again = pool.world.answer<Unit>([&](auto done) {
-    pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done);
-  });
+  const auto again = pool.world.answer<Unit>(
+      [&](auto done) { pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done); });
   REQUIRE(again);
   CHECK(again->error().code == Errc::refused);
 }
@@ -261,9 +259,8 @@ TEST_CASE("hypervisor: somebody else's migration came first: it is not aborted")
   });
   REQUIRE(pool.world.until([&] { return pool.heard.has(kH2, News::arriving); }, 30s));
   CHECK(pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy)).error().code == Errc::busy);
-  const auto aborted = pool.world.answer<Unit>([&](auto done) {
-    pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done);
-  });
+  const auto aborted = pool.world.answer<Unit>(
+      [&](auto done) { pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done); });
   CHECK_FALSE(aborted.value().ok());
   pool.lab.run("in h1 virsh domjobabort g1");
 }
@@ -375,9 +372,8 @@ TEST_CASE("hypervisor: a VM that somebody is starting is not destroyed") {
     virConnectClose(conn);
   });
   pool.world.until([&] { return pool.lab.run("in h2 virsh -q list --name") == "g1"; }, 30s);
-  const auto done = pool.world.answer<Unit>([&](auto d) {
-    pool.hypervisor->act({kH2, vm, actors::ports::DomainAct::destroy}, d);
-  });
+  const auto done = pool.world.answer<Unit>(
+      [&](auto d) { pool.hypervisor->act({kH2, vm, actors::ports::DomainAct::destroy}, d); });
   CHECK((done && !done->ok() && done->error().detail.ends_with("somebody is starting the VM")));
   pool.lab.run("in h2 sh -c 'virsh destroy g1 || true'");  // it may be gone before the answer
 }

@@ -187,9 +187,8 @@ TEST_CASE("false host: it sends more counts of free pages than were asked for: n
   drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
   hypervisor.open({"false"}, "test:///default");
   REQUIRE(world.until([&] { return heard.links == 1; }));
-  const auto answer = world.answer<actors::ports::Survey>([&](auto done) {
-    hypervisor.survey({{"false"}, {}, {}}, std::move(done));
-  });
+  const auto answer = world.answer<actors::ports::Survey>(
+      [&](auto done) { hypervisor.survey({{"false"}, {}, {}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE(answer->ok());
   REQUIRE_FALSE(answer->value().offers.huge_pages.empty());

@@ -304,9 +304,8 @@ TEST_CASE_FIXTURE(Linked,
 TEST_CASE_FIXTURE(Linked, "hypervisor: a VM is stopped or started only under its present name") {
   using actors::ports::DomainAct;
   const auto ask = [&](DomainAct act, const char* name) {
-    return *world.answer<Unit>([&](auto done) {
-      hypervisor.act({kHost, kTestVm, act, name}, done);
-    });
+    return *world.answer<Unit>(
+        [&](auto done) { hypervisor.act({kHost, kTestVm, act, name}, done); });
   };
   const auto state = [&] { return look_up(world, hypervisor, kHost, kTestVm).value().state; };
   CHECK(ask(DomainAct::switch_off, "old").error().detail.ends_with("name is now test"));
@@ -322,9 +321,8 @@ TEST_CASE("hypervisor: any call to a host without a link: unreachable") {
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
   CHECK(look_up(world, hypervisor, kHost, kTestVm).error().code == Errc::unreachable);
-  const auto aborted = world.answer<Unit>([&](auto done) {
-    hypervisor.act({kHost, kTestVm, actors::ports::DomainAct::abort}, done);
-  });
+  const auto aborted = world.answer<Unit>(
+      [&](auto done) { hypervisor.act({kHost, kTestVm, actors::ports::DomainAct::abort}, done); });
   REQUIRE(aborted);
   CHECK(aborted->error().code == Errc::unreachable);
   const auto migrated = world.answer<Unit>([&](auto done) {
@@ -528,9 +526,8 @@ TEST_CASE("hypervisor: open with another URI: linked to that one") {
 TEST_CASE_FIXTURE(Linked,
                   "survey: the host, the VMs asked for that are there, CPUs it can't compare") {
   const actors::ports::GuestCpu cpu{{"c1"}, "test", "i686", "<cpu/>", false};
-  const auto answer = world.answer<actors::ports::Survey>([&](auto done) {
-    hypervisor.survey({kHost, {kTestVm, kNobody}, {cpu}}, std::move(done));
-  });
+  const auto answer = world.answer<actors::ports::Survey>(
+      [&](auto done) { hypervisor.survey({kHost, {kTestVm, kNobody}, {cpu}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE(answer->ok());
   const auto& survey = answer->value();
@@ -549,9 +546,8 @@ TEST_CASE("survey: no link: unreachable, and the reason why there is none is kep
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
-  const auto answer = world.answer<actors::ports::Survey>([&](auto done) {
-    hypervisor.survey({kHost, {}, {}}, std::move(done));
-  });
+  const auto answer = world.answer<actors::ports::Survey>(
+      [&](auto done) { hypervisor.survey({kHost, {}, {}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE_FALSE(answer->ok());
   CHECK(answer->error().code == Errc::unreachable);

@@ -37,7 +37,7 @@ TEST_CASE("tail socket: the server goes while clients are behind: they see an en
 
 TEST_CASE("tail socket: the file: only for its owner and the group that is asked for") {
   Tail fixture;
-  struct stat made {};
+  struct stat made{};
   REQUIRE(stat(fixture.path.c_str(), &made) == 0);
   CHECK((made.st_mode & 07777) == 0600);
   const struct group* own = getgrgid(getgid());

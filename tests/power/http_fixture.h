@@ -23,12 +23,10 @@ struct HttpFixture {
     return *way_;
   }
   reactor::Result<reactor::Unit> wake() {
-    return answer_of<reactor::Unit>(
-        running, [&](auto done) { way().wake(done); }, kLimit);
+    return answer_of<reactor::Unit>(running, [&](auto done) { way().wake(done); }, kLimit);
   }
   reactor::Result<drivers::power::Power> read() {
-    return answer_of<drivers::power::Power>(
-        running, [&](auto done) { way().read(done); }, kLimit);
+    return answer_of<drivers::power::Power>(running, [&](auto done) { way().read(done); }, kLimit);
   }
   reactor::Result<drivers::power::Milliwatts> measure() {
     return answer_of<drivers::power::Milliwatts>(

@@ -23,11 +23,11 @@ TEST_CASE("own server: files: nobody else can read them; no user without a secre
   Server server{loop, state.settings()};
   REQUIRE(started(loop, server).ok());
   for (const char* file : {"/secrets/controller", "/secrets/agent-h1", "/redis/users.acl"}) {
-    struct stat info {};
+    struct stat info{};
     REQUIRE(stat((state.path() + file).c_str(), &info) == 0);
     CHECK((info.st_mode & 0777U) == 0600U);
   }
-  struct stat folder {};  // Redis saves the definitions of VMs here, with their VNC passwords
+  struct stat folder{};  // Redis saves the definitions of VMs here, with their VNC passwords
   REQUIRE(stat((state.path() + "/redis").c_str(), &folder) == 0);
   CHECK((folder.st_mode & 0777U) == 0700U);
   for (const char* file : {"/secrets/controller", "/secrets/agent-h1"})

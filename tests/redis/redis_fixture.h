@@ -45,8 +45,7 @@ inline bool run_until(reactor::Loop& loop, const std::function<bool()>& met,
 
 /// Runs the loop for a while in which something must NOT happen.
 inline void run_for(reactor::Loop& loop, Duration time) {
-  run_until(
-      loop, [] { return false; }, time);
+  run_until(loop, [] { return false; }, time);
 }
 
 /// A TCP port of 127.0.0.1 that was free a moment ago.

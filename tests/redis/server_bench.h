@@ -55,16 +55,14 @@ class State {
 inline Result<Endpoint> started(Loop& loop, Server& server) {
   std::optional<Result<Endpoint>> result;
   server.start([&](Result<Endpoint> endpoint) { result.emplace(std::move(endpoint)); });
-  REQUIRE(run_until(
-      loop, [&] { return result.has_value(); }, Duration{30'000}));
+  REQUIRE(run_until(loop, [&] { return result.has_value(); }, Duration{30'000}));
   return *result;
 }
 
 inline void stopped(Loop& loop, Server& server) {
   bool done = false;
   server.stop([&] { done = true; });
-  REQUIRE(run_until(
-      loop, [&] { return done; }, Duration{30'000}));
+  REQUIRE(run_until(loop, [&] { return done; }, Duration{30'000}));
   CHECK(server.pid() == 0);
 }
 

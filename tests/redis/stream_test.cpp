@@ -35,9 +35,8 @@ TEST_CASE("stream: snapshots are saved unchanged, up to a limit for each source"
   RedisStream& stream = bench.lead();
   VmSnapshots snapshots{{.name = "a", .xml = "<a b=\"ä\">\n\t\\</a>", .current = true}};
   const auto save = [&](const char* source, std::uint64_t vm) {
-    return bench.answer<Unit>([&](auto done) {
-      stream.save_snapshots({source}, {1, vm}, snapshots, done);
-    });
+    return bench.answer<Unit>(
+        [&](auto done) { stream.save_snapshots({source}, {1, vm}, snapshots, done); });
   };
   const auto first = [&] {
     return bench.answer<VmSnapshots>([&](auto done) { stream.read_snapshots({1, 1}, done); });
@@ -272,9 +271,8 @@ TEST_CASE("stream: a host writes far too much: others are heard meanwhile, and i
   CHECK(director.deletions[0].first == kHost);
   CHECK(director.deletions[0].second.find("MiB") != std::string::npos);
   // Also what it wrote meanwhile.
-  CHECK(bench.until([&] {
-    return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0;
-  }));
+  CHECK(
+      bench.until([&] { return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0; }));
   CHECK(bench.ask({"EXISTS", kKeys.stats(kOther)}).value().integer == 1);
 }
 
@@ -291,9 +289,8 @@ TEST_CASE("stream: entries that are far too long are deleted, also if no answer 
     REQUIRE(bench.until([&] { return !bench.director.deletions.empty(); }));
     CHECK(bench.director.deletions[0].first == kHost);
     CHECK(bench.director.deletions[0].second.find("far too long") != std::string::npos);
-    CHECK(bench.until([&] {
-      return bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 0;
-    }));
+    CHECK(bench.until(
+        [&] { return bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 0; }));
   }
 }
 
@@ -369,9 +366,8 @@ TEST_CASE("stream: a host's stream is no stream: it is deleted, and the host is 
   StreamBench bench;
   REQUIRE(bench.ask({"SET", kKeys.stats(kHost), "junk"}).ok());
   bench.start();
-  REQUIRE(bench.until([&] {
-    return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0;
-  }));
+  REQUIRE(
+      bench.until([&] { return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0; }));
   bench.say(1);
   CHECK(bench.has_samples(1));
 }
@@ -401,9 +397,8 @@ TEST_CASE("stream: a host's data is deleted again and again: that is reported on
   bench.lead();
   for (int i = 0; i < 3; ++i) {
     REQUIRE(bench.ask({"XADD", kKeys.stats(kHost), "99999999999999-0", "a", "b"}).ok());
-    REQUIRE(bench.until([&] {
-      return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0;
-    }));
+    REQUIRE(bench.until(
+        [&] { return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0; }));
   }
   CHECK(bench.director.deletions.size() == 1);
 }

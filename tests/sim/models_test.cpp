@@ -64,8 +64,8 @@ TEST_CASE("network: a flow with a limit, and what is left of it") {
   reactor::VirtualLoop loop;
   Network network{loop, kSecondOfBytes};
   Instant ended;
-  const auto flow = network.send(
-      0, 1, kSecondOfBytes, [&] { ended = loop.now(); }, kSecondOfBytes / 4);
+  const auto flow =
+      network.send(0, 1, kSecondOfBytes, [&] { ended = loop.now(); }, kSecondOfBytes / 4);
   loop.advance(Duration{1'000});
   CHECK(network.left(flow) == kSecondOfBytes * 3 / 4);
   loop.advance(Duration{10'000});

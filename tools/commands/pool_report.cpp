@@ -80,7 +80,7 @@ report::Recording PoolReport::shown(const std::vector<report::Host>& hosts) cons
   return out;
 }
 
-report::Recording PoolReport::baseline(std::int64_t Joules::*energy) const {
+report::Recording PoolReport::baseline(std::int64_t Joules::* energy) const {
   report::Recording out;
   for (const Slot& slot : slots_) {
     std::int32_t sum = 0;

@@ -29,7 +29,7 @@ class PoolReport {
   };
 
   report::Recording shown(const std::vector<report::Host>& hosts) const;
-  report::Recording baseline(std::int64_t actors::ports::Joules::*energy) const;
+  report::Recording baseline(std::int64_t actors::ports::Joules::* energy) const;
 
   reactor::Duration from_{}, until_;
   reactor::Duration step_{};

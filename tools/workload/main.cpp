@@ -54,7 +54,7 @@ void quiet_kernel() {
 }
 
 std::size_t free_pages() {
-  struct sysinfo info {};
+  struct sysinfo info{};
   sysinfo(&info);
   return info.freeram * info.mem_unit / sizeof(workload::Page);
 }
