@@ -2,6 +2,7 @@
 // functions of libraries are replaced here, because only another machine could cause this.
 #include <dlfcn.h>
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 #include <libvirt/virterror.h>
 #include <netdb.h>
 
@@ -266,9 +267,19 @@ TEST_CASE("look: libvirt has been busy with a job for 12 s: that is a migration,
 
 TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below 4 MiB") {
   const auto vms_in_survey = [](char letter) {
-    std::string xml = "<domain><name>a</name><devices>";
-    for (int disk = 0; disk < 50; ++disk)
-      xml += "<disk type='file'><source file='" + std::string(250, letter) + "'/></disk>";
+    const std::string name(250, letter);
+    std::string xml = fmt::format(
+        "<domain type='{0}'><name>a</name><os><type arch='{0}' "
+        "machine='{0}'/></os><metadata><nemuri:labels>",
+        std::string(1'000, letter));
+    for (int label = 0; label < 64; ++label)
+      xml += std::string(63, letter) + ' ';
+    xml += "</nemuri:labels></metadata><devices>";
+    for (int each = 0; each < 4; ++each) {
+      xml += fmt::format("<shmem name='{0}'/><hostdev type='{0}'/>", name);
+      for (const char* type : {"nvme", "dir", "vhostuser", "file"})
+        xml += fmt::format("<disk type='{}'><transient/><target dev='{}'/></disk>", type, name);
+    }
     const FalseDaemon daemon{
         {{FalseDaemon::kListDomains, {0, 0}},
          {FalseDaemon::kCapabilities, FalseDaemon::text("<capabilities><host/></capabilities>")},
@@ -285,9 +296,10 @@ TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below
     const auto ask = [&](auto done) { hypervisor.survey({{"false"}, vms, {}}, done); };
     return world.answer<actors::ports::Survey>(ask, 4min).value().value().vms.size();
   };
-  const std::size_t count = vms_in_survey('a');  // 13 KB each
-  CHECK((300 < count && count < 330));
-  CHECK(vms_in_survey('\x01') == 0);  // 63 KB each, after they are escaped
+  const std::size_t count = vms_in_survey('a');  // 15 KB each
+  CHECK(count > 260);
+  CHECK(count < 300);
+  CHECK(vms_in_survey('\x01') == 0);  // over 32 KiB each, after they are escaped
 }
 
 TEST_CASE("false host: it accepts the connection of a migration, and says nothing: the call ends") {
