@@ -23,6 +23,7 @@
 #include "drivers/redis/wire.h"
 #include "drivers/sim/scenario/trace.h"
 #include "drivers/xml/capabilities_xml.h"
+#include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/invariant.h"
 #include "tools/commands/journal_source.h"
@@ -192,6 +193,8 @@ void wakes(Text text) {
 
 void xml(Text text) {
   drivers::xml::read_domain(text, "<cpu/>");
+  drivers::xml::read_resources(text);
+  drivers::xml::read_consoles(text);
   drivers::xml::read_capabilities(text);
 }
 
