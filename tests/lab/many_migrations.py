@@ -24,6 +24,7 @@ class ManyMigrations(PoolTest):
 
     def test_migrations(self):
         self.run_pool_by_hand("vm0")
+        self.checks_ms = []  # between awake hosts
         self.due = {}  # host: when it will have slept long enough
         for host in SLEEPERS:
             self.put_to_sleep(host)
@@ -39,6 +40,7 @@ class ManyMigrations(PoolTest):
         self.report(f"{self.count} migrations, {wakes} of them to a host that slept for {SLEEP_S} s or more; "
                     f"{figures['written_blocks']} blocks written; no wrong read, no broken connection, no failure; "
                     f"longest TCP gap {figures['longest_tcp_gap_ms']} ms, including the usual {1000 // IO_RATE} ms")
+        self.report(f"the target checks between awake hosts took {sorted(self.checks_ms)} ms")
 
     def put_to_sleep(self, host):
         self.controller.command("sleep", host)
@@ -56,9 +58,12 @@ class ManyMigrations(PoolTest):
         return host
 
     def migrate(self, number, target):
-        began = time.monotonic()
+        began, mark = time.monotonic(), self.tail.mark()
         self.controller.command("migrate", "vm0", target)
         took = time.monotonic() - began
+        ticket, start = (self.wait(actor="vm", to=state, after=mark)["t_ms"] for state in ("waiting", "moving"))
+        if target not in SLEEPERS:
+            self.checks_ms.append(start - ticket)
         figures = self.lab.figures("stat", "vm0")  # `verify` would take longer than the migration
         self.report(f"{number}: to {target} in {took:.1f} s; longest TCP gap so far {figures['longest_tcp_gap_ms']} ms")
         self.assertEqual(figures["host"], target)
