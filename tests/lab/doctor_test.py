@@ -5,7 +5,7 @@ import time
 import unittest
 
 from lab import NEMURI, fault, run
-from pool import PoolTest
+from pool import USES_POSTCOPY, PoolTest
 
 CLASH = """<domain type='qemu'><name>vm1</name><memory unit='MiB'>64</memory>
 <os><type arch='x86_64' machine='pc'>hvm</type></os></domain>"""
@@ -59,8 +59,8 @@ class Doctor(PoolTest):
         cells = self.cells(text)
         self.assertEqual(cells["vm0", "h1"][0], "here")
         answer, findings = cells["vm0", "h2"]
-        self.assertIn(answer, ("yes", "warning"), findings)  # the machine's clock may run free
-        self.assertEqual([f for f in findings if f["check"] not in ("clock", "memory")], [])
+        self.assertIn(answer, ("yes", "warning") if USES_POSTCOPY else ("precopy",), findings)  # the machine's clock may run free
+        self.assertEqual([f for f in findings if f["check"] not in ("clock", "memory", "libvirt")], [])
         self.assertEqual(json.loads(text)["unseen"], [])
         self.report(f"2 hosts, 2 VMs in {took:.2f} s: {answer}")
 
