@@ -98,8 +98,12 @@ std::unique_ptr<Director> director_of_all() {
     hello.cores = 32;
     hello.memory = {256LL << 20};
     std::vector<ports::DomainLook> domains;
+    ports::Survey survey;
+    survey.offers.memory = hello.memory;
+    survey.offers.guests.emplace_back();
     for (int vm = 0; vm < kVms; ++vm) {
       hello.vms.push_back({vm_id(host, vm), "vm", 1, {1 << 20}, {}});
+      survey.vms.emplace_back().vm = vm_id(host, vm);
       domains.push_back({.vm = vm_id(host, vm),
                          .state = ports::DomainState::running,
                          .name = "vm",
@@ -108,6 +112,7 @@ std::unique_ptr<Director> director_of_all() {
     }
     inputs.emplace_back(input::Hello{host_id(host), hello});
     inputs.emplace_back(input::Linked{host_id(host), std::move(domains)});
+    inputs.emplace_back(input::Surveyed{host_id(host), std::move(survey)});
   }
   director->turn(reactor::Instant{reactor::Duration{1}}, inputs);
   return director;
