@@ -50,8 +50,8 @@ std::string checked_uri(const Pool& pool, const Host& host) {
 Trouble trouble_of(Pool& pool, const MigrationPlan& plan) {
   const Migration& migration = pool.migrations.at(plan.id);
   Trouble out{.vm = plan.vm,
-              .source_run = migration.run_at(End::source),
-              .target_run = migration.run_at(End::target)};
+              .source_run = migration.evidence().source.domain_id,
+              .target_run = migration.evidence().target.domain_id};
   if (const Host* source = pool.find(plan.source)) {
     out.source_uri = checked_uri(pool, *source);
     out.source_address = address_of(*source);
@@ -332,16 +332,15 @@ ports::KeptMove Migrations::kept_of(const MigrationPlan& plan, KeptStage stage) 
           .stage = stage,
           .target_boot = target.hello ? std::optional{target.hello->boot.text} : std::nullopt,
           .source_run = vm.run,
-          .ran_on = migration ? migration->ran_on() : std::nullopt};
+          .ran_on = migration ? migration->evidence().ran_on : std::nullopt};
 }
 
 void Migrations::conclude(const MigrationId& id) {
   const Migration migration = pool_.migrations.at(id);
   const MigrationPlan& plan = migration.plan();
-  const bool broken = migration.phase() == Phase::stranded || migration.phase() == Phase::clearing;
   Reason why = migration.reason();
   add_commands(plan, why);
-  if (broken) return vms_.tell(plan.vm, Broke{std::move(why)});
+  if (migration.broken()) return vms_.tell(plan.vm, Broke{std::move(why)});
   if (migration.over()) finish(migration, std::move(why));
 }
 
@@ -371,7 +370,7 @@ void Migrations::finish(const Migration& migration, Reason why) {
   } else {
     vanish(migration, std::move(why));
   }
-  if (arrived ? migration.started_again() : !stayed) expect_remains(plan);
+  if (arrived ? migration.evidence().started_on.has_value() : !stayed) expect_remains(plan);
   // A source that lies may report a failure, while the owner has started the VM on the target.
   if (Host* target = pool_.find(plan.target); stayed && target && target->linked)
     stage_.may_run(plan.vm, *target);
@@ -408,7 +407,7 @@ void Migrations::close_definition(const Migration& migration) {
     if (!dry) stage_.ask(effect::DropDefinition{plan.vm});
     return;
   }
-  const bool meant = ended || migration.may_be_meant();
+  const bool meant = ended || migration.evidence().intervention;
   const auto stage = meant ? KeptStage::vanished : KeptStage::lost;
   const ports::KeptMove move = kept_of(plan, stage);
   if (const auto old = pushed_out(pool_, move); old && old != plan.vm) {

@@ -38,7 +38,9 @@ std::vector<ClearingStep> Clearing::looked(DomainState source, DomainState targe
 }
 
 // If the owner destroys the VM while it starts, libvirt only reports that the start failed.
-void Clearing::failed(ports::DomainAct act, Errc why) {
+void Clearing::failed(reactor::Instant now, ports::DomainAct act, Errc why) {
+  if (why != Errc::busy && act == ports::DomainAct::destroy)
+    wait_until_ = now + kForDelayedCommands;
   if (why == Errc::busy && std::exchange(counts_, false)) --tries_;
   if (act == ports::DomainAct::destroy)
     for (Side* side : {&source_, &target_})
@@ -49,7 +51,8 @@ void Clearing::failed(ports::DomainAct act, Errc why) {
 }
 
 // The answer does not name the host. That is safe, because only one host has remains of the VM.
-void Clearing::destroyed() {
+void Clearing::destroyed(reactor::Instant now) {
+  wait_until_ = now + kForDelayedCommands;
   for (Side* side : {&source_, &target_})
     if (side->remains != Remains::none) side->remains = Remains::destroyed;
 }

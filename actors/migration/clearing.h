@@ -36,11 +36,9 @@ class Clearing {
   std::vector<ClearingStep> looked(ports::DomainState source, ports::DomainState target);
   /// Records a failed call. If it was never sent (`busy`), the attempt does not count. A start that
   /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
-  void failed(ports::DomainAct act, reactor::Errc why);
+  void failed(reactor::Instant now, ports::DomainAct act, reactor::Errc why);
   /// Records that libvirt has confirmed our call to destroy the remains.
-  void destroyed();
-  /// Records that our call to destroy the remains is over, whether it succeeded or not.
-  void destroy_ended(reactor::Instant now) { wait_until_ = now + kForDelayedCommands; }
+  void destroyed(reactor::Instant now);
   /// The VM may have run on this host without nemuri's knowledge.
   void unheard(End end);
 

@@ -1,322 +1,192 @@
 #include "actors/migration/migration.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "reactor/invariant.h"
+#include "actors/migration/both_ends.h"
 
 namespace actors {
 
-using enum Phase;
 using Code = ReasonCode;
 using ports::DomainState;
-using ports::Ending;
 using ports::News;
 using reactor::Instant;
 
-namespace {
-
-constexpr std::int64_t kKibPerGib = 1024LL * 1024;
-constexpr Duration kActAgain{10'000};  // repeat a request after this time, as it may be lost
-
-/// How a domain ended. None: this news is not about an end.
-constexpr std::optional<Ending> ending_of(News news) {
-  switch (news) {
-    case News::shut_down: return Ending::shut_down;
-    case News::destroyed: return Ending::destroyed;
-    case News::saved: return Ending::saved;
-    case News::crashed: return Ending::crashed;
-    case News::stopped: return Ending::unknown;
-    default: return std::nullopt;
-  }
-}
-
-}  // namespace
-
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
-  Migration found{std::move(plan)};
-  found.phase_ = copying;
-  found.seen_ = how != Found::nowhere;
-  found.adopted_ = true;
-  found.plan_.mode = ports::MigrationMode::precopy;
-  found.began_at_ = now;
-  found.call_ended_ = true;
-  found.endings_.unheard(End::target);
-  if (ended || how == Found::ended)
-    found.endings_.looked({End::target, DomainState::shut_off, false, Ending::destroyed}, false);
-  found.reason_ = {.code = how == Found::under_way ? Code::adopted : Code::adopted_kept,
-                   .about = found.plan_.source.text,
-                   .detail = found.plan_.target.text};
-  found.detail_ =
-      how == Found::nowhere
-          ? "it ended, or its guest did, while no controller was there"
-          : "this controller did not begin the migration, so it does not know the cause";
-  found.doubt(now);
-  return found;
+  plan.mode = ports::MigrationMode::precopy;
+  Migration out{std::move(plan)};
+  out.found_ = how;
+  out.unclear_since_ = out.began_at_ = now;
+  out.phase_ = phase::Copying{};
+  out.reported_ = Phase::copying;
+  out.call_ = Call::over;
+  out.evidence_.target.missed_events = true;
+  if (ended || how == Found::ended) out.evidence_.target.ending = ports::Ending::destroyed;
+  out.reason_ = {.code = how == Found::under_way ? Code::adopted : Code::adopted_kept,
+                 .about = out.plan_.source.text,
+                 .detail = out.plan_.target.text};
+  out.cause_ = how == Found::nowhere
+                   ? "it ended, or its guest did, while no controller was there"
+                   : "this controller did not begin the migration, so it does not know the cause";
+  return out;
 }
 
 MigrationOutcome Migration::on(Instant now, const MigrationSettings& settings,
                                const MigrationEvent& event) {
-  Turn turn{now, settings};
-  if (over()) return turn.out;
-  std::visit([&](const auto& known) { take(known, turn); }, event);
+  if (over()) return {};
+  Turn turn{now, settings, event};
+  std::visit([&](const auto& known) { record(known, turn); }, event);
+  reconcile(turn);
   return std::move(turn.out);
 }
 
-void Migration::take(const Begin&, Turn& turn) {
-  began_at_ = turn.now;
-  turn.out.effects.push_back(MigrationEffect::keep_definition);
+// All changes of phase happen below this function. A migration can end in any phase.
+void Migration::reconcile(Turn& turn) {
+  conclude(turn);
+  std::visit([&](auto& current) { step(current, turn); }, phase_);
+  if (turn.get<reactor::Tick>() && !over() && unclear_since_ && turn.now >= poll_at_) poll(turn);
 }
 
-void Migration::take(const DefinitionKept& event, Turn& turn) {
-  if (phase_ == clearing) return checked(event, turn);
-  if (phase_ != preparing) return;
-  if (event.error) {
-    detail_ = *event.error;
-    return stay(turn);
-  }
-  move_to(copying, {.code = Code::definition_kept}, turn);
-  turn.out.effects.push_back(MigrationEffect::call);
+// After an error the migration may still complete (libvirt.md §2 C2, C3). If the target's copy
+// vanished while the two libvirts were connected, libvirt had no reason to destroy it.
+void Migration::record(const CallEnded& event, Turn& turn) {
+  call_ = evidence_.source.switched ? Call::over_after_switch : Call::over;
+  if (event.error && !aborted_) cause_ = event.error->detail;
+  if (event.error && event.error->code == reactor::Errc::vanished) evidence_.suspicious_stop = true;
+  poll_soon(turn);
 }
 
-// After an error the migration may still complete (libvirt.md §2 C2, C3), so check both hosts. If
-// we stopped it ourselves, detail_ already has the reason.
-void Migration::take(const CallEnded& event, Turn& turn) {
-  call_ended_ = true;
-  switched_in_call_ = source_switched_;
-  if (event.error && !aborted_) detail_ = event.error->detail;
-  if (event.error && event.error->code == reactor::Errc::vanished) endings_.ended_connected();
-  const bool not_begun = event.error && event.error->code == reactor::Errc::busy;
-  const bool refused = event.error && event.error->code == reactor::Errc::refused;
-  if ((not_begun || refused) && phase_ == copying && !stopped_at_) return stay(turn);
-  // A refused call has moved nothing, so we need no answer from a silent target.
-  if (refused && phase_ == stranded && not_yet_switched() && !resumed_at_ && !twice_)
-    return stay(turn);
-  if (not_begun)
-    return taken(plan_.source, turn);  // the events came from somebody else's migration
-  doubt(turn.now);
-}
-
-// After an error the migration may still continue, so check both hosts.
-void Migration::take(const ResumeEnded& event, Turn& turn) {
-  if (event.error && recovery_.resuming()) {
-    const std::int64_t attempt = recovery_.tries();  // failed() may lower this count
-    recovery_.failed(turn.now, turn.settings, event.error->code != reactor::Errc::busy);
-    move_to(stranded,
-            {.code = Code::resume_failed,
-             .values = {attempt, turn.settings.resume_tries},
-             .detail = event.error->detail},
-            turn);
-  }
-  doubt(turn.now);
-}
-
-// Check both hosts at once: if the connection was closed, the target now reports the failure.
-void Migration::take(const IncomingEnded& event, Turn& turn) {
-  if (phase_ != stranded || (event.answered && recovery_.is_old(event.order))) return;
-  if (event.why_not && recovery_.orders() > 0 && !recovery_.operator_told())
-    say({.code = Code::not_ended, .detail = *event.why_not}, turn);
-  if (event.answered) {
-    recovery_.answered(!event.why_not);
-  } else {
-    recovery_.order_lost();
-  }
-  doubt(turn.now);
-}
-
-void Migration::take(const Heard& event, Turn& turn) {
-  if (event.end == End::source) {
-    source_says(event.news, turn);
-  } else {
-    target_says(event.news, turn);
-  }
-  if (!over() && has_all_ && source_gone_ && (stats_ || adopted_)) finish(turn);
-}
-
-void Migration::source_says(News news, Turn& turn) {
-  const bool stopped = news == News::suspended_migrating || news == News::suspended_postcopy;
-  if (stopped && !stopped_at_) stopped_at_ = turn.now;
-  if (news == News::suspended_postcopy) source_switched_ = true;
-  if (news == News::suspended_postcopy && phase_ == copying)
-    move_to(switched, {.code = Code::news_heard, .about = plan_.source.text, .detail = "switched"},
-            turn);
-  if (news == News::stopped_migrated) source_gone_ = true;
-  note_pause(news, turn);
-  const auto ending = news == News::stopped_failed ? Ending::crashed : ending_of(news);
-  if (ending) endings_.heard(End::source, *ending, was_complete(End::source));
-  if (ending == Ending::saved) owner_paused_ = false;  // libvirt pauses a VM to save it
-  if (news == News::started) note_start(End::source);
-  if (restarted_ && ending && ending != Ending::crashed) may_be_meant_ = true;
-  const bool anew = news == News::started && phase_ == clearing;
-  restarted_ = restarted_ || anew;
-  if (anew) endings_.runs_on(End::source);
-  const bool unwatched = news == News::suspended_migrating && call_ended_;
-  if (news == News::postcopy_failed_source || ending || anew || unwatched) doubt(turn.now);
+// A destroy that fails after the time limit is the last one. An earlier failure does not end the
+// attempts, because its cause may be gone soon. Waiting for Redis or a host has no time limit.
+void Migration::record(const NotCleared& event, Turn& turn) {
+  if (event.code == reactor::Errc::busy || (event.silent && !is<phase::Restarting>()))
+    remains_since_.reset();
+  if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(turn);
+  if (remains_too_long(turn)) poll_soon(turn);
 }
 
 // If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
-// migration, and later pause the VM again wherever it is. At first, libvirt reports the owner's
-// pause as if the migration had caused it.
-void Migration::note_pause(News news, Turn& turn) {
-  if (news == News::resumed || news == News::started) owner_paused_ = false;
-  if (news != News::suspended || source_switched_ || phase_ == clearing) return;
-  aborted_ = true;
-  detail_ = "its owner paused it";
-  if (!std::exchange(owner_paused_, true)) turn.out.effects.push_back(MigrationEffect::abort);
-}
-
-void Migration::target_says(News news, Turn& turn) {
-  const bool runs = news == News::resumed_postcopy || news == News::resumed_migrated;
-  if (runs && !resumed_at_) resumed_at_ = turn.now;
-  if (runs || news == News::started) endings_.runs_on(End::target);
-  if (news == News::started) note_start(End::target);
-  target_spoke_ = true;
-  if (news == News::suspended || news == News::resumed) paused_there_ = news == News::suspended;
-  if (news == News::resumed) owner_paused_ = false;
-  if (news == News::postcopy_failed_target) endings_.stands_still();
-  if (news == News::resumed_postcopy && (phase_ == copying || phase_ == switched))
-    move_to(resumed, {.code = Code::news_heard, .about = plan_.target.text, .detail = "resumed"},
-            turn);
-  if (news == News::resumed_migrated) {
-    has_all_ = true;
-    look_at_ = turn.now + turn.settings.look_again;  // the source's last event may get lost
-    if (!doubt_since_) doubt_since_ = look_at_;
+// migration, and later pause the VM again wherever it is.
+void Migration::record(const Heard& event, Turn& turn) {
+  const bool was_paused = evidence_.source.paused;
+  evidence_.record(turn.now, event, is<phase::Restarting>());
+  if (evidence_.source.paused && !was_paused) abort("its owner paused it", turn);
+  const auto from = [&](End end, News what) { return event.end == end && event.news == what; };
+  if (from(End::target, News::resumed_migrated)) {  // the source's last event may get lost
+    poll_at_ = turn.now + turn.settings.look_again;
+    if (!unclear_since_) unclear_since_ = poll_at_;
   }
-  const auto ending = ending_of(news);
-  if (ending) endings_.heard(End::target, *ending, was_complete(End::target));
-  if (ending) has_all_ = false;  // the next check shows what is left
-  const bool bad = news == News::postcopy_failed_target || news == News::stopped_failed;
-  if (bad || ending) doubt(turn.now);
+  if (ending_of(event) || from(End::source, News::postcopy_failed_source) ||
+      from(End::target, News::postcopy_failed_target) || from(End::target, News::stopped_failed) ||
+      (from(End::source, News::started) && is<phase::Restarting>()) ||
+      (from(End::source, News::suspended_migrating) && call_ != Call::running))
+    poll_soon(turn);
 }
 
-// The source reports "migrated" only when the target has everything.
-bool Migration::was_complete(End end) const {
-  return end == End::source ? not_yet_switched() : has_all_ || source_gone_;
+void Migration::record(const Looked& event, Turn& turn) {
+  evidence_.record(event, is<phase::Restarting>());
+  turn.polled = evidence_.source.state && evidence_.target.state;
+  if (event.end != End::source || !event.state) return;
+  const bool rests = call_ != Call::running && runs_here(source()) && !event.job;
+  if (source_rests_ < 2) source_rests_ = rests ? source_rests_ + 1 : 0;
+  // Do not wait for the target's answer, which may never come.
+  if (evidence_.source.paused && !event.job && source() == DomainState::running_canceled)
+    turn.ask(MigrationEffect::suspend_source);
 }
 
-bool Migration::not_yet_switched() const {
-  return !left_ && !stopped_at_ && phase_ != clearing;
+void Migration::record(const Searched& event, Turn& turn) {
+  if (event.old_end || event.ended_on) evidence_.intervention = true;
+  const bool nowhere = !event.found_on && !event.ended_on && !event.silent;
+  if (suspected_ >= Suspicion::lost) suspected_ = nowhere ? Suspicion::nowhere : Suspicion::lost;
+  turn.polled = nowhere && evidence_.source.state && evidence_.target.state;
+  if (nowhere && !turn.polled) poll_soon(turn);
 }
 
-// A start on the target is never overwritten, so that the source cannot make it look like an
-// arrival.
-void Migration::note_start(End end) {
-  if (anew_ != End::target) anew_ = end;
+void Migration::record(const StartedElsewhere& event, Turn& turn) {
+  evidence_.intervention = true;
+  if (evidence_.ran_on) return;
+  evidence_.ran_on = event.host;
+  turn.ask(MigrationEffect::save_third_host);
 }
 
-void Migration::take(const Counted& event, Turn& turn) {
-  stats_ = event.stats;
-  if (has_all_ && source_gone_) finish(turn);
+void Migration::record(const EndUnlinked& event, Turn& turn) {
+  evidence_.at(event.end).missed_events = true;
+  poll_soon(turn);
 }
 
-void Migration::take(const EndUnlinked& event, Turn& turn) {
-  endings_.unheard(event.end);
-  if (phase_ == clearing) clearing_.unheard(event.end);
-  doubt(turn.now);
+// Always asks both hosts, so that no decision mixes old and new states.
+void Migration::poll(Turn& turn) {
+  constexpr std::int64_t kSlower = 10;
+  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
+  const bool waits = recovery ? !recovery->at_work() && !recovery->progresses() : broken();
+  poll_at_ = turn.now + turn.settings.look_again * (waits ? kSlower : 1);
+  forget_poll();
+  turn.ask(MigrationEffect::look_at_source);
+  turn.ask(MigrationEffect::look_at_target);
+  const Duration unclear = turn.now - *unclear_since_;
+  if (unclear < turn.settings.doubt_limit || broken() || is<phase::Preparing>()) return;
+  // An owner's pause looks like the pause before the switch. So after our abort, report a broken
+  // postcopy only if a host showed the switch.
+  const bool at_source = evidence_.was_complete(End::source) ||
+                         (aborted_ && !evidence_.switched() && !evidence_.source.complete);
+  const Code code = at_source ? Code::in_doubt : Code::broken_in_postcopy;
+  enter(phase::Recovering{}, {code, {unclear.count()}, plan_.source.text, cause_}, turn);
 }
 
-// libvirt reports nothing if QEMU hangs in the switch, so the switch has a time limit.
-void Migration::take(const reactor::Tick&, Turn& turn) {
-  keep_to_limit(turn);
-  const bool hangs = stopped_at_ && turn.now - *stopped_at_ >= turn.settings.doubt_limit;
-  if (phase_ == switched && hangs && !doubt_since_) doubt(turn.now);
-  const bool left_to_operator = twice_ || reason_.code == Code::ran_meanwhile;
-  if (is_apart(phase_) && !left_to_operator)
-    take_step(recovery_.waited(turn.now, turn.settings), turn);
-  if (doubt_since_ && turn.now >= look_at_) look(turn);
+void Migration::poll_soon(const Turn& turn) {
+  unclear_since_ = std::min(unclear_since_.value_or(turn.now), turn.now);
+  poll_at_ = std::min(poll_at_, turn.now);
 }
 
-// Aborts or switches a precopy that exceeds its time limit. If a postcopy does not switch in time,
-// we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
-// to start.
-void Migration::keep_to_limit(Turn& turn) {
-  if (phase_ != copying || left_) return;
-  const Duration limit =
-      plan_.mode == ports::MigrationMode::postcopy
-          ? turn.settings.doubt_limit
-          : turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
-  const Instant due = limit_at_.value_or(began_at_ + limit);
-  if (turn.now < due) return;
-  const bool first = !std::exchange(limit_at_, turn.now + kActAgain);
-  if (is_switched(plan_.mode)) {
-    const Reason late{
-        .code = Code::switch_late, .values = {limit.count()}, .about = plan_.target.text};
-    if (first) move_to(copying, late, turn);
-    return;
-  }
-  if (mode(turn.settings) != ports::MigrationMode::precopy_then_postcopy)
-    return give_up(limit, turn);
-  turn.out.effects.push_back(MigrationEffect::switch_over);
-  if (first) move_to(copying, {.code = Code::switched_at_limit, .values = {limit.count()}}, turn);
-}
-
-void Migration::give_up(Duration limit, Turn& turn) {
+void Migration::abort(std::string cause, Turn& turn) {
   aborted_ = true;
-  detail_ = to_text({.code = Code::precopy_too_long, .values = {limit.count()}});
-  turn.out.effects.push_back(MigrationEffect::abort);
+  cause_ = std::move(cause);
+  turn.ask(MigrationEffect::abort);
 }
 
-// We do not know the mode of an adopted migration, so the current setting applies.
-ports::MigrationMode Migration::mode(const MigrationSettings& settings) const {
-  return adopted_ ? settings.mode : plan_.mode;
+void Migration::enter(phase::Any next, Reason why, Turn& turn) {
+  if (auto* finished = std::get_if<phase::Finished>(&next)) finished->at = turn.now;
+  phase_ = std::move(next);
+  report(std::move(why), turn);
 }
 
-// False if we watched the target and nothing arrived, or if a person has started or paused the VM
-// there. A VM on the target is then not ours to pause, whatever the source says.
-bool Migration::target_may_have_copy() const {
-  if (target_ && runs_here(*target_) && target_ != ports::DomainState::running_migrated)
-    return false;
-  return target_spoke_ || endings_.target_unheard() || adopted_;
+void Migration::report(Reason why, Turn& turn) {
+  reason_ = why;
+  turn.out.changes.push_back({std::exchange(reported_, phase()), phase(), std::move(why)});
 }
 
-void Migration::finish(Turn& turn) {
-  ended_at_ = turn.now;
-  if (owner_paused_ && !twice_ && target_may_have_copy())
-    turn.out.effects.push_back(MigrationEffect::suspend_target);
-  move_to(complete, stats_ && !adopted_ ? summary() : arrival(), turn);
+Phase Migration::phase() const {
+  if (is<phase::Preparing>()) return Phase::preparing;
+  if (is<phase::Copying>()) return Phase::copying;
+  if (is<phase::Postcopy>()) return evidence_.target.switched ? Phase::resumed : Phase::switched;
+  if (is<phase::Restarting>()) return Phase::clearing;
+  if (over()) return result().result;
+  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
+  return recovery && recovery->progresses() ? Phase::recovering : Phase::stranded;
 }
 
-void Migration::stay(Turn& turn) {
-  ended_at_ = turn.now;
-  const std::string why = detail_.empty() ? "libvirt gave no reason" : detail_;
-  const bool anew = phase_ == clearing;
-  move_to(stayed,
-          {.code = anew ? Code::started_anew : Code::migration_failed,
-           .about = plan_.source.text,
-           .detail = why},
-          turn);
+bool Migration::broken() const {
+  return !is<phase::Preparing>() && !is<phase::Copying>() && !is<phase::Postcopy>() && !over();
 }
 
-void Migration::move_to(Phase to, Reason reason, Turn& turn) {
-  INVARIANT(may_follow(phase_, to));
-  reason_ = reason;
-  turn.out.changes.push_back({phase_, to, std::move(reason)});
-  phase_ = to;  // only move_to() changes the phase
-  left_ = left_ || to == switched || to == resumed;
+// libvirt reports a VM as migrating while it starts, and after a paused VM was saved and restored.
+DomainState Migration::target() const {
+  const HostEvidence& there = evidence_.target;
+  const bool no_migration = there.state == DomainState::paused_migrating && !there.job;
+  return no_migration && source() == DomainState::absent ? DomainState::paused : *there.state;
+}
+
+bool Migration::ended_on_target() const {
+  return evidence_.ended_on_target() && result().ended_on.value_or(plan_.target) == plan_.target;
 }
 
 // The time from the source's stop event to the target's start event. QEMU's own figure is wrong
 // for postcopy (libvirt.md §1). 0: one of the events was missed.
 Duration Migration::downtime() const {
-  if (!stopped_at_ || !resumed_at_) return Duration{0};
-  return std::max(*resumed_at_ - *stopped_at_, Duration{0});
+  const auto &from = evidence_.source.handover_at, &to = evidence_.target.handover_at;
+  return from && to ? std::max(*to - *from, Duration{0}) : Duration{0};
 }
 
 Reason Migration::arrival() const {
-  if (adopted_) return {.code = Code::adopted_arrived, .about = plan_.target.text};
-  return {.code = Code::moved_in,
-          .values = {downtime().count(), total().count()},
-          .about = plan_.target.text};
-}
-
-Reason Migration::summary() const {
-  const ports::MigrationStats& stats = *stats_;
-  const auto told = [](std::int64_t value) { return std::max(value, std::int64_t{0}); };
-  const std::int64_t kib = told(stats.bytes) / 1024;
-  return {.code = Code::migration_complete,
-          .values = {downtime().count(), total().count(), kib, told(stats.page_requests),
-                     told(stats.dirty_pages_s)},
-          .about = plan_.target.text};
+  if (found_ != Found::begun) return {.code = Code::adopted_arrived, .about = plan_.target.text};
+  return {Code::moved_in, {downtime().count(), total().count()}, plan_.target.text};
 }
 
 }  // namespace actors

@@ -1,18 +1,14 @@
-// The record of one migration. It follows the events of both hosts. If they are not clear, it
-// checks the VM's state on both. libvirt's return code alone never decides.
+// One migration. Events only add to its evidence. reconcile() then decides from the evidence and
+// the phase. If the evidence is not clear, it polls both hosts. libvirt's return code alone never
+// decides.
 //
-// Pure: on() takes an event and the time and gives back phase changes and effects.
-// migration.cpp follows the events, looks.cpp checks both hosts, and lost_vm.cpp handles a loss.
+// Pure. phases.cpp has the work of each phase, and outcome.cpp finds out how the migration ended.
 // Source: design.md §7 "A migration"; libvirt.md §1 (order of events), §2 (how it breaks).
 #pragma once
 
-#include "actors/migration/clearing.h"
-#include "actors/migration/endings.h"
-#include "actors/migration/events.h"
+#include "actors/migration/evidence.h"
 #include "actors/migration/phase.h"
-#include "actors/migration/recovery.h"
 #include "actors/reason.h"
-#include "actors/settings.h"
 
 namespace actors {
 
@@ -64,12 +60,16 @@ struct MigrationOutcome {
   std::vector<MigrationEffect> effects;
 };
 
-/// What is known about a migration that this controller did not start.
+/// How this controller came to follow a migration.
 enum class Found {
+  begun,      ///< it began the migration itself
   under_way,  ///< a host showed a part of the VM
-  nowhere,    ///< no host shows the VM: it is lost, or was shut down
+  nowhere,    ///< no host has shown the VM: it is lost, or was shut down
   ended       ///< the VM left its source and is gone from its target: lost, or somebody ended it
 };
+constexpr auto names(Found) {
+  return std::array{"begun"sv, "under_way"sv, "nowhere"sv, "ended"sv};
+}
 
 class Migration {
  public:
@@ -85,175 +85,141 @@ class Migration {
                       const MigrationEvent& event);
 
   const MigrationPlan& plan() const { return plan_; }
-  Phase phase() const { return phase_; }
-  bool over() const {
-    return phase_ == Phase::complete || phase_ == Phase::stayed || phase_ == Phase::lost ||
-           phase_ == Phase::ended;
-  }
-  /// For a lost VM: true if its owner may have ended or paused it on purpose.
-  bool may_be_meant() const { return may_be_meant_; }
+  const Evidence& evidence() const { return evidence_; }
+  Phase phase() const;
+  bool over() const { return is<phase::Finished>(); }
+  /// True if the VM, or its remains, may stay on two hosts until somebody repairs this.
+  bool broken() const;
   /// For a VM that runs nowhere: true if it had arrived on the target before it ended.
   bool ended_on_target() const;
-  /// The VM was started on its source or target during the migration.
-  bool started_again() const { return anew_.has_value(); }
   /// The host on which somebody else started the VM, or to or from which they migrated it.
-  const std::optional<HostId>& taken_to() const { return taken_to_; }
-  /// The first third host that ran the VM during the migration.
-  const std::optional<HostId>& ran_on() const { return ran_on_; }
-  /// libvirt's id of the VM's domain, as last seen on this host. 0: no domain was seen.
-  std::int64_t run_at(End end) const { return end == End::source ? source_run_ : target_run_; }
-  /// Why the migration ended, or the last news about it.
+  std::optional<HostId> taken_to() const { return over() ? result().taken_to : std::nullopt; }
+  /// Why the migration ended, or the last message about it.
   const Reason& reason() const { return reason_; }
   reactor::Instant began_at() const { return began_at_; }
   /// The message that reports the VM's arrival on the target.
   Reason arrival() const;
   Duration downtime() const;
-  Duration total() const { return ended_at_ - began_at_; }
+  Duration total() const { return result().at - began_at_; }
 
   static void fields(auto& archive, auto& self) {
-    archive("plan", self.plan_)("phase", self.phase_)("reason", self.reason_);
-    archive("began_at", self.began_at_)("stopped_at", self.stopped_at_);
-    archive("resumed_at", self.resumed_at_)("ended_at", self.ended_at_);
-    archive("doubt_since", self.doubt_since_)("look_at", self.look_at_);
-    archive("source_state", self.source_)("target_state", self.target_)("stats", self.stats_);
-    archive("source_run", self.source_run_)("target_run", self.target_run_);
-    archive("source_job", self.source_job_)("lost_once", self.lost_once_)("there_once",
-                                                                          self.there_once_);
-    archive("target_job", self.target_job_)("restarted", self.restarted_);
-    archive("has_all", self.has_all_)("source_gone", self.source_gone_);
-    archive("left", self.left_)("source_switched", self.source_switched_)("rests", self.rests_);
-    archive("call_ended", self.call_ended_)("limit_at", self.limit_at_)("detail", self.detail_);
-    archive("aborted", self.aborted_)("endings", self.endings_);
-    archive("taken_to", self.taken_to_)("ran_on", self.ran_on_)("nowhere_else", self.nowhere_else_);
-    archive("owner_paused", self.owner_paused_)("target_spoke", self.target_spoke_);
-    archive("adopted", self.adopted_)("recovery", self.recovery_)("clearing", self.clearing_);
-    archive("switches", self.switches_)("twice_once", self.twice_once_)("twice", self.twice_)(
-        "parted", self.parted_)("anew", self.anew_);
-    archive("seen", self.seen_)("may_be_meant", self.may_be_meant_);
-    archive("paused_there", self.paused_there_)("remains_since", self.remains_since_);
-    archive("destroying", self.destroying_)("switched_in_call", self.switched_in_call_);
+    archive("plan", self.plan_)("found", self.found_)("began_at", self.began_at_);
+    archive("phase", self.phase_)("evidence", self.evidence_)("stats", self.stats_);
+    archive("call", self.call_)("aborted", self.aborted_)("cause", self.cause_);
+    archive("unclear_since", self.unclear_since_)("poll_at", self.poll_at_);
+    archive("suspected", self.suspected_)("source_rests", self.source_rests_);
+    archive("remains_since", self.remains_since_)("destroying", self.destroying_);
+    archive("reported", self.reported_)("reason", self.reason_);
   }
 
  private:
+  static constexpr auto kMayBeIntentional =
+      "not started again, as somebody may have ended or paused it";
+  /// Our call of libvirt that migrates the VM.
+  enum class Call { running, over, over_after_switch };
+  friend constexpr auto names(Call) {
+    return std::array{"running"sv, "over"sv, "over_after_switch"sv};
+  }
+  /// What the last poll suggests. `nowhere`: lost, and no third host has the VM either.
+  enum class Suspicion { none, arrived, duplicate, lost, nowhere };
+  friend constexpr auto names(Suspicion) {
+    return std::array{"none"sv, "arrived"sv, "duplicate"sv, "lost"sv, "nowhere"sv};
+  }
+  /// The data of one call of on().
   struct Turn {
     reactor::Instant now;
     const MigrationSettings& settings;
+    const MigrationEvent& event;
+    bool polled = false;  ///< both hosts have answered, and nothing has acted on the answers yet
     MigrationOutcome out{};
+
+    template <class T>
+    const T* get() const {
+      return std::get_if<T>(&event);
+    }
+    void ask(MigrationEffect effect) { out.effects.push_back(effect); }
   };
-
-  void take(const Begin&, Turn& turn);
-  void take(const DefinitionKept& event, Turn& turn);
-  void take(const CallEnded& event, Turn& turn);
-  void take(const ResumeEnded& event, Turn& turn);
-  void take(const IncomingOrdered& event, Turn&) { recovery_.ordered(event.order); }
-  void take(const IncomingEnded& event, Turn& turn);
-  void take(const Destroyed& event, Turn& turn);
-  void take(const NotCleared& event, Turn& turn);
-  void take(const Heard& event, Turn& turn);
-  void take(const Looked& event, Turn& turn);
-  void take(const Searched& event, Turn& turn);
-  void take(const StartedElsewhere& event, Turn& turn);
-  void take(const Counted& event, Turn& turn);
-  void take(const EndUnlinked& event, Turn& turn);
-  void take(const reactor::Tick&, Turn& turn);
-
-  void source_says(ports::News news, Turn& turn);
-  void target_says(ports::News news, Turn& turn);
-  void judge(Turn& turn);
-  void refuse_repair(Turn& turn);
-  void catch_up(ports::DomainState source, ports::DomainState target, Turn& turn);
-  void take_step(RecoveryStep step, Turn& turn);
-  void take_step(ClearingStep step, Turn& turn);
-  void say(Reason reason, Turn& turn);
-  void end_incoming(Turn& turn);
-  void resume(Turn& turn);
-  void look_anew(reactor::Instant now);
-  void note_start(End end);
-  bool leaves_anew(const Looked& source);
-  bool may_go_elsewhere(const Looked& source) const;
-  void note_run(const Looked& event);
-  void wait_for(const HostId& third, Turn& turn);
-  void taken(const HostId& host, Turn& turn);
-  void part(ports::DomainState target, Turn& turn);
-  void switch_unwatched(Turn& turn);
-  ports::MigrationMode mode(const MigrationSettings& settings) const;
-  void forget_looks() {
-    source_.reset();
-    target_.reset();
+  template <class T>
+  bool is() const {
+    return std::holds_alternative<T>(phase_);
   }
-  void lose(Turn& turn);
-  std::optional<std::string> why_not_again() const;
+  const phase::Finished& result() const { return std::get<phase::Finished>(phase_); }
+  const HostId& host(End end) const { return end == End::source ? plan_.source : plan_.target; }
+  // The answers to the current poll.
+  ports::DomainState source() const { return *evidence_.source.state; }
+  ports::DomainState target() const;
+
+  void record(const CallEnded& event, Turn& turn);
+  void record(const NotCleared& event, Turn& turn);
+  void record(const Heard& event, Turn& turn);
+  void record(const Looked& event, Turn& turn);
+  void record(const Searched& event, Turn& turn);
+  void record(const StartedElsewhere& event, Turn& turn);
+  void record(const Counted& event, Turn&) { stats_ = event.stats; }
+  void record(const EndUnlinked& event, Turn& turn);
+  void record(const auto&, Turn&) {}  // the answers that only one phase waits for
+  void reconcile(Turn& turn);
+  void poll(Turn& turn);
+  void poll_soon(const Turn& turn);
+  void forget_poll() { evidence_.source.state = evidence_.target.state = std::nullopt; }
+  void abort(std::string cause, Turn& turn);
+  void enter(phase::Any next, Reason why, Turn& turn);
+  void report(Reason why, Turn& turn);
+
+  // phases.cpp. A step must not use its phase's data after it has entered another phase.
+  void step(phase::Preparing&, Turn& turn);
+  void step(phase::Copying& copying, Turn& turn);
+  void step(phase::Postcopy&, Turn& turn);
+  void step(phase::Recovering& recovery, Turn& turn);
+  void step(phase::Duplicate& duplicate, Turn& turn);
+  void step(phase::Outdated&, Turn& turn);
+  void step(phase::Restarting& restarting, Turn& turn);
+  void step(phase::Finished&, Turn&) {}
+  void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Turn& turn);
+  void take_answers(Recovery& recovery, Turn& turn);
+  void take_step(const Recovery& recovery, RecoveryStep step, Turn& turn);
+  void restart(Clearing& restart, Turn& turn);
+  void take_step(ClearingStep step, Turn& turn);
+
+  // outcome.cpp
+  void conclude(Turn& turn);
+  void conclude(const reactor::Error& error, Turn& turn);
+  void conclude_from_poll(Turn& turn);
+  bool confirmed(Suspicion suspicion, const Turn& turn);
   bool searched(Turn& turn);
-  void end(const HostId& host, ports::Ending how, Turn& turn);
-  void end(const Endings::Meant& meant, Turn& turn);
-  std::optional<End> failed_part() const;
+  void wait_for(const HostId& third, Turn& turn);
+  void found_duplicate(Turn& turn);
+  void found_lost(Turn& turn);
+  std::optional<std::string> why_not_restart() const;
+  void stopped(const HostId& host, ports::Ending how, Turn& turn);
+  bool destroy_remains(Turn& turn);
   bool remains_too_long(const Turn& turn) const;
-  void destroy_remains(Turn& turn);
-  ports::DomainState state_at_target() const;
-  bool is_whole_at_source() const;
-  bool goes_on_copying() const;
-  void checked(const DefinitionKept& event, Turn& turn);
-  bool migrates_anew(ports::DomainState source, ports::DomainState target) const;
-  void clear(ports::DomainState source, ports::DomainState target, Turn& turn);
-  void look(Turn& turn);
-  void keep_to_limit(Turn& turn);
-  void give_up(Duration limit, Turn& turn);
-  bool not_yet_switched() const;
-  bool target_may_have_copy() const;
-  bool may_have_arrived() const;
-  bool was_complete(End end) const;
-  void note_pause(ports::News news, Turn& turn);
-  void doubt(reactor::Instant now);
   void arrive(Turn& turn);
-  void finish(Turn& turn);
-  void stay(Turn& turn);
-  void move_to(Phase to, Reason reason, Turn& turn);
-  Reason summary() const;  ///< requires `stats_`
+  void fail(Turn& turn);
+  void lose(std::string why, Turn& turn);
+  void taken(const HostId& host, Turn& turn);
 
   MigrationPlan plan_;
-  Phase phase_ = Phase::preparing;
-  Reason reason_;
-  reactor::Instant began_at_{}, ended_at_{};
-  std::optional<reactor::Instant> stopped_at_;  ///< when the VM stopped running on the source
-  std::optional<reactor::Instant> resumed_at_;  ///< when the VM began to run on the target
-  std::optional<reactor::Instant> doubt_since_;
-  reactor::Instant look_at_{};  ///< while in doubt: the next look at both ends
-  std::optional<ports::DomainState> source_, target_;  ///< states at the last look, while in doubt
-  std::int64_t source_run_ = 0, target_run_ = 0;
-  bool source_job_ = false, target_job_ = false;  ///< the domain had a job at the last look
-  bool lost_once_ = false;   ///< the last look found no complete copy; the next one decides
-  bool twice_once_ = false;  ///< the last look found two complete copies; the next one decides
-  bool there_once_ = false;  ///< the last look found the VM only on the target
-  bool twice_ = false;       ///< two copies were reported
-  bool parted_ = false;      ///< the copy on the target was seen paused
-  std::optional<End> anew_;  ///< somebody started the VM again there
+  Found found_ = Found::begun;
+  reactor::Instant began_at_{};
+  phase::Any phase_;
+  Evidence evidence_;
   std::optional<ports::MigrationStats> stats_;
-  bool has_all_ = false;                      ///< the target has all memory
-  bool source_gone_ = false;                  ///< the source has removed its copy
-  bool left_ = false;                         ///< source or target says that the VM has switched
-  bool source_switched_ = false;              ///< the source itself reported the switch
-  bool call_ended_ = false;                   ///< the migration call returned, or we made none
-  bool switched_in_call_ = false;             ///< the source had switched when the call returned
-  bool aborted_ = false;                      ///< we aborted the migration
-  std::optional<reactor::Instant> limit_at_;  ///< time limit exceeded: when to act again
-  std::int64_t rests_ = 0;  ///< looks in a row with the VM on its source and no job; at most 2
-  Endings endings_;
-  std::optional<HostId> taken_to_;
-  std::optional<HostId> ran_on_;
-  bool nowhere_else_ = false;  ///< no other host had the VM at the last search
-  bool owner_paused_ = false;  ///< somebody paused the VM after the migration began
-  bool paused_there_ = false;  ///< somebody paused the VM on the target
-  bool target_spoke_ = false;  ///< the target sent an event about the VM
-  bool adopted_ = false;
-  std::int64_t switches_ = 0;  ///< tries to switch to postcopy while no migration call of ours runs
-  Recovery recovery_;
-  bool seen_ = true;  ///< a host shows, or has shown, a part of the VM
-  bool may_be_meant_ = false;
-  bool restarted_ = false;                         ///< the lost VM was started on its source
-  std::optional<reactor::Instant> remains_since_;  ///< somebody ended the VM, but a part is left
+  Call call_ = Call::running;
+  bool aborted_ = false;
+  std::string cause_;  ///< why the migration failed, for people
+
+  std::optional<reactor::Instant> unclear_since_;  ///< none: the events are clear, so no polls
+  reactor::Instant poll_at_{};
+  Suspicion suspected_ = Suspicion::none;
+  std::int64_t source_rests_ = 0;  ///< polls in a row with the VM on its source and no job; <= 2
+
+  std::optional<reactor::Instant> remains_since_;  ///< somebody stopped the VM, but a part is left
   bool destroying_ = false;  ///< we asked to destroy this part, and will not ask again
-  Clearing clearing_;
-  std::string detail_;  ///< why the migration failed
+
+  // The last line of the tail. These only prevent repeated lines.
+  Phase reported_ = Phase::preparing;
+  Reason reason_;
 };
 
 }  // namespace actors

@@ -1,13 +1,12 @@
-// The phases of a migration, and which may follow which. Source: design.md §7.
+// The phases of a migration, each with its own data. Source: design.md §7.
 #pragma once
 
-#include <array>
-#include <string_view>
+#include "actors/migration/clearing.h"
+#include "actors/migration/recovery.h"
 
 namespace actors {
 
-using namespace std::string_view_literals;
-
+/// The names that people see. They are finer than the structs below.
 enum class Phase {
   preparing,   ///< the VM's definition is being saved
   copying,     ///< stopping the migration is safe
@@ -27,12 +26,61 @@ constexpr auto names(Phase) {
                     "clearing"sv,  "lost"sv,    "ended"sv};
 }
 
-/// True if this change of phase is allowed. Some phases may repeat, to report a new reason.
-bool may_follow(Phase from, Phase to);
+namespace phase {
 
-/// True if the migration is in trouble: the VM, or its remains, may be on two hosts.
-constexpr bool is_apart(Phase phase) {
-  return phase == Phase::stranded || phase == Phase::recovering || phase == Phase::clearing;
-}
+struct Preparing {
+  static constexpr auto kKind = "preparing"sv;
+  static void fields(auto&, auto&) {}
+};
+struct Copying {
+  static constexpr auto kKind = "copying"sv;
+  std::optional<reactor::Instant> act_again_at{};  ///< set once the time limit is exceeded
+  std::int64_t switches = 0;  ///< attempts to switch to postcopy while no call of ours runs
+  static void fields(auto& archive, auto& self) {
+    archive("act_again_at", self.act_again_at)("switches", self.switches);
+  }
+};
+struct Postcopy {
+  static constexpr auto kKind = "postcopy"sv;
+  static void fields(auto&, auto&) {}
+};
+struct Recovering : Recovery {
+  static constexpr auto kKind = "recovering"sv;
+};
+/// The complete VM is on both hosts. An operator must choose one copy.
+struct Duplicate {
+  static constexpr auto kKind = "duplicate"sv;
+  bool target_paused = false;  ///< once; if somebody resumes that copy, nemuri leaves it alone
+  static void fields(auto& archive, auto& self) { archive("target_paused", self.target_paused); }
+};
+/// A third host has run the VM, and may have written to its disks. So the memory in this broken
+/// migration is too old to resume it.
+struct Outdated {
+  static constexpr auto kKind = "outdated"sv;
+  static void fields(auto&, auto&) {}
+};
+struct Restarting {
+  static constexpr auto kKind = "restarting"sv;
+  Clearing restart;
+  std::optional<reactor::Instant> overdue_at;  ///< none: that time has passed
+  static void fields(auto& archive, auto& self) {
+    archive("restart", self.restart)("overdue_at", self.overdue_at);
+  }
+};
+struct Finished {
+  static constexpr auto kKind = "finished"sv;
+  Phase result = Phase::complete;
+  std::optional<HostId> taken_to{};  ///< somebody else started the VM there, or migrates it
+  std::optional<HostId> ended_on{};  ///< somebody stopped the VM there
+  reactor::Instant at{};
+  static void fields(auto& archive, auto& self) {
+    archive("result", self.result)("taken_to", self.taken_to)("ended_on", self.ended_on);
+    archive("at", self.at);
+  }
+};
 
+using Any = std::variant<Preparing, Copying, Postcopy, Recovering, Duplicate, Outdated, Restarting,
+                         Finished>;
+
+}  // namespace phase
 }  // namespace actors

@@ -15,7 +15,7 @@ RecoveryStep Recovery::looked(Instant now, const MigrationSettings& settings,
   note_half_open(now, ends);
   const RecoveryStep next = step(now, settings, ends);
   const bool tries = is_broken(ends.source, ends.target) || half_open_.ordered_at;
-  at_work_ = !gave_up_ && !late_told_ && (resuming_since_ || tries);
+  at_work_ = !gave_up_ && pace_ == Pace::in_time && (resuming_since_ || tries);
   return next;
 }
 
@@ -67,8 +67,9 @@ RecoveryStep Recovery::waited(Instant now, const MigrationSettings& settings) {
 
 // If postcopy runs again, the resume ends by itself when all memory has crossed the network.
 RecoveryStep Recovery::resuming(Instant now, const MigrationSettings& settings) {
-  if (late_told_ || now - *resuming_since_ < settings.resume_limit) return RecoveryStep::wait;
-  late_told_ = true;
+  if (pace_ != Pace::in_time || now - *resuming_since_ < settings.resume_limit)
+    return RecoveryStep::wait;
+  pace_ = goes_on_ ? Pace::slow : Pace::stuck;
   return goes_on_ ? RecoveryStep::tell_slow : RecoveryStep::tell_stuck;
 }
 
@@ -78,7 +79,8 @@ RecoveryStep Recovery::resume(Instant now) {
   paused_at_.reset();
   order_out_until_.reset();
   waits_since_.reset();
-  waits_told_ = late_told_ = goes_on_ = false;
+  waits_told_ = goes_on_ = false;
+  pace_ = Pace::in_time;
   resuming_since_ = now;
   half_open_.resumed = half_open_.since.has_value();
   return RecoveryStep::resume;

@@ -65,6 +65,8 @@ class Recovery {
   std::int64_t tries() const { return tries_; }
   /// A resume is running.
   bool resuming() const { return resuming_since_.has_value(); }
+  /// A resume is running, and has not hung for `resume_limit`.
+  bool progresses() const { return resuming() && pace_ != Pace::stuck; }
   /// True while something is being tried, so that looks should be frequent.
   bool at_work() const { return at_work_; }
   /// How long the target has waited for a source that is gone.
@@ -81,10 +83,12 @@ class Recovery {
     archive("paused_at", self.paused_at_)("resuming_since", self.resuming_since_);
     archive("half_open", self.half_open_)("waits_since", self.waits_since_);
     archive("waits_told", self.waits_told_)("may_hold_on", self.may_hold_on_);
-    archive("goes_on", self.goes_on_)("late_told", self.late_told_)("order", self.order_);
+    archive("goes_on", self.goes_on_)("pace", self.pace_)("order", self.order_);
   }
 
  private:
+  enum class Pace { in_time, slow, stuck };
+  friend constexpr auto names(Pace) { return std::array{"in_time"sv, "slow"sv, "stuck"sv}; }
   /// A target that waits for a source that is gone.
   struct HalfOpen {
     std::optional<reactor::Instant> since;       ///< none: the target does not wait
@@ -124,7 +128,7 @@ class Recovery {
   std::optional<reactor::Instant> paused_at_;        ///< when this attempt paused the source
   std::optional<reactor::Instant> resuming_since_;   ///< a resume is running since then
   bool goes_on_ = false;                             ///< postcopy ran again at the last look
-  bool late_told_ = false;                           ///< the tail reported a late resume
+  Pace pace_ = Pace::in_time;                        ///< of the last resume
   HalfOpen half_open_;
   std::optional<reactor::Instant> waits_since_;  ///< nothing could be tried since then
   bool waits_told_ = false;

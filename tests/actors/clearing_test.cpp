@@ -34,17 +34,17 @@ TEST_CASE("clearing: what is left at either end goes, then it is started; what c
 TEST_CASE("clearing: it is started a second time only if libvirt did not answer") {
   Clearing clearing = ready_one();
   clearing.looked(kLeft, kGone);
-  clearing.destroyed();
+  clearing.destroyed({});
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
-  clearing.failed(DomainAct::destroy, Errc::refused);  // a late answer to another call
+  clearing.failed({}, DomainAct::destroy, Errc::refused);  // a late answer to another call
   CHECK(clearing.looked(kGone, kGone).empty());
   Clearing refused = clearing;
-  refused.failed(DomainAct::start, Errc::refused);
+  refused.failed({}, DomainAct::start, Errc::refused);
   CHECK(refused.looked(kGone, kGone) == Steps{give_up});
-  clearing.failed(DomainAct::start, Errc::unreachable);
+  clearing.failed({}, DomainAct::start, Errc::unreachable);
   CHECK(!clearing.may_be_meant(End::source, DomainState::shut_off, ports::Ending::destroyed));
   CHECK(clearing.looked(kGone, kGone) == Steps{start_at_source});
-  clearing.failed(DomainAct::start,
+  clearing.failed({}, DomainAct::start,
                   Errc::outcome_unknown);  // it may have run, and its owner may have ended it
   CHECK(clearing.may_be_meant(End::source, DomainState::shut_off, ports::Ending::destroyed));
 }
@@ -59,8 +59,8 @@ TEST_CASE("clearing: given up after so many tries, of which one that was never o
   Clearing clearing = ready_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});
-    clearing.failed(DomainAct::destroy, Errc::busy);
-    clearing.failed(DomainAct::destroy, Errc::busy);  // each part of it says so
+    clearing.failed({}, DomainAct::destroy, Errc::busy);
+    clearing.failed({}, DomainAct::destroy, Errc::busy);  // each part of it says so
   }
   for (std::int64_t tries = 0; tries < Clearing::kTries; ++tries)
     CHECK(clearing.looked(kLeft, kGone) == Steps{destroy_at_source});

@@ -358,7 +358,7 @@ TEST_CASE("migration: both hosts crashed: started anew only if it had left its s
         life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::destroyed});
       }
       CHECK(life.phase() == (left && heard_all ? clearing : lost));
-      CHECK(life.migration.may_be_meant() == !(left && heard_all));
+      CHECK(life.migration.evidence().intervention == !(left && heard_all));
     }
 }
 
@@ -425,7 +425,7 @@ TEST_CASE("migration: ended and undefined on its target unseen: not started anew
   life.on(CallEnded{kBroken});
   look_twice(life, DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == lost);
-  CHECK(life.migration.may_be_meant());
+  CHECK(life.migration.evidence().intervention);
 }
 
 TEST_CASE(
@@ -438,7 +438,7 @@ TEST_CASE(
     life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::migrated});
   }
   CHECK(life.phase() == lost);
-  CHECK(life.migration.may_be_meant());
+  CHECK(life.migration.evidence().intervention);
 }
 
 TEST_CASE("migration: the VM never ran on the target: an old definition there does not count") {

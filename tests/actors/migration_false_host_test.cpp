@@ -45,7 +45,7 @@ TEST_CASE("migration: only the target says that the VM has switched: it is not s
   }
   look_twice(life, DomainState::shut_off, DomainState::running_postcopy);
   CHECK(life.phase() == lost);
-  CHECK(life.migration.may_be_meant());
+  CHECK(life.migration.evidence().intervention);
 }
 
 TEST_CASE("migration: lost, started and destroyed by its owner: the target cannot get it started") {

@@ -77,7 +77,7 @@ TEST_CASE("migration: lost while its owner had paused it: not started anew") {
     if (!heard) life.on(Looked{kSource, DomainState::paused});
     look_twice(life, DomainState::shut_off, DomainState::absent);
     CHECK(life.phase() == lost);
-    CHECK(life.migration.may_be_meant());
+    CHECK(life.migration.evidence().intervention);
   }
 }
 

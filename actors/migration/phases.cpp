@@ -1,0 +1,228 @@
+// What a migration does in each phase.
+#include "actors/migration/both_ends.h"
+#include "actors/migration/migration.h"
+
+namespace actors {
+
+using Code = ReasonCode;
+using ports::DomainState;
+using ports::MigrationMode;
+using reactor::Tick;
+
+namespace {
+
+// True if somebody migrates the lost VM again, or another VM with its UUID. Those parts look like
+// remains. But remains are on one host only, never swap source and target, and never reappear.
+bool migrates_again(const Evidence& evidence, const Clearing& restart, DomainState source,
+                    DomainState target) {
+  const auto is_new = [&](End end) { return restart.was_empty(end) || evidence.started_on == end; };
+  return (runs_here(source) && evidence.source.job) || (runs_here(target) && evidence.target.job) ||
+         has_switched(target) || runs_in_part(source) || (is_part(source) && is_part(target)) ||
+         (has_switched(source) && is_new(End::source)) || (is_part(target) && is_new(End::target));
+}
+
+Reason progress(const MigrationPlan& plan, const Evidence& evidence, const MigrationEvent& event) {
+  const Code code = std::holds_alternative<Heard>(event) ? Code::news_heard : Code::looked;
+  if (evidence.target.switched) return {code, {}, plan.target.text, "resumed"};
+  return {code, {}, plan.source.text, "switched"};
+}
+
+}  // namespace
+
+void Migration::step(phase::Preparing&, Turn& turn) {
+  if (turn.get<Begin>()) {
+    began_at_ = turn.now;
+    turn.ask(MigrationEffect::keep_definition);
+  } else if (const auto* saved = turn.get<DefinitionKept>(); saved && saved->error) {
+    cause_ = *saved->error;
+    fail(turn);
+  } else if (saved) {
+    enter(phase::Copying{}, {.code = Code::definition_kept}, turn);
+    turn.ask(MigrationEffect::call);
+  }
+}
+
+// Without our call nothing switches the migration, and a postcopy is very slow before the switch.
+// libvirt refuses if this is no postcopy or has not begun to copy, so try several times. For a
+// paused VM, the driver does not switch. It only asks who paused the VM.
+void Migration::step(phase::Copying& copying, Turn& turn) {
+  constexpr std::int64_t kSwitches = 10;
+  if (evidence_.switched())
+    return enter(phase::Postcopy{}, progress(plan_, evidence_, turn.event), turn);
+  const MigrationMode mode = found_ == Found::begun ? plan_.mode : turn.settings.mode;
+  if (turn.get<Tick>()) keep_to_limit(copying, mode, turn);
+  if (!turn.polled || call_ == Call::running || !evidence_.source.job) return;
+  const bool slow = mode == MigrationMode::postcopy && copying.switches < kSwitches;
+  const bool paused = source() == DomainState::paused_migrating && !evidence_.source.paused;
+  if (slow) ++copying.switches;
+  if (slow || paused) turn.ask(MigrationEffect::switch_over);
+}
+
+// Aborts or switches a precopy that exceeds its time limit. If a postcopy does not switch in time,
+// we only report it: libvirt cannot abort a migration while the source waits for the target's QEMU
+// to start.
+void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Turn& turn) {
+  constexpr std::int64_t kKibPerGib = 1 << 20;
+  constexpr Duration kActAgain{10'000};  // a request may get lost
+  const Duration limit =
+      plan_.mode == MigrationMode::postcopy
+          ? turn.settings.doubt_limit
+          : turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
+  if (turn.now < copying.act_again_at.value_or(began_at_ + limit)) return;
+  const bool first = !std::exchange(copying.act_again_at, turn.now + kActAgain);
+  if (is_switched(plan_.mode)) {
+    if (first) report({Code::switch_late, {limit.count()}, plan_.target.text}, turn);
+  } else if (mode == MigrationMode::precopy_then_postcopy) {
+    turn.ask(MigrationEffect::switch_over);
+    if (first) report({Code::switched_at_limit, {limit.count()}}, turn);
+  } else {
+    abort(to_text({Code::precopy_too_long, {limit.count()}}), turn);
+  }
+}
+
+// libvirt reports nothing if QEMU hangs in the switch, so the switch has a time limit.
+void Migration::step(phase::Postcopy&, Turn& turn) {
+  if (phase() != reported_) report(progress(plan_, evidence_, turn.event), turn);
+  const auto& stopped_at = evidence_.source.handover_at;
+  const bool late = stopped_at && turn.now - *stopped_at >= turn.settings.doubt_limit;
+  if (late && !evidence_.target.switched && !unclear_since_) poll_soon(turn);
+}
+
+void Migration::step(phase::Recovering& recovery, Turn& turn) {
+  take_answers(recovery, turn);
+  if (turn.get<Tick>()) take_step(recovery, recovery.waited(turn.now, turn.settings), turn);
+  if (!turn.polled) return;
+  if (!recovery.progresses() && runs_here(source()) && evidence_.source.job)
+    return enter(phase::Copying{}, {Code::looked, {}, plan_.source.text, "copying"}, turn);
+  if (!recovery.progresses() && evidence_.ran_on && are_halves(source(), target()))
+    return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, turn);
+  // In an adopted migration, a working copy on the target may belong to another source.
+  const bool unsure =
+      found_ == Found::begun && (evidence_.target.missed_events || recovery.tries() > 0);
+  const BothEnds ends{source(), target(), evidence_.source.job, unsure};
+  take_step(recovery, recovery.looked(turn.now, turn.settings, ends), turn);
+}
+
+// After a failed resume the migration may still continue. After its connection was closed, the
+// target reports the failure. So poll after both answers.
+void Migration::take_answers(Recovery& recovery, Turn& turn) {
+  if (const auto* sent = turn.get<IncomingOrdered>()) recovery.ordered(sent->order);
+  if (const auto* resume = turn.get<ResumeEnded>()) {
+    poll_soon(turn);
+    if (!resume->error || !recovery.resuming()) return;
+    const std::vector attempt{recovery.tries(), turn.settings.resume_tries};
+    recovery.failed(turn.now, turn.settings, resume->error->code != reactor::Errc::busy);
+    report({Code::resume_failed, attempt, {}, resume->error->detail}, turn);
+  }
+  const auto* agent = turn.get<IncomingEnded>();
+  if (!agent || recovery.progresses() || (agent->answered && recovery.is_old(agent->order))) return;
+  if (agent->why_not && recovery.orders() > 0 && !recovery.operator_told())
+    report({Code::not_ended, {}, plan_.target.text, *agent->why_not}, turn);
+  agent->answered ? recovery.answered(!agent->why_not) : recovery.order_lost();
+  poll_soon(turn);
+}
+
+void Migration::take_step(const Recovery& recovery, RecoveryStep step, Turn& turn) {
+  const auto say = [&](Code code, std::int64_t n) { report({code, {n}, plan_.target.text}, turn); };
+  const std::int64_t limit = turn.settings.resume_limit.count();
+  const std::int64_t waited = recovery.half_open_for(turn.now).count();
+  switch (step) {
+    case RecoveryStep::wait: return;
+    case RecoveryStep::tell_stuck: return say(Code::resume_stuck, limit);
+    case RecoveryStep::tell_slow: return say(Code::resume_slow, limit);
+    case RecoveryStep::tell_waits: return say(Code::waits_for_nothing, limit);
+    case RecoveryStep::tell_half_open: return say(Code::half_open, waited);
+    case RecoveryStep::give_up: return say(Code::needs_operator, recovery.tries());
+    case RecoveryStep::pause_source: return turn.ask(MigrationEffect::pause_source);
+    case RecoveryStep::resume:
+      report({Code::resuming, {recovery.tries(), turn.settings.resume_tries}}, turn);
+      return turn.ask(MigrationEffect::resume);
+    case RecoveryStep::end_incoming:
+    case RecoveryStep::pause_and_end:
+      if (recovery.orders() == 1) say(Code::half_open_ended, waited);
+      turn.ask(MigrationEffect::end_incoming);
+      if (step == RecoveryStep::pause_and_end) turn.ask(MigrationEffect::pause_source);
+  }
+}
+
+// Two running copies can destroy the VM's disk. libvirt continues with the copy on the source.
+void Migration::step(phase::Duplicate& duplicate, Turn& turn) {
+  if (!turn.polled || suspected_ != Suspicion::duplicate) return;
+  if (target() == DomainState::paused) duplicate.target_paused = true;
+  if (!duplicate.target_paused) turn.ask(MigrationEffect::suspend_target);
+}
+
+// Saves the cause again, in case Redis was unreachable the first time.
+void Migration::step(phase::Outdated&, Turn& turn) {
+  if (turn.polled) turn.ask(MigrationEffect::save_third_host);
+}
+
+void Migration::step(phase::Restarting& restarting, Turn& turn) {
+  auto& [steps, overdue_at] = restarting;
+  if (overdue_at && turn.now >= *overdue_at) {
+    overdue_at.reset();
+    report({Code::waits_for_nothing, {turn.settings.resume_limit.count()}, plan_.target.text},
+           turn);
+  }
+  if (const auto* gap = turn.get<EndUnlinked>()) steps.unheard(gap->end);
+  if (turn.get<Destroyed>()) steps.destroyed(turn.now);
+  if (const auto* failure = turn.get<NotCleared>()) {
+    if (failure->code != reactor::Errc::busy) cause_ = failure->why;
+    steps.failed(turn.now, failure->act, failure->code);
+  }
+  if (const auto* saved = turn.get<DefinitionKept>()) {
+    if (saved->none) return lose(*saved->error, turn);
+    if (saved->error) return;  // the next poll checks again
+    steps.found_definition();
+    poll_soon(turn);
+  }
+  if (turn.polled) restart(steps, turn);
+}
+
+// Continues the restart, unless a person has intervened. One sign of a person: the VM was started
+// and then shut down. Another sign: the VM ran on the target and its definition is gone there,
+// because nemuri removes no definition.
+void Migration::restart(Clearing& restart, Turn& turn) {
+  const HostEvidence& there = evidence_.target;
+  const bool starts_there = target() == DomainState::paused_migrating && !there.job;
+  const DomainState from = source(), to = starts_there ? DomainState::paused : target();
+  if (at_both(from, to) || migrates_again(evidence_, restart, from, to))
+    return taken(is_gone(to) ? plan_.source : plan_.target, turn);
+  if (const auto stop = evidence_.stop) return stopped(host(stop->end), stop->how, turn);
+  const ports::Ending how = evidence_.source.ending;
+  if (is_gone(from) && (how == ports::Ending::saved || how == ports::Ending::shut_down))
+    return stopped(plan_.source, how, turn);
+  if (restart.must_wait(turn.now, from, to)) {
+    poll_at_ = std::min(poll_at_, turn.now + Clearing::kForDelayedCommands);
+    return forget_poll();
+  }
+  const bool undefined = there.handover_at && there.domain_id != 0 && to == DomainState::absent &&
+                         from == DomainState::shut_off;
+  if (undefined || restart.may_be_meant(End::source, from, how) ||
+      restart.may_be_meant(End::target, to, there.ending))
+    evidence_.intervention = true;
+  if (evidence_.intervention) return lose(kMayBeIntentional, turn);
+  if (is_gone(from) && is_gone(to) && restart.has_definition() && !searched(turn)) return;
+  for (const ClearingStep step : restart.looked(from, to))
+    take_step(step, turn);
+  forget_poll();
+}
+
+void Migration::take_step(ClearingStep step, Turn& turn) {
+  switch (step) {
+    case ClearingStep::check_definition:
+      // Prefer the definition in the source's remains: a disk may have changed after we saved ours.
+      return turn.ask(has_switched(source()) ? MigrationEffect::keep_definition
+                                             : MigrationEffect::check_definition);
+    case ClearingStep::destroy_at_source: return turn.ask(MigrationEffect::destroy_at_source);
+    case ClearingStep::destroy_at_target:
+      evidence_.runs_on.reset();  // nemuri ends it, not a person
+      return turn.ask(MigrationEffect::destroy_at_target);
+    case ClearingStep::start_at_source: return turn.ask(MigrationEffect::start_at_source);
+    case ClearingStep::give_up:
+      evidence_.intervention = why_not_restart().has_value();
+      return lose(cause_, turn);
+  }
+}
+
+}  // namespace actors
