@@ -1,4 +1,4 @@
-// Settings of the actors and the policy. conf.yaml explains them, and drivers/config fills them in.
+// Settings of the actors and the policy. docs/settings.md explains them.
 // The journal contains all of them, so that a replay uses the same.
 #pragma once
 
@@ -9,6 +9,10 @@ namespace actors {
 using namespace std::string_view_literals;
 using reactor::Duration;
 
+inline constexpr std::int64_t kWindowCoverPct = 80;  ///< no decision if samples cover less
+inline constexpr Duration kReturnRetry{1'000};       ///< a VM that found no host asks again
+inline constexpr Duration kPreflightWait{1'000};     ///< longest wait for a host's capabilities
+
 enum class Role { warehouse, server };
 constexpr auto names(Role) {
   return std::array{"warehouse"sv, "server"sv};
@@ -16,7 +20,7 @@ constexpr auto names(Role) {
 
 /// How nemuri checks that a host sleeps, after its agent said goodbye (`suspend.verify`).
 enum class SuspendProof {
-  none,     ///< the host is silent for `host.silent_after`
+  none,     ///< the host is silent for `host.unreachable_after`
   command,  ///< also, power_command prints asleep
   s3,       ///< also, the BMC or AMT reports that the host sleeps or is off
   watts,    ///< also, its watt meter shows less than `suspend.below`
@@ -53,19 +57,20 @@ constexpr auto names(OnLost) {
 
 struct MigrationSettings {
   ports::MigrationMode mode = ports::MigrationMode::postcopy;
-  std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit
-  std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
-  Duration precopy_limit_per_gib{800'000};    ///< precopy time limit per GiB of VM memory
-  Duration look_again{1'000};                 ///< interval for checking an unclear migration
-  Duration doubt_limit{60'000};               ///< after this time in doubt, the VM is stranded
+  std::optional<std::int64_t> max_parallel{};  ///< none: half the number of hosts, at least 8
+  std::int64_t bandwidth_mib_s = 0;            ///< 0: no limit
+  std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
+  Duration precopy_limit_per_gib{800'000};     ///< precopy time limit per GiB of VM memory
+  Duration look_again{1'000};                  ///< interval for checking an unclear migration
+  Duration doubt_limit{60'000};                ///< after this time in doubt, the VM is stranded
   std::int64_t resume_tries = 5;     ///< attempts to resume a postcopy; 0: an operator does it
   Duration resume_wait{5'000};       ///< pause after a failed resume; doubles each time
   Duration resume_limit{300'000};    ///< a resume that takes longer counts as stuck
   Duration half_open_after{20'000};  ///< wait for the target to notice a broken link
-  Duration preflight_wait{1'000};    ///< longest wait for the check of the target
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< a VM stays this long after a failed migration; doubles
   Duration cool_down_longest{1'800'000};
+  Duration quarantine{1'800'000};  ///< the target of a migration that lost a VM gets no VMs
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
@@ -73,16 +78,16 @@ struct MigrationSettings {
     archive("look_again_ms", self.look_again)("doubt_limit_ms", self.doubt_limit);
     archive("resume_tries", self.resume_tries)("resume_wait_ms", self.resume_wait);
     archive("resume_limit_ms", self.resume_limit)("half_open_after_ms", self.half_open_after);
-    archive("preflight_wait_ms", self.preflight_wait);
-    archive("on_lost", self.on_lost);
+    archive("on_lost", self.on_lost)("max_parallel", self.max_parallel);
+    archive("quarantine_ms", self.quarantine);
     archive("cool_down_ms", self.cool_down)("cool_down_longest_ms", self.cool_down_longest);
   }
 };
 
-/// Whether a host must have shown that it wakes before it may sleep (`power.proof`).
+/// Whether a host must have shown that it wakes before it may sleep (`power.wake_test.mode`).
 enum class Proof {
   off,
-  required  ///< the host must have woken within `power.proof_max_age`, or it is tested first
+  required  ///< the host must have woken within `power.wake_test.max_age`, or it is tested first
 };
 constexpr auto names(Proof) {
   return std::array{"off"sv, "required"sv};
@@ -95,10 +100,8 @@ struct PowerSettings {
   Duration silent_after{3'000};
   Duration suspend_deadline{30'000};
   Duration wake_each{60'000};                                  ///< time limit for one way of waking
-  Duration wake_resend{10'000};                                ///< pause between wake requests
   Duration wake_deadline{180'000};                             ///< time limit for all ways together
   Duration backoff_first{60'000}, backoff_longest{1'800'000};  ///< retry pauses for a faulty host
-  Duration order_ttl{10'000};
   Proof proof = Proof::required;
   Duration proof_max_age{30LL * 24 * 3'600'000};
   Duration drill_sleep{10'000};            ///< how long a host sleeps in a wake test (drill)
@@ -112,9 +115,8 @@ struct PowerSettings {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms", self.silent_after);
     archive("suspend_deadline_ms", self.suspend_deadline)("wake_each_ms", self.wake_each);
     archive("wake_deadline_ms", self.wake_deadline)("backoff_first_ms", self.backoff_first);
-    archive("backoff_longest_ms", self.backoff_longest)("order_ttl_ms", self.order_ttl);
+    archive("backoff_longest_ms", self.backoff_longest);
     archive("awake_least_ms", self.awake_least)("after_hand_ms", self.after_hand);
-    archive("wake_resend_ms", self.wake_resend);
     archive("proof", self.proof)("proof_max_age_ms", self.proof_max_age);
     archive("drill_sleep_ms", self.drill_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
@@ -130,10 +132,9 @@ bool never_sleeps(const HostPlan& plan, const PowerSettings& settings);
 struct FlappingSettings {
   std::int64_t trips = 12;  ///< this many round trips within `window` are too many; 0: off
   Duration window{3'600'000};
-  Duration remember{86'400'000};    ///< earlier flapping within this time makes the pause longer
   std::int64_t moves_per_hour = 0;  ///< limit for the whole pool; 0: no limit
   static void fields(auto& archive, auto& self) {
-    archive("trips", self.trips)("window_ms", self.window)("remember_ms", self.remember);
+    archive("trips", self.trips)("window_ms", self.window);
     archive("moves_per_hour", self.moves_per_hour);
   }
 };
@@ -149,12 +150,10 @@ struct AlertSettings {
   }
 };
 
-/// Limits for ignoring samples (actors/host/sample_guard.h), and for the share of silent hosts.
+/// The limit for the share of unreachable hosts.
 struct GuardSettings {
-  std::int64_t frozen_samples = 10;    ///< ignore samples after this many equal ones; 0: off
   std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
   static void fields(auto& archive, auto& self) {
-    archive("frozen_samples", self.frozen_samples);
     archive("silent_share_pct", self.silent_share_pct);
   }
 };
@@ -182,17 +181,15 @@ struct Settings {
   std::string pool = "default";
   std::string policy = "paper2011";
   Duration window{10'000};
-  std::int64_t window_cover_pct = 80;  ///< no decision if samples cover less of the window
+  std::int64_t pack_overload_now_pct = 95, pack_overload_average_pct = 80;
   std::int64_t distribution_threshold_pct = 90;
   std::int64_t distribution_min_relief_pct = 10;
   std::int64_t distribution_parallel = 1;
   std::int64_t vms_per_server_node = 1;
-  Duration hold_server{20'000}, hold_warehouse{20'000};
+  Duration hold_server{20'000}, hold_warehouse{20'000}, hold_manual{600'000};
   std::int64_t return_threshold_pct = 50;
-  Duration return_retry{1'000};
   std::int64_t tickets = 1;
-  std::int64_t queue_limit = 1'000;
-  std::int64_t admission_margin_pct = 5;
+  std::int64_t admission_max_cpu_pct = 85;
   Kib memory_reserve{512LL * 1024};
   /// Limits the summed maximum memory of a host's VMs, in percent of the host's memory. Above 100,
   /// the memory that the VMs really use must also fit.
@@ -215,15 +212,15 @@ struct Settings {
   std::vector<VmRule> rules;
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
-    archive("window_cover_pct", self.window_cover_pct);
+    archive("pack_overload_now_pct", self.pack_overload_now_pct);
+    archive("pack_overload_average_pct", self.pack_overload_average_pct);
     archive("distribution_threshold_pct", self.distribution_threshold_pct);
     archive("distribution_min_relief_pct", self.distribution_min_relief_pct);
     archive("distribution_parallel", self.distribution_parallel);
     archive("vms_per_server_node", self.vms_per_server_node);
     archive("hold_server_ms", self.hold_server)("hold_warehouse_ms", self.hold_warehouse);
-    archive("return_threshold_pct", self.return_threshold_pct);
-    archive("return_retry_ms", self.return_retry)("tickets", self.tickets);
-    archive("queue_limit", self.queue_limit)("admission_margin_pct", self.admission_margin_pct);
+    archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
+    archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve);
     archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_expiry_ms",
                                                                  self.ticket_expiry);

@@ -90,8 +90,8 @@ void Hosts::act(Host& host, const HostEffect& effect) {
 
 void Hosts::give(Host& host, ports::OrderKind kind) {
   const PowerSettings& power = pool_.settings.power;
-  ports::Order order{kind, host.boot(), stage_.epoch_for(host), power.order_ttl, host.suspend_order,
-                     {}};
+  const Duration ttl = std::min(Duration{10'000}, power.suspend_deadline);
+  ports::Order order{kind, host.boot(), stage_.epoch_for(host), ttl, host.suspend_order, {}};
   if (kind == ports::OrderKind::suspend) {
     INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());
     host.suspend_order.reset();

@@ -347,7 +347,7 @@ void Migrations::conclude(const MigrationId& id) {
 
 void Migrations::shun(const HostId& target) {
   Host& host = pool_.hosts.at(target);
-  host.shunned_until = stage_.now + pool_.settings.migration.cool_down_longest;
+  host.shunned_until = stage_.now + pool_.settings.migration.quarantine;
   stage_.touch_use(host);
 }
 

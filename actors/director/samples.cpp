@@ -52,7 +52,7 @@ bool Samples::believed(Host& host, const ports::HostSample& sample) {
     return host.guard.wrong() ? std::optional{host.guard.wrong()->code} : std::nullopt;
   };
   const auto before = code();
-  const auto verdict = host.guard.judge(stage_.now, sample, cores, pool_.settings.guard);
+  const auto verdict = host.guard.judge(stage_.now, sample, cores);
   if (code() != before) hosts_.tell(host, Doubted{host.guard.wrong()});
   if (verdict == SampleGuard::Verdict::anew) host.load.forget();
   return verdict == SampleGuard::Verdict::good || verdict == SampleGuard::Verdict::anew;

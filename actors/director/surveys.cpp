@@ -85,7 +85,7 @@ void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
     if (!is_gone(look.state)) call.vms.push_back(look.vm);
   for (const auto& [id, cpu] : pool_.cpus)
     call.cpus.push_back(cpu);
-  host.surveying_until = stage_.now + pool_.settings.migration.preflight_wait;
+  host.surveying_until = stage_.now + kPreflightWait;
   host.next_survey = std::move(call);
   send(host);
 }

@@ -3,7 +3,7 @@
 // A host that has not answered is assumed to be able to run the VM. If that is wrong, libvirt
 // refuses the migration before anything moves, so it costs one failed attempt. If nemuri waited for
 // sleeping hosts, no VM would ever move to them. After a host has woken, nemuri waits for its
-// answer for at most `migration.preflight_wait`.
+// answer for at most kPreflightWait.
 #pragma once
 
 #include "actors/director/input.h"

@@ -88,13 +88,13 @@ std::optional<Instant> HostLoad::sampled_at() const {
 }
 
 std::optional<Mcores> HostLoad::average(const Settings& settings) const {
-  return window_.average(settings.window, settings.window_cover_pct);
+  return window_.average(settings.window, kWindowCoverPct);
 }
 
 std::optional<Mcores> HostLoad::average(const VmId& vm, const Settings& settings) const {
   const VmLoad* load = find(vm);
   if (!load) return std::nullopt;
-  return load->window.average(settings.window, settings.window_cover_pct);
+  return load->window.average(settings.window, kWindowCoverPct);
 }
 
 HostLoad::Share HostLoad::share(const VmId& vm, const Settings& settings) const {

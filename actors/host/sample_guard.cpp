@@ -16,7 +16,7 @@ constexpr Duration kClockSlack{5'000};
 // No sample is delayed longer than this. If only older samples arrive for this long, the last
 // accepted sample must have had a time in the future.
 constexpr Duration kLatest{60'000};
-constexpr std::int64_t kSteadySamples = 5;
+constexpr std::int64_t kSteadySamples = 5, kFrozenSamples = 10;
 constexpr std::int64_t kMostCpuPct = 150;  // of all cores: samples are not exactly one second apart
 // An idle host may use the same few thousandths of a core every second.
 constexpr std::int64_t kLeastFrozen = 100;       // mcores
@@ -51,15 +51,14 @@ std::int64_t most_cpu(const ports::HostSample& sample) {
 }  // namespace
 
 SampleGuard::Verdict SampleGuard::judge(Instant now, const ports::HostSample& sample,
-                                        std::optional<std::int64_t> cores,
-                                        const GuardSettings& settings) {
+                                        std::optional<std::int64_t> cores) {
   const Mark mark{sample.seq, sample.t, sample.dt};
   const bool first = sample.boot != boot_;
   const bool earlier = !first && mark.seq <= last_.seq && mark.t <= last_.t;
   if (earlier && now - read_at_ < kLatest) return Verdict::old;
   if (first || earlier) *this = {};
   if (!first && !earlier && mark.t > last_.t && mark.t - last_.t < kClosest) return Verdict::old;
-  const auto figures = figure_fault(sample, cores, settings);
+  const auto figures = figure_fault(sample, cores);
   const auto clock = first || earlier ? std::nullopt : clock_fault(now, mark);
   // A sample with impossible figures does not count as a jump of the clock.
   const bool anew = clock && !figures && goes_on_elsewhere(mark);
@@ -94,18 +93,17 @@ bool SampleGuard::goes_on_elsewhere(const Mark& mark) {
 }
 
 std::optional<Reason> SampleGuard::figure_fault(const ports::HostSample& sample,
-                                                std::optional<std::int64_t> cores,
-                                                const GuardSettings& settings) {
+                                                std::optional<std::int64_t> cores) {
   const std::int64_t figures = figures_of(sample);
   const bool same = same_ > 0 && figures == figures_;
-  same_ = same ? std::min(same_ + 1, std::max(settings.frozen_samples, std::int64_t{1})) : 1;
+  same_ = same ? std::min(same_ + 1, kFrozenSamples) : 1;
   figures_ = figures;
   const std::int64_t cpu = most_cpu(sample);
   if (sample.use.cpu.count == 0 && sample.use.memory.count == 0)
     return Reason{.code = samples_zero};
   if (cores && cpu > *cores * 10 * kMostCpuPct)
     return Reason{.code = samples_too_much, .values = {cpu, *cores}};
-  if (settings.frozen_samples > 0 && same_ >= settings.frozen_samples && cpu >= kLeastFrozen)
+  if (same_ >= kFrozenSamples && cpu >= kLeastFrozen)
     return Reason{.code = samples_frozen, .values = {same_}};
   return std::nullopt;
 }

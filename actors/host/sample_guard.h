@@ -5,7 +5,7 @@
 //
 //   samples_zero      no CPU time and no memory in use. Even an idle host uses memory.
 //
-//   samples_frozen    `frozen_samples` samples in a row have the same CPU and memory figures, with
+//   samples_frozen    kFrozenSamples samples in a row have the same CPU and memory figures, with
 //                     at least 0.1 cores in use. The figures of a busy host change each second.
 //                     Identical samples with less CPU may come from an idle host, so they are good.
 //   samples_too_much  more than 150 % of the CPU time that all cores can give.
@@ -33,7 +33,7 @@ class SampleGuard {
 
   /// Checks one sample. `cores`: the host's number of cores; none: unknown, so CPU is not checked.
   Verdict judge(reactor::Instant now, const ports::HostSample& sample,
-                std::optional<std::int64_t> cores, const GuardSettings& settings);
+                std::optional<std::int64_t> cores);
   /// What is wrong with the newest sample; none: it is good.
   const std::optional<Reason>& wrong() const { return wrong_; }
 
@@ -54,15 +54,14 @@ class SampleGuard {
 
   std::optional<Reason> clock_fault(reactor::Instant now, const Mark& mark) const;
   std::optional<Reason> figure_fault(const ports::HostSample& sample,
-                                     std::optional<std::int64_t> cores,
-                                     const GuardSettings& settings);
+                                     std::optional<std::int64_t> cores);
   bool goes_on_elsewhere(const Mark& mark);
 
   BootId boot_;
   Mark last_;                    ///< the last sample with a correct time
   reactor::Instant read_at_{};   ///< when that sample was read
   std::int64_t figures_ = 0;     ///< hash of the last sample's figures
-  std::int64_t same_ = 0;        ///< identical samples in a row, up to `frozen_samples`
+  std::int64_t same_ = 0;        ///< identical samples in a row, up to kFrozenSamples
   Mark elsewhere_;               ///< the last sample with a wrong time
   std::int64_t steady_ = 0;      ///< such samples in a row whose times fit each other
   std::optional<Reason> wrong_;  ///< kept until a good sample arrives

@@ -6,6 +6,8 @@ namespace actors {
 
 using reactor::Instant;
 
+constexpr Duration kWakeResend{10'000};
+
 namespace {
 
 std::int64_t ways_of(const HostPlan& plan) {
@@ -31,7 +33,7 @@ std::optional<Wake> Waking::go_on(Instant now, const HostPlan& plan,
     turn_since_ = now;
     return send(now, (last_.way + 1) % ways_of(plan));
   }
-  if (now >= sent_at_ + settings.wake_resend) return send(now, last_.way);
+  if (now >= sent_at_ + kWakeResend) return send(now, last_.way);
   return std::nullopt;
 }
 
@@ -43,7 +45,7 @@ std::optional<Wake> Waking::failed(Instant now, std::int64_t attempt, const Host
 }
 
 Instant Waking::due(const PowerSettings& settings) const {
-  return std::min(turn_since_ + settings.wake_each, sent_at_ + settings.wake_resend);
+  return std::min(turn_since_ + settings.wake_each, sent_at_ + kWakeResend);
 }
 
 Wake Waking::send(Instant now, std::int64_t way) {

@@ -1,7 +1,7 @@
 // One wake of a host: which way is tried, when the request is repeated, and when the next way
 // follows.
 //
-// A request is repeated each `power.wake_resend`: a packet may be lost, and some BMCs drop an On
+// A request is repeated every ten seconds: a packet may be lost, and some BMCs drop an On
 // while the host is still on its way down. The next way is tried after `power.wake_each`, or at
 // once if the request failed. When the last way's time is over, the first way follows again. The
 // host's actor decides when the wake has succeeded or takes too long (actors/host/host_actor.h).

@@ -14,18 +14,16 @@ using reactor::Instant;
 
 namespace {
 
-constexpr std::int64_t kNowPct = 95;        // of the host's CPU: VMs begin to wait for CPU
-constexpr std::int64_t kOnAveragePct = 80;  // over the window: this is no short peak
-constexpr std::size_t kMostTries = 7;       // to empty a host, or to find a VM that can leave
-constexpr std::size_t kDrainsShare = 10;    // one host in ten is emptied at a time,
-constexpr std::size_t kDrainsLeast = 2;     // but at least two
-constexpr Duration kWaitEachVm{15'000};     // waiting for this time costs less than a migration
+constexpr std::size_t kMostTries = 7;     // to empty a host, or to find a VM that can leave
+constexpr std::size_t kDrainsShare = 10;  // one host in ten is emptied at a time,
+constexpr std::size_t kDrainsLeast = 2;   // but at least two
+constexpr Duration kWaitEachVm{15'000};   // waiting for this time costs less than a migration
 
 // A host with a single VM is never full: the VM would need as much elsewhere.
 bool is_full(const Pool& pool, const Host& host) {
   const std::int64_t all = pool.capacity(host).count;
-  const bool busy = host.load.latest().count * 100 >= all * kNowPct &&
-                    pool.load_pct(host).value_or(0) >= kOnAveragePct;
+  const bool busy = host.load.latest().count * 100 >= all * pool.settings.pack_overload_now_pct &&
+                    pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
   return host.order && host.actor.state() == HostState::awake && host.use.residents.size() > 1 &&
          (busy || pool.short_of_memory(host));
 }
@@ -110,10 +108,10 @@ class Packer {
   }
 
   Reason figures(ReasonCode code, const Host& host) const {
-    return {
-        .code = code,
-        .values = {pool_.load_pct(host).value_or(0), pool_.settings.window.count(), kOnAveragePct},
-        .about = host.plan.name.text};
+    return {.code = code,
+            .values = {pool_.load_pct(host).value_or(0), pool_.settings.window.count(),
+                       pool_.settings.pack_overload_average_pct},
+            .about = host.plan.name.text};
   }
 
   void say(const Host& host, Reason why) {
@@ -281,7 +279,7 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::vector<const Host*> full;
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
-  std::vector<Proposal> stays = needless_moves(pool, kOnAveragePct);
+  std::vector<Proposal> stays = needless_moves(pool, pool.settings.pack_overload_average_pct);
   if (scope.rooms) call_off_drains(pool, stays);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);

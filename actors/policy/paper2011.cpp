@@ -124,7 +124,7 @@ class Planner {
   // room, else one that wakes or can be woken.
   void bring_back(const VmId& id) {
     const Host* best = nullptr;
-    Reason why{.code = ReasonCode::nowhere_to_go, .values = {pool_.settings.return_retry.count()}};
+    Reason why{.code = ReasonCode::nowhere_to_go, .values = {kReturnRetry.count()}};
     for (const Host* host : pool_.in_order()) {
       if (!is_warehouse(*host)) continue;
       if (auto no = why_not(pool_, *host, id)) {

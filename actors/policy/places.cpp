@@ -67,11 +67,10 @@ reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
 
 DeskLimits desk_limits(const Pool& pool, const Host& host) {
   const Settings& settings = pool.settings;
-  const std::int64_t pct = settings.distribution_threshold_pct - settings.admission_margin_pct;
   const Kib ram = host.hello ? host.hello->memory : Kib{};
   return {.tickets = settings.tickets,
-          .queue_limit = settings.queue_limit,
-          .most = {Mcores{pool.capacity(host).count * pct / 100},
+          .queue_limit = 1'000,
+          .most = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
                    Kib{std::max(ram.count - settings.memory_reserve.count, std::int64_t{0})}},
           .ticket_expiry = settings.ticket_expiry};
 }

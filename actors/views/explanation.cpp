@@ -141,16 +141,18 @@ class Explanation {
     if (now_ < host.rejections.awake_until(host.actor.since()))
       return say("now", plain("stays awake for a while, so that you can repair it"));
     if (host.reserve)
-      return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));
+      return say("now",
+                 plain("stays awake as a reserve (power.reserve_hosts, power.failover_hosts)"));
     if (power.proof == Proof::required && !host.record.proven(now_, power))
-      return say("now", plain("may sleep after a test has shown that it wakes (power.proof)"));
+      return say("now",
+                 plain("may sleep after a test has shown that it wakes (power.wake_test.mode)"));
     say("now", plain("is empty, and goes to sleep soon"));
   }
 
   std::string about_residents(const Host& host) const {
     if (host.use.residents.empty()) return {};
     if (pool_.settings.power.spare == 0) return "; these are here:";
-    return "; they leave only if enough memory stays awake for power.spare:";
+    return "; they leave only if enough memory stays awake for power.failover_hosts:";
   }
 
   std::optional<Json> why_fixed(const VmActor& vm) const {

@@ -15,7 +15,7 @@ class Flapping {
   /// Records that the VM moved back, because it was idle or because its host was emptied.
   void came_back(reactor::Instant now, const FlappingSettings& settings);
   /// The VM left an overloaded host again although it flaps. Returns how often this happened
-  /// before, within `remember`: 0 to 16.
+  /// before, within a day: 0 to 16.
   std::int64_t went_out(reactor::Instant now, const FlappingSettings& settings);
   bool too_often(reactor::Instant now, const FlappingSettings& settings) const;
 
@@ -23,7 +23,7 @@ class Flapping {
   bool news(reactor::Instant now, const FlappingSettings& settings);
   /// Whether the VM moves back and forth too often. Only news() updates this value.
   bool ping_pong() const { return ping_pong_; }
-  /// How often the VM moved out although it flapped, within `remember`.
+  /// How often the VM moved out although it flapped, within a day.
   std::int64_t times() const { return std::ssize(flaps_); }
 
   static void fields(auto& archive, auto& self) {
@@ -32,7 +32,7 @@ class Flapping {
 
  private:
   std::vector<reactor::Instant> trips_;  ///< returns within `window`, newest last
-  std::vector<reactor::Instant> flaps_;  ///< moves out while flapping, within `remember`
+  std::vector<reactor::Instant> flaps_;  ///< moves out while flapping, within a day
   bool ping_pong_ = false;
 };
 

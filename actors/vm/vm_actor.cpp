@@ -205,7 +205,7 @@ VmActor::Step VmActor::granted(const Granted& event) {
 
 // A VM that asks by itself does so again each second. The tail shows each reason once.
 VmActor::Next VmActor::refused(const Turn& turn, const Refused& event) {
-  retry_at_ = turn.now + turn.settings.return_retry;
+  retry_at_ = turn.now + kReturnRetry;
   if (event.why.code == ticket_expired) avoid_target();
   if (state_ != asking || motive_ != Motive::idle) return Step{resting, event.why};
   target_ = {};
@@ -260,7 +260,7 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   average_.reset();
   hold(turn);
   if (motive_ == Motive::asked)
-    hold_until_ = std::max(hold_until_, turn.now + turn.settings.power.after_hand);
+    hold_until_ = std::max(hold_until_, turn.now + turn.settings.hold_manual);
   if (saves_power(motive_) || motive_ == Motive::evacuation)
     flapping_.came_back(turn.now, settings);
   if (motive_ == Motive::overload && flapping_.too_often(turn.now, settings))

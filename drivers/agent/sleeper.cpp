@@ -21,7 +21,7 @@ constexpr std::size_t kMostWaiting = 8;  ///< checks that wait for the thread
 constexpr Duration kCarrierAgain{50};
 constexpr Duration kShortestSleep{500};  ///< a shorter sleep counts as failed
 
-constexpr const char* kWayOut = " (fix it, or set power.dead_man: 0s)";
+constexpr const char* kWayOut = " (fix it, or set power.max_sleep: 0s)";
 
 std::string folder_of(const std::string& sys, const std::string& name) {
   return sys + "/class/net/" + name;

@@ -9,8 +9,8 @@
 #include "actors/ports/text.h"
 #include "drivers/config/contradictions.h"
 #include "drivers/config/hosts.h"
+#include "drivers/config/old_names.h"
 #include "drivers/config/rules.h"
-#include "drivers/config/table.h"
 #include "reactor/fd.h"
 
 namespace drivers::config {
@@ -37,8 +37,7 @@ std::optional<Fault> strange_character(std::string_view text) {
 }
 
 void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
-  const Table table = settings_table(into);
-  reader.map(root, {table, "", "", {"hosts", "rules", "meters"}});
+  read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
   if (reader.places().contains("hosts")) read_hosts(reader, root["hosts"], into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], into.settings);
   read_meters(reader, root["meters"], into);
@@ -92,6 +91,7 @@ std::variant<Loaded, Faults> read(std::string_view text) {
   else
     reader.fault(root.Mark(), "", "is not a list of `key: value` lines");
   if (reader.any_fault()) return std::move(reader).take_faults();
+  loaded.warnings = reader.warnings();
   return loaded;
 }
 

@@ -1,8 +1,7 @@
 // Reads conf.yaml. The result is either all settings or all faults.
 //
 // A file with a fault is refused completely, because half of the settings may be worse than
-// none. conf.yaml explains the settings, and table.h
-// lists them.
+// none. table.h lists the settings.
 #pragma once
 
 #include <string>
@@ -15,19 +14,23 @@
 
 namespace drivers::config {
 
+struct Fault {
+  int line = 1, column = 1;  ///< from 1, as in editors; 0: not in the file
+  std::string key;           ///< "paper2011.return_threshold"; empty: the file as a whole
+  std::string message;       ///< what is wrong, and what to write
+};
+using Faults = std::vector<Fault>;  ///< sorted by line and column
+
 struct Loaded {
   actors::Settings settings;
   DriverSettings drivers;
+  Faults warnings{};  ///< about old names
 };
 
 std::vector<actors::HostId> host_names(const Loaded& config);
 
-struct Fault {
-  int line = 1, column = 1;  ///< from 1, as in editors; 0: not in the file
-  std::string key;           ///< "consolidation.return_threshold"; empty: the file as a whole
-  std::string message;       ///< what is wrong, and what to write
-};
-using Faults = std::vector<Fault>;  ///< sorted by line and column
+/// Explains all settings, in Markdown. This is the text of docs/settings.md.
+std::string reference();
 
 /// Parses the text of a conf.yaml.
 std::variant<Loaded, Faults> read(std::string_view text);
@@ -35,7 +38,7 @@ std::variant<Loaded, Faults> read(std::string_view text);
 /// Reads a file of at most 1 MiB. An unreadable file is a fault, too.
 std::variant<Loaded, Faults> load(const std::string& path);
 
-/// "conf.yaml:12:5: consolidation.return_threshold: ..."
+/// "conf.yaml:12:5: paper2011.return_threshold: ..."
 std::string to_text(const Fault& fault, std::string_view file);
 /// Formats all faults.
 std::string to_text(const Faults& faults, std::string_view file, std::string_view between = "\n");

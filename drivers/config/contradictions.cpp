@@ -16,16 +16,17 @@ struct Rule {
 };
 
 std::vector<Rule> of_loads(const actors::Settings& s) {
-  return {{{"consolidation.return_threshold", "distribution.threshold"},
+  return {{{"paper2011.return_threshold", "paper2011.overload_threshold"},
            s.return_threshold_pct >= s.distribution_threshold_pct,
-           "must be below distribution.threshold, or VMs would move back and forth"},
-          {{"warehouse.admission_margin", "distribution.threshold"},
-           s.admission_margin_pct >= s.distribution_threshold_pct,
-           "must be below distribution.threshold, or no VM could return"},
-          {{"distribution.min_relief", "distribution.threshold"},
+           "must be below paper2011.overload_threshold, or VMs would move back and forth"},
+          {{"admission.max_cpu", "paper2011.overload_threshold"},
+           s.policy == "paper2011" && s.admission_max_cpu_pct > s.distribution_threshold_pct,
+           "must not be above paper2011.overload_threshold, or a VM that returns could overload "
+           "its host"},
+          {{"paper2011.min_relief", "paper2011.overload_threshold"},
            s.distribution_min_relief_pct >= s.distribution_threshold_pct,
-           "must be below distribution.threshold, or hardly any VM could be moved"},
-          {{"hold.server", "window"},
+           "must be below paper2011.overload_threshold, or hardly any VM could be moved"},
+          {{"hold.default", "window"},
            s.hold_server.count() != 0 && s.hold_server < s.window,
            "must not be shorter than the window, because measuring starts again when a VM arrives; "
            "0s switches it off"},
@@ -37,22 +38,18 @@ std::vector<Rule> of_loads(const actors::Settings& s) {
 
 std::vector<Rule> of_times(const Loaded& in) {
   const auto& [migration, power] = std::tie(in.settings.migration, in.settings.power);
-  return {{{"migration.cool_down", "migration.cool_down_longest"},
+  return {{{"migration.cool_down", "migration.max_cool_down"},
            migration.cool_down > migration.cool_down_longest,
-           "must not be longer than migration.cool_down_longest"},
-          {{"power.backoff_first", "power.backoff_longest"},
+           "must not be longer than migration.max_cool_down"},
+          {{"power.min_backoff", "power.max_backoff"},
            power.backoff_first > power.backoff_longest,
-           "must not be longer than power.backoff_longest"},
-          {{"power.wake_each", "power.wake_deadline"},
+           "must not be longer than power.max_backoff"},
+          {{"power.wake_method_timeout", "power.wake_timeout"},
            power.wake_each > power.wake_deadline,
-           "must not be longer than power.wake_deadline, the time for all ways of waking together"},
-          {{"power.order_ttl", "power.suspend_deadline"},
-           power.order_ttl > power.suspend_deadline,
-           "must not be longer than power.suspend_deadline, or an agent could obey an order that "
-           "nemuri has given up"},
-          {{"exec.limit", "power.wake_each"},
+           "must not be longer than power.wake_timeout, the time for all ways of waking together"},
+          {{"power.command_timeout", "power.wake_method_timeout"},
            in.drivers.wake.exec_limit > power.wake_each,
-           "must not be longer than power.wake_each, the time for one way of waking"}};
+           "must not be longer than power.wake_method_timeout, the time for one way of waking"}};
 }
 
 std::vector<Rule> of_redis(const RedisSettings& redis) {
@@ -115,7 +112,7 @@ void check_roles(Reader& reader, const std::vector<actors::HostPlan>& hosts) {
   }
 }
 
-// Returns the way's own `limit` setting, or nullptr if this kind of way has none.
+// Returns the way's own `timeout` setting, or nullptr if this kind of way has none.
 const reactor::Duration* limit_of(const WaySettings& way) {
   return std::visit(
       [](const auto& settings) -> const reactor::Duration* {
@@ -142,20 +139,21 @@ void check_way(Reader& reader, const std::string& label, const WaySettings& way,
                reactor::Duration wake_each) {
   const auto fault = [&](const std::string& key, std::string why) {
     const auto written = reader.places().find(label + key);
-    const auto other = reader.places().find("power.wake_each");
+    const auto other = reader.places().find("power.wake_method_timeout");
     if (reader.faulty(label + key)) return;
     if (written != reader.places().end() || other != reader.places().end())
       reader.fault(written != reader.places().end() ? written->second : other->second, label + key,
                    std::move(why));
   };
   if (const auto* limit = limit_of(way); limit != nullptr && *limit > wake_each)
-    fault("limit", "must not be longer than power.wake_each, the time for one way of waking");
+    fault("timeout",
+          "must not be longer than power.wake_method_timeout, the time for one way of waking");
   if (const char* key = without_tls(way); key != nullptr && !reader.faulty(label + "url"))
     fault(key, "needs TLS, but the url is http; write https, or remove this setting");
 }
 
 void check_ways(Reader& reader, const Loaded& in) {
-  if (reader.faulty("power.wake_each")) return;
+  if (reader.faulty("power.wake_method_timeout")) return;
   for (const auto& [host, power] : in.drivers.wake.hosts)
     for (std::size_t i = 0; i < power.wake.size(); ++i)
       check_way(reader, label_of("hosts." + host.text + ".wake", i, power.wake[i]), power.wake[i],
@@ -173,6 +171,7 @@ bool roles_are_known(const Reader& reader, const std::vector<actors::HostPlan>& 
 }  // namespace
 
 void check_together(Reader& reader, Loaded& loaded) {
+  choose_policy(reader, loaded.settings);
   const Table table = settings_table(loaded);
   for (const auto& rules :
        {of_loads(loaded.settings), of_times(loaded), of_redis(loaded.drivers.redis)})
@@ -186,11 +185,10 @@ void check_together(Reader& reader, Loaded& loaded) {
   if (loaded.settings.hosts.empty())
     return reader.fault(reader.place("hosts"), "hosts",
                         "there are no hosts; expected `- name: ...` for each");
-  choose_policy(reader, loaded.settings);
   if (loaded.settings.policy != "paper2011") return;
   check_roles(reader, loaded.settings.hosts);
   if (loaded.settings.memory_overcommit_pct > 100)
-    reader.fault(reader.place("memory.overcommit"), "memory.overcommit",
+    reader.fault(reader.place("pack.memory_overcommit"), "pack.memory_overcommit",
                  "needs `policy: pack`, because paper2011 moves no VM when memory runs short");
 }
 

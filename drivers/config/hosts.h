@@ -8,6 +8,9 @@ namespace drivers::config {
 /// Reads the list, checks each host, and finds hosts that are listed twice.
 void read_hosts(Reader& reader, const YAML::Node& node, Loaded& into);
 
+/// The settings of one entry of `meters`.
+Table meter_table(MeterSettings& meter);
+
 /// Reads the section `meters`, which may be missing. Call it after read_hosts().
 void read_meters(Reader& reader, const YAML::Node& node, Loaded& into);
 

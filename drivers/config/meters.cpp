@@ -21,20 +21,6 @@ TextFault bad_pointer(const std::string& text) {
   return "'" + text + "' is no JSON pointer; expected one such as /meters/0/power";
 }
 
-Table meter_table(MeterSettings& meter) {
-  return {{"host", Text{&meter.host, bad_name}},
-          {"switch", Text{&meter.network_switch, bad_name}},
-          {"url", Text{&meter.url, bad_meter_url}},
-          {"user", Text{&meter.user, bad_web_user}},
-          {"password_file", Text{&meter.password_file, bad_secret}},
-          {"pin", Text{&meter.pin, bad_pin}},
-          {"command", Command{&meter.command}},
-          {"json", Text{&meter.json, bad_pointer}},
-          {"metric", Text{&meter.metric, [](const std::string&) { return TextFault{}; }}},
-          {"unit", Number{&meter.unit_mw, Measure::milliwatts, 1, 1'000'000}},
-          {"accuracy", Number{&meter.accuracy_pct, Measure::percent, 0, 100}}};
-}
-
 bool has_meter(const Loaded& in, const std::string& target) {
   return std::ranges::count(in.drivers.energy.meters, target, &MeterSettings::target) > 0;
 }
@@ -74,6 +60,28 @@ void read_meter(Reader& reader, const YAML::Node& node, Loaded& into) {
 }
 
 }  // namespace
+
+Table meter_table(MeterSettings& meter) {
+  return {
+      {"host", Text{&meter.host, bad_name}, "The host that the meter measures."},
+      {"switch", Text{&meter.network_switch, bad_name},
+       "Instead of `host`: any name for a network switch."},
+      {"url", Text{&meter.url, bad_meter_url}, "nemuri reads this URL."},
+      {"user", Text{&meter.user, bad_web_user}, "User for `url`."},
+      {"password_file", Text{&meter.password_file, bad_secret}, "Secret for `url`."},
+      {"pin", Text{&meter.pin, bad_pin}, "As for the wake method `redfish`."},
+      {"command", Command{&meter.command},
+       "Instead of `url`: program and arguments, run without a shell. It may end, or print a line "
+       "again and again."},
+      {"json", Text{&meter.json, bad_pointer},
+       "Where the number is in the JSON of `url`, such as `/meters/0/power`."},
+      {"metric", Text{&meter.metric, [](const std::string&) { return TextFault{}; }},
+       "Instead of `json`: the text before the number, such as `watts{outlet=\"2\"}`. Without "
+       "both, the last line must be only a number."},
+      {"unit", Number{&meter.unit_mw, Measure::milliwatts, 1, 1'000'000}, "Unit of the readings."},
+      {"accuracy", Number{&meter.accuracy_pct, Measure::percent, 0, 100},
+       "From the meter's data sheet. nemuri only shows it."}};
+}
 
 void read_meters(Reader& reader, const YAML::Node& node, Loaded& into) {
   if (node && !node.IsSequence())

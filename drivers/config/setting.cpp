@@ -111,6 +111,16 @@ std::string show(const Setting& setting) {
       setting.slot);
 }
 
+std::string allowed(const Setting& setting) {
+  return std::visit(
+      Overloaded{
+          [](const Number& to) { return range_of(to); },
+          [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.least, to.most); },
+          [](const Choice& to) { return fmt::format("{}", fmt::join(to.words, ", ")); },
+          [](const auto&) { return std::string{}; }},
+      setting.slot);
+}
+
 bool is_list(const Setting& setting) {
   return std::holds_alternative<Names>(setting.slot) ||
          std::holds_alternative<Command>(setting.slot) ||

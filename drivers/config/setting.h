@@ -69,9 +69,16 @@ enum class Takes { effect_at_once, restart };
 struct Setting {
   std::string key;
   std::variant<Number, NumberOrAuto, Flag, Choice, Text, Names, Command, Ways> slot;
+  std::string_view help{};  ///< its text in docs/settings.md; empty: it is not listed there
   Takes takes = Takes::effect_at_once;
 };
 using Table = std::vector<Setting>;
+
+/// A key of an earlier version. It is accepted with a warning.
+struct OldName {
+  std::string key;
+  std::vector<std::string> now;  ///< the settings that get its value; empty: it is internal now
+};
 
 template <class Enum>
 Choice choice_of(Enum& value) {
@@ -91,6 +98,9 @@ std::optional<std::string> assign(const Setting& setting, const std::string& tex
 
 /// The value as text for conf.yaml.
 std::string show(const Setting& setting);
+
+/// The range or the choices, such as "2s..10m". Empty for other kinds of settings.
+std::string allowed(const Setting& setting);
 
 /// True if the value is a list.
 bool is_list(const Setting& setting);

@@ -33,6 +33,9 @@ Number bytes(std::int64_t& value, std::int64_t least, std::int64_t most) {
 Number rate(std::int64_t& value) {
   return {&value, Measure::mebibytes_per_second, 1, 100'000, true};
 }
+Number power(std::int64_t& value) {
+  return {&value, Measure::milliwatts, 0, 100'000'000};
+}
 
 Choice policy(std::string& value) {
   const std::vector<std::string_view> names = actors::policy_names();
@@ -42,176 +45,335 @@ Choice policy(std::string& value) {
 }
 
 Table basics(actors::Settings& s, DriverSettings& d) {
-  return {{"pool", Text{&s.pool, bad_name}, kRestart},
-          {"state_dir", Text{&d.state_dir, bad_absolute_path}, kRestart},
-          {"dry_run", Flag{&s.dry_run}, kRestart},
-          {"policy", policy(s.policy), kRestart},
-          {"snapshot_every", time(s.snapshot_every, 10 * kSecond, kDay)},
-          {"start_patience", time(s.start_patience, 0, kHour)},
-          {"manage", Names{&s.managed}},
-          {"exclude", Names{&s.excluded}},
-          {"libvirt.uri", Text{&s.libvirt_uri, bad_uri_pattern}}};
+  return {
+      {"pool", Text{&s.pool, bad_name},
+       "Name of the pool. The agents need the same name (`pool` in agent.ini).", kRestart},
+      {"state_dir", Text{&d.state_dir, bad_absolute_path},
+       "Folder for the data of nemuri's own Redis, the passwords and the socket. It must be on a "
+       "local disk and belong to the user that runs nemuri.",
+       kRestart},
+      {"dry_run", Flag{&s.dry_run},
+       "Show all decisions on the tail, but move no VM and put no host to sleep. `nemuri create`, "
+       "`start` and `stop` still act.",
+       kRestart},
+      {"policy", policy(s.policy),
+       "`pack`: VMs share as few hosts as their load allows. `paper2011`: idle VMs share a "
+       "warehouse node, and each busy VM gets a server node. If the hosts have a `role`, the "
+       "default is `paper2011`.",
+       kRestart},
+      {"manage", Names{&s.managed},
+       "VMs that nemuri may move; empty: all. Names, labels or UUIDs, with `*` and `?`. Of a UUID, "
+       "write at least the first 8 characters."},
+      {"exclude", Names{&s.excluded},
+       "Exceptions from `manage`. nemuri itself finds VMs that cannot move."},
+      {"window", time(s.window, 2 * kSecond, 10 * kMinute),
+       "Decisions use the average load of this time. Shorter: nemuri reacts sooner, but short "
+       "peaks cause migrations."},
+      {"snapshot_every", time(s.snapshot_every, 10 * kSecond, kDay),
+       "How often the journal gets the full state. `nemuri replay` can begin at each such copy."},
+      {"startup_timeout", time(s.start_patience, 0, kHour),
+       "A new controller waits at most this long for missing hosts before it acts."}};
 }
 
-Table rules(actors::Settings& s) {
-  return {{"window", time(s.window, 2 * kSecond, 10 * kMinute)},
-          {"window_cover", share(s.window_cover_pct, 50, 100)},
-          {"distribution.threshold", share(s.distribution_threshold_pct, 10, 100)},
-          {"distribution.min_relief", share(s.distribution_min_relief_pct, 0, 100)},
-          {"distribution.parallel", count(s.distribution_parallel, 1, 64)},
-          {"server.vms_per_node", count(s.vms_per_server_node, 1, 1'000)},
-          {"hold.server", time_or_zero(s.hold_server, kSecond, kDay)},
-          {"hold.warehouse", time_or_zero(s.hold_warehouse, kSecond, kDay)},
-          {"consolidation.return_threshold", share(s.return_threshold_pct, 1, 99)},
-          {"consolidation.retry", time(s.return_retry, 100, kHour)},
-          {"warehouse.tickets", count(s.tickets, 1, 64)},
-          {"warehouse.admission_margin", share(s.admission_margin_pct, 0, 99)},
-          {"warehouse.memory_reserve",
-           Number{&s.memory_reserve, Measure::kibibytes, 0, 1'024 * kGibi / 1'024}},
-          {"memory.overcommit", share(s.memory_overcommit_pct, 100, 400)},
-          {"warehouse.queue_limit", count(s.queue_limit, 1, 100'000)},
-          {"warehouse.ticket_expiry", time(s.ticket_expiry, kSecond, kDay)}};
+Table policies(actors::Settings& s) {
+  return {{"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
+           "A host is overloaded if it uses this share of its CPU now, and `overload_average` over "
+           "`window`. VMs then leave until the rest need at most `admission.max_cpu`."},
+          {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
+           "See `overload_now`. Lower: shorter peaks cause migrations."},
+          {"pack.memory_overcommit", share(s.memory_overcommit_pct, 100, 400),
+           "With 150%, VMs with 192 GiB may share a host with 128 GiB, as long as they do not use "
+           "it all. If they need more, nemuri moves some away. Until then the host needs swap "
+           "space, or Linux kills a VM. A VM with shared memory (memfd) takes its full size on "
+           "both hosts when it migrates, so it leaves only if its own host has room for that. Keep "
+           "100% if a VM has locked or preallocated memory."},
+          {"paper2011.overload_threshold", share(s.distribution_threshold_pct, 10, 100),
+           "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
+           "below `admission.max_cpu`."},
+          {"paper2011.return_threshold", share(s.return_threshold_pct, 1, 99),
+           "A VM returns to a warehouse node when it uses less than this share of its vCPUs."},
+          {"paper2011.min_relief", share(s.distribution_min_relief_pct, 0, 100),
+           "If the busiest VM cannot move, another one leaves, but only if it uses this share of "
+           "the host's CPU."},
+          {"paper2011.max_outgoing", count(s.distribution_parallel, 1, 64),
+           "How many VMs may leave one warehouse node at the same time."},
+          {"paper2011.vms_per_server_node", count(s.vms_per_server_node, 1, 1'000),
+           "How many busy VMs share a server node. No VM leaves a server node because of an "
+           "overload."}};
 }
 
-Table migration(actors::MigrationSettings& m) {
-  return {{"migration.mode", choice_of(m.mode)},
-          {"migration.bandwidth", rate(m.bandwidth_mib_s)},
-          {"migration.postcopy_bandwidth", rate(m.postcopy_bandwidth_mib_s)},
-          {"migration.precopy_limit_per_gib", time(m.precopy_limit_per_gib, kSecond, kDay)},
-          {"migration.look_again", time(m.look_again, 100, kMinute)},
-          {"migration.doubt_limit", time(m.doubt_limit, kSecond, kHour)},
-          {"migration.resume_tries", count(m.resume_tries, 0, 1'000)},
-          {"migration.resume_wait", time(m.resume_wait, 100, kHour)},
-          {"migration.resume_limit", time(m.resume_limit, kSecond, kDay)},
-          {"migration.half_open_after", time(m.half_open_after, kSecond, kHour)},
-          {"migration.preflight_wait", time_or_zero(m.preflight_wait, 100, kMinute)},
-          {"migration.on_lost", choice_of(m.on_lost)},
-          {"migration.cool_down", time(m.cool_down, kSecond, kDay)},
-          {"migration.cool_down_longest", time(m.cool_down_longest, kSecond, kDay)}};
+Table admission(actors::Settings& s) {
+  return {
+      {"admission.tickets", count(s.tickets, 1, 64),
+       "How many VMs may move to one host at the same time. Each needs an admission ticket."},
+      {"admission.max_cpu", share(s.admission_max_cpu_pct, 1, 100),
+       "A host accepts a VM only if its load then stays within this share."},
+      {"admission.memory_reserve", Number{&s.memory_reserve, Measure::kibibytes, 0, kGibi},
+       "Memory of each host that VMs cannot use. Add up what an empty host uses, 100MiB for each "
+       "VM, and other programs, including the cache of ZFS. If this value is too low, Linux may "
+       "kill a VM. nemuri also moves no VM to a host that lacks the memory right now. With huge "
+       "pages, this second check needs `pack.memory_overcommit`."},
+      {"admission.ticket_timeout", time(s.ticket_expiry, kSecond, kDay),
+       "A VM loses its ticket if its migration has not started after this time. For three quarters "
+       "of it, the VM waits for the storage and networks of a host that has just woken."},
+      {"hold.default", time_or_zero(s.hold_server, kSecond, kDay),
+       "A VM does not move for this time after a migration, `virsh resume` or a backup. At least "
+       "`window`, or 0s."},
+      {"hold.warehouse", time_or_zero(s.hold_warehouse, kSecond, kDay),
+       "The hold on a warehouse node of `paper2011`."},
+      {"hold.manual", time_or_zero(s.hold_manual, kSecond, kDay),
+       "The hold after `nemuri migrate`, if it is longer."}};
+}
+
+Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
+  return {{"migration.mode", choice_of(m.mode),
+           "`postcopy`: the VM continues on the target at once, and its memory follows. This is "
+           "fast even for busy VMs, but the VM may be lost if a host or the network fails. nemuri "
+           "uses precopy between hosts that are [unsafe for postcopy](doctor.md). `precopy`: the "
+           "memory moves first. After a failure the VM stays on its source; in rare cases it runs "
+           "twice. Busy VMs may not finish. Never use precopy for guests without KVM. "
+           "`postcopy_after_precopy`: copies the memory once, then switches. "
+           "`precopy_then_postcopy`: switches if the precopy takes too long."},
+          {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
+           "How many migrations run at the same time in the pool. Further migrations wait in a "
+           "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "
+           "but at least 8."},
+          {"migration.max_per_hour", count(f.moves_per_hour, 0, 1'000'000),
+           "Limit of migrations in one hour, for the whole pool. 0: no limit."},
+          {"migration.bandwidth", rate(m.bandwidth_mib_s),
+           "Highest rate of one migration before the switch. `mode: postcopy` does not use it."},
+          {"migration.postcopy_bandwidth", rate(m.postcopy_bandwidth_mib_s),
+           "Highest rate after the switch. The VM is slow until all its memory has arrived."},
+          {"migration.precopy_timeout_per_gib", time(m.precopy_limit_per_gib, kSecond, kDay),
+           "After this time for each GiB of the VM, nemuri aborts a precopy. With "
+           "`precopy_then_postcopy` it switches. With `postcopy_after_precopy` it only reports the "
+           "delay."},
+          {"migration.status_timeout", time(m.doubt_limit, kSecond, kHour),
+           "A VM is `stranded` if the progress of its migration is unknown for this time. The tail "
+           "also reports a `postcopy` that has not switched by then."},
+          {"migration.resume_tries", count(m.resume_tries, 0, 1'000),
+           "How often nemuri tries to resume a broken postcopy before it asks for your help."},
+          {"migration.resume_wait", time(m.resume_wait, 100, kHour),
+           "Pause before the second attempt. It doubles, up to 16 times this value."},
+          {"migration.resume_timeout", time(m.resume_limit, kSecond, kDay),
+           "The tail reports a resumed migration that takes longer. Allow enough time to copy your "
+           "largest VM. If you end a migrating VM, nemuri also tries this long to destroy its "
+           "incomplete copy."},
+          {"migration.half_open_timeout", time(m.half_open_after, kSecond, kHour),
+           "The target may not notice a broken connection. After this time its agent closes the "
+           "connection, so that nemuri can resume the migration."},
+          {"migration.on_lost", choice_of(m.on_lost),
+           "What to do if no host has a complete copy of a VM. `leave`: only report it. `restart`: "
+           "start the VM on its source, as after a power failure."},
+          {"migration.cool_down", time(m.cool_down, kSecond, kDay),
+           "A VM stays this long after a failed migration. The time doubles with each failure."},
+          {"migration.max_cool_down", time(m.cool_down_longest, kSecond, kDay),
+           "The longest cool-down."},
+          {"flapping.trips", Number{&f.trips, Measure::count, 2, 100, true},
+           "nemuri reports a VM that moves away and back this often. After the VM next leaves a "
+           "full host, it stays for `migration.cool_down`, and twice as long if this repeats "
+           "within a day. 0: off."},
+          {"flapping.window", time(f.window, kMinute, kDay), "The time in which the trips count."}};
 }
 
 Table power(actors::PowerSettings& p, DriverSettings& d) {
-  return {{"power.idle_before_sleep", time(p.idle_before_sleep, 0, kDay)},
-          {"power.suspend_deadline", time(p.suspend_deadline, kSecond, kHour)},
-          {"power.wake_each", time(p.wake_each, kSecond, kHour)},
-          {"power.wake_resend", time(p.wake_resend, kSecond, kHour)},
-          {"power.wake_deadline", time(p.wake_deadline, kSecond, kHour)},
-          {"power.backoff_first", time(p.backoff_first, kSecond, kDay)},
-          {"power.backoff_longest", time(p.backoff_longest, kSecond, kDay)},
-          {"power.order_ttl", time(p.order_ttl, kSecond, 10 * kMinute)},
-          {"power.awake_least", time(p.awake_least, 0, kDay)},
-          {"power.after_hand", time_or_zero(p.after_hand, kSecond, kDay)},
-          {"power.proof", choice_of(p.proof)},
-          {"power.proof_max_age", time(p.proof_max_age, kHour, 366 * kDay)},
-          {"power.drill_sleep", time(p.drill_sleep, kSecond, kHour)},
-          {"power.reserve_hosts", NumberOrAuto{&p.reserve, 0, 10'000}},
-          {"power.reserve_window", time(p.reserve_window, kMinute, kDay)},
-          {"power.spare", count(p.spare, 0, 100)},
-          {"power.never_sleep", Names{&p.never_sleep}},
-          {"power.rotate", Flag{&p.rotate}},
-          {"power.dead_man", time_or_zero(p.dead_man, 5 * kMinute, 30 * kDay)},
-          {"host.silent_after", time(p.silent_after, 2 * kSecond, kHour)},
-          {"power.operations", count(d.wake.operations, 1, 256)},
-          {"exec.limit", time(d.wake.exec_limit, 100, kHour)}};
-}
-
-Table guard(actors::GuardSettings& g) {
-  return {{"guard.frozen_samples", Number{&g.frozen_samples, Measure::count, 3, 1'000, true}},
-          {"guard.silent_share", share(g.silent_share_pct, 1, 100)}};
-}
-
-Table flapping(actors::FlappingSettings& f) {
   return {
-      {"flapping.trips", Number{&f.trips, Measure::count, 2, 100, true}},
-      {"flapping.window", time(f.window, kMinute, kDay)},
-      {"flapping.remember", time(f.remember, kMinute, 30 * kDay)},
-      {"flapping.moves_per_hour", Number{&f.moves_per_hour, Measure::count, 1, 1'000'000, true}}};
+      {"power.idle_before_sleep", time(p.idle_before_sleep, 0, kDay),
+       "A host goes to sleep after it was empty for this time."},
+      {"power.min_awake", time(p.awake_least, 0, kDay),
+       "The shortest time from a wake to the next sleep."},
+      {"power.manual_grace", time_or_zero(p.after_hand, kSecond, kDay),
+       "A host stays awake for this time after somebody woke it, typed in a terminal there, or "
+       "started, stopped or defined a VM there."},
+      {"power.max_sleep", time_or_zero(p.dead_man, 5 * kMinute, 30 * kDay),
+       "A host wakes by itself after this time, even without controller and network. 0s: never."},
+      {"power.never_sleep", Names{&p.never_sleep}, "Names or labels of hosts that stay awake."},
+      {"power.reserve_hosts", NumberOrAuto{&p.reserve, 0, 10'000},
+       "How many empty hosts stay awake, so that a busy VM need not wait."},
+      {"power.reserve_window", time(p.reserve_window, kMinute, kDay),
+       "`reserve_hosts: auto` means the most hosts that were needed at once within this time."},
+      {"power.failover_hosts", count(p.spare, 0, 100),
+       "Enough memory stays awake for the VMs of this many failed hosts. nemuri assumes that the "
+       "fullest hosts fail. It does not restart their VMs itself."},
+      {"power.rotate", Flag{&p.rotate},
+       "true: all hosts sleep about equally often. false: the first of `hosts` wake first."},
+      {"power.suspend_timeout", time(p.suspend_deadline, kSecond, kHour),
+       "A host that does not fall asleep within this time is `faulty`."},
+      {"power.wake_method_timeout", time(p.wake_each, kSecond, kHour),
+       "If a host does not wake within this time, nemuri tries its next wake method."},
+      {"power.wake_timeout", time(p.wake_deadline, kSecond, kHour),
+       "After this time the host is `faulty`, and nemuri wakes another one. Allow "
+       "`wake_method_timeout` for each wake method."},
+      {"power.command_timeout", time(d.wake.exec_limit, 100, kHour),
+       "Commands in `wake` and `power_command` are killed after this time."},
+      {"power.min_backoff", time(p.backoff_first, kSecond, kDay),
+       "nemuri tries a `faulty` host again after this pause, which doubles with each failure."},
+      {"power.max_backoff", time(p.backoff_longest, kSecond, kDay), "The longest such pause."},
+      {"power.operations", count(d.wake.operations, 1, 256),
+       "How many wake requests and power readings run at the same time."},
+      {"power.wake_test.mode", choice_of(p.proof),
+       "`required`: a host may sleep only if it has woken recently. nemuri "
+       "[tests](power.md#nemuri-tests-each-host) the other hosts first."},
+      {"power.wake_test.max_age", time(p.proof_max_age, kHour, 366 * kDay),
+       "A host needs a test if its last successful wake is older."},
+      {"power.wake_test.sleep", time(p.drill_sleep, kSecond, kHour),
+       "How long the host sleeps in a test."}};
+}
+
+Table host_health(actors::Settings& s) {
+  return {{"host.unreachable_after", time(s.power.silent_after, 2 * kSecond, kHour),
+           "A host without plausible samples for this time is `unreachable`: nemuri moves no VM "
+           "from or to it. Agents send a sample each second."},
+          {"host.max_unreachable", share(s.guard.silent_share_pct, 1, 100),
+           "If more hosts (and at least two) are unreachable, nemuri starts nothing new, because "
+           "the cause is probably the network. Hosts in maintenance do not count."},
+          {"host.quarantine", time(s.migration.quarantine, kSecond, kDay),
+           "If a migration loses a VM, its target gets no VMs for this time."}};
 }
 
 Table alerts(actors::AlertSettings& a, AlertCommand& c) {
-  return {{"alert.command", Command{&c.argv}},
-          {"alert.limit", time(c.limit, 100, 10 * kMinute)},
-          {"alert.every", time(a.every, kSecond, 30 * kDay)},
-          {"alert.held_after", time(a.held_after, 0, kDay)},
-          {"alert.lost_for", time(a.lost_for, 0, 30 * kDay)}};
+  return {
+      {"alert.command", Command{&c.argv},
+       "Program and arguments, run without a shell for each [alert](alerts.md)."},
+      {"alert.timeout", time(c.limit, 100, 10 * kMinute),
+       "The command is killed after this time, but its children are not. So in a script, start "
+       "programs with `exec` or `timeout`."},
+      {"alert.every", time(a.every, kSecond, 30 * kDay), "How often an open alert is repeated."},
+      {"alert.held_after", time(a.held_after, 0, kDay),
+       "There is an alert if nemuri cannot act for this time."},
+      {"alert.lost_for", time(a.lost_for, 0, 30 * kDay),
+       "A lost VM is reported for this long, or until it runs again. 0s: once."}};
 }
 
 Table redis(RedisSettings& r) {
+  return {{"redis.listen", Text{&r.listen, bad_listen_address},
+           "HOST:PORT on which the controller accepts agents (TLS). Empty: only this machine.",
+           kRestart},
+          {"redis.url", Text{&r.url, bad_redis_url},
+           "Empty: nemuri starts its own Redis. Otherwise your Redis 7 or later: "
+           "`rediss://HOST:PORT` (the machines must trust its CA), `tcp://HOST:PORT` or "
+           "`unix:/PATH`. Read [security.md](security.md) first: one compromised host can block "
+           "your Redis. You may switch off its user `default`, but leave it the rights `~* &* "
+           "+@all`. Otherwise Redis 7.0 can lose data when it restarts.",
+           kRestart},
+          {"redis.user", Text{&r.user, bad_name}, "User for `url`.", kRestart},
+          {"redis.password_file", Text{&r.password_file, bad_path},
+           "Password for `url`; mode 0600.", kRestart},
+          {"redis.keep", time(r.keep, kMinute, 30 * kDay),
+           "How long samples are kept. Only `nemuri replay` needs old samples.", kRestart},
+          {"redis.keep_bytes", bytes(r.keep_bytes, 16 * kMebi, 1'024 * kGibi),
+           "Memory for samples, in equal shares for all hosts. A host with 20 VMs writes about 1 "
+           "KiB each second.",
+           kRestart},
+          {"redis.journal_keep_entries", count(r.journal_keep_entries, 1'000, 1'000'000'000),
+           "How many entries the journal keeps. Its memory limit is 1 KiB for each, but at least "
+           "64 MiB. It can exceed this limit by an eighth for a moment.",
+           kRestart},
+          {"redis.lease", time(r.lease, kSecond, 5 * kMinute),
+           "If the controller fails, another one can start after this time.", kRestart}};
+}
+
+Table libvirt(actors::Settings& s, LibvirtSettings& l) {
+  return {{"libvirt.uri", Text{&s.libvirt_uri, bad_uri_pattern},
+           "How nemuri and the other hosts reach the libvirt of a host. nemuri replaces ADDRESS by "
+           "the address that the host's agent reports."},
+          {"libvirt.control_calls", count(l.control_calls, 1, 256),
+           "How many calls run at the same time, besides migrations. Raise it if many hosts may "
+           "hang at once.",
+           kRestart},
+          {"libvirt.call_timeout", time(l.call_limit, kSecond, 10 * kMinute),
+           "Timeout of one such call.", kRestart}};
+}
+
+Table sockets(TailSettings& t, DriverSettings& d) {
   return {
-      {"redis.url", Text{&r.url, bad_redis_url}, kRestart},
-      {"redis.user", Text{&r.user, bad_name}, kRestart},
-      {"redis.password_file", Text{&r.password_file, bad_path}, kRestart},
-      {"redis.listen", Text{&r.listen, bad_listen_address}, kRestart},
-      {"redis.keep", time(r.keep, kMinute, 30 * kDay), kRestart},
-      {"redis.keep_bytes", bytes(r.keep_bytes, 16 * kMebi, 1'024 * kGibi), kRestart},
-      {"redis.journal_keep_entries", count(r.journal_keep_entries, 1'000, 1'000'000'000), kRestart},
-      {"redis.lease", time(r.lease, kSecond, 5 * kMinute), kRestart}};
+      {"socket.path", Text{&t.socket, bad_socket_path},
+       "The socket for `nemuri tail` and `nemuri status`. Commands have a second socket beside it. "
+       "Empty: nemuri.sock in `state_dir`.",
+       kRestart},
+      {"socket.group", Text{&t.group, bad_group},
+       "This group may read the tail and the status. Type `adduser nemuri GROUP`, too.", kRestart},
+      {"socket.admin_group", Text{&t.operators, bad_group},
+       "This group may give commands. Trust its members like root on all hosts, because they can "
+       "create any VM. Type `adduser nemuri GROUP`, too.",
+       kRestart},
+      {"socket.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi),
+       "Memory for the lines of `nemuri tail --since`.", kRestart},
+      {"web.listen", Text{&d.web_listen, bad_listen_address},
+       "Address of the live page. Everybody who reaches it can read the status and the tail, but "
+       "change nothing. Empty: no page.",
+       kRestart}};
 }
 
-Table libvirt(LibvirtSettings& l) {
-  return {{"libvirt.migrate_calls", count(l.migrate_calls, 1, 256), kRestart},
-          {"libvirt.control_calls", count(l.control_calls, 1, 256), kRestart},
-          {"libvirt.call_limit", time(l.call_limit, kSecond, 10 * kMinute), kRestart},
-          {"libvirt.reconnect_longest", time(l.reconnect_longest, 500, kHour), kRestart}};
+Table energy(EnergySettings& e) {
+  return {{"energy.idle", power(e.idle_mw),
+           "Power of an idle host that has no meter. The default is a guess, so "
+           "[measure](energy.md) a host."},
+          {"energy.full", power(e.full_mw), "Its power with all cores busy."},
+          {"energy.asleep", power(e.asleep_mw), "Its power while it sleeps."},
+          {"energy.bmc", Flag{&e.bmc},
+           "Measure each host with the BMC in its `wake`, unless the host is in `meters`."},
+          {"energy.meter_every", time(e.meter_every, kSecond, kMinute),
+           "How often nemuri reads BMCs and `meters`."},
+          {"energy.price", Text{&e.price, bad_price}, "Price of a kWh, such as `0.30 EUR`."},
+          {"energy.co2", count(e.co2_g, 0, 10'000), "Grams of CO2 for each kWh. 0: not shown."}};
 }
 
-Number power(std::int64_t& value) {
-  return {&value, Measure::milliwatts, 0, 100'000'000};
-}
-
-Table energy(DriverSettings& d) {
-  EnergySettings& e = d.energy;
-  return {{"energy.idle", power(e.idle_mw)},
-          {"energy.full", power(e.full_mw)},
-          {"energy.asleep", power(e.asleep_mw)},
-          {"energy.bmc", Flag{&e.bmc}},
-          {"energy.meter_every", time(e.meter_every, kSecond, kMinute)},
-          {"energy.price", Text{&e.price, bad_price}},
-          {"energy.co2", count(e.co2_g, 0, 10'000)},
-          {"web.listen", Text{&d.web_listen, bad_listen_address}, kRestart}};
-}
-
-Table tail(TailSettings& t) {
-  return {{"tail.socket", Text{&t.socket, bad_socket_path}, kRestart},
-          {"tail.group", Text{&t.group, bad_group}, kRestart},
-          {"tail.operators", Text{&t.operators, bad_group}, kRestart},
-          {"tail.history_bytes", bytes(t.history_bytes, 0, 16 * kGibi), kRestart}};
+// These settings are internal. The lab tests shorten them, to provoke races and to save time.
+Table for_lab_tests(actors::Settings& s, DriverSettings& d) {
+  return {
+      {"migration.look_again", time(s.migration.look_again, 100, kMinute)},
+      {"libvirt.reconnect_longest", time(d.libvirt.reconnect_longest, 500, kHour), "", kRestart}};
 }
 
 }  // namespace
 
 Table settings_table(Loaded& into) {
-  auto& [settings, drivers] = into;
+  actors::Settings& s = into.settings;
+  DriverSettings& d = into.drivers;
   Table all;
   for (Table part :
-       {basics(settings, drivers), rules(settings), migration(settings.migration),
-        power(settings.power, drivers), guard(settings.guard), flapping(settings.flapping),
-        alerts(settings.alerts, drivers.alert), redis(drivers.redis), libvirt(drivers.libvirt),
-        tail(drivers.tail), energy(drivers)})
+       {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
+        power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
+        libvirt(s, d.libvirt), sockets(d.tail, d), energy(d.energy), for_lab_tests(s, d)})
     all.insert(all.end(), std::make_move_iterator(part.begin()),
                std::make_move_iterator(part.end()));
   return all;
 }
 
 Table rule_table(actors::VmRule& rule) {
-  return {{"vms", Names{&rule.vms}},
-          {"hosts", Names{&rule.hosts}},
-          {"at_most", Number{&rule.at_most, Measure::count, 1, 10'000, true}},
-          {"together", Flag{&rule.together}},
-          {"postcopy", Flag{&rule.postcopy}},
-          {"allow", Names{&rule.allow}}};
+  return {{"vms", Names{&rule.vms}, "Required. Names, UUIDs or labels of VMs, with `*` and `?`."},
+          {"hosts", Names{&rule.hosts}, "Names or labels of the only hosts for these VMs."},
+          {"at_most", Number{&rule.at_most, Measure::count, 1, 10'000, true},
+           "How many of these VMs may run on one host. 1 keeps them apart. 0: no limit."},
+          {"together", Flag{&rule.together}, "All these VMs run on the same host."},
+          {"postcopy", Flag{&rule.postcopy}, "false: these VMs move by precopy only."},
+          {"allow", Names{&rule.allow},
+           "Networks and devices that do not keep these VMs from moving, such as `[default, "
+           "/dev/drbd*]` ([doctor.md](doctor.md))."}};
 }
 
 Table host_table(actors::HostPlan& plan, HostPower& power) {
-  return {{"name", Text{&plan.name.text, bad_name}},
-          {"role", choice_of(plan.role), kRestart},
-          {"may_sleep", Flag{&plan.may_sleep}},
-          {"labels", Names{&plan.labels}},
-          {"libvirt_uri", Text{&plan.libvirt_uri, bad_libvirt_uri}},
-          {"suspend.verify", choice_of(plan.verify)},
-          {"suspend.below", config::power(power.asleep_below_mw)},
-          {"wake", Ways{&power.wake}},
-          {"power_command", Command{&power.power_command}}};
+  return {
+      {"name", Text{&plan.name.text, bad_name}, "Required. The same as `host` in its agent.ini."},
+      {"role", choice_of(plan.role),
+       "Only for `paper2011`. Then write it for every host, and use both roles.", kRestart},
+      {"may_sleep", Flag{&plan.may_sleep},
+       "Without this key, a host stays awake while it serves other machines (Ceph, GlusterFS, "
+       "DRBD, NFS, iSCSI, Corosync, nemuri.service). If you write `true`, it sleeps even then. "
+       "Never do so for the controller's host."},
+      {"labels", Names{&plan.labels}, "Words for `rules` and `power.never_sleep`."},
+      {"libvirt_uri", Text{&plan.libvirt_uri, bad_libvirt_uri}, "Overrides `libvirt.uri`."},
+      {"suspend.verify", choice_of(plan.verify),
+       "How nemuri checks that the host sleeps. `none`: it no longer answers. `command`: "
+       "`power_command` prints `asleep`. `s3`: its BMC or AMT reports that it sleeps or is off. "
+       "`watts`: its entry in `meters` shows less than `suspend.below`."},
+      {"suspend.below", config::power(power.asleep_below_mw),
+       "More than the host uses asleep, and less than it uses awake."},
+      {"wake", Ways{&power.wake}, "Its wake methods. Required if the host may sleep."},
+      {"power_command", Command{&power.power_command},
+       "A program that prints `on`, `asleep` or `off`. Without it, nemuri asks the first BMC or "
+       "AMT in `wake`."}};
 }
 
 }  // namespace drivers::config

@@ -1,5 +1,5 @@
 // The tables of settings. They are used to parse conf.yaml, to check ranges, to list the changes at
-// SIGHUP, and to test that conf.yaml is complete.
+// SIGHUP, and to write docs/settings.md.
 #pragma once
 
 #include "drivers/config/config.h"

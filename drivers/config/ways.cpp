@@ -31,49 +31,43 @@ Table table_of(ExecSettings& /*way*/) {
 }
 
 Table table_of(WolSettings& way) {
-  return {{"mac", Text{&way.mac, bad_mac}},
-          {"broadcast", Text{&way.broadcast, bad_broadcast}},
-          {"port", port(way.port)},
-          {"secure_on_file", Text{&way.secure_on_file, bad_secret}}};
+  return {
+      {"mac", Text{&way.mac, bad_mac}, "Address of the host's network card, in quotes."},
+      {"broadcast", Text{&way.broadcast, bad_broadcast}, "Broadcast address of the host's subnet."},
+      {"port", port(way.port), "UDP port."},
+      {"secure_on_file", Text{&way.secure_on_file, bad_secret},
+       "Secret with the SecureOn password."}};
 }
 
 Table table_of(IpmiSettings& way) {
-  return {{"address", Text{&way.address, bad_bmc_address}},
-          {"port", port(way.port)},
-          {"user", Text{&way.user, bad_ipmi_user}},
-          {"password_file", Text{&way.password_file, bad_secret}},
-          {"cipher_suite", suite(way.cipher_suite)},
-          {"limit", limit(way.limit)}};
+  return {{"address", Text{&way.address, bad_bmc_address}, "IP address or name of the BMC."},
+          {"port", port(way.port), "UDP port."},
+          {"user", Text{&way.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
+          {"password_file", Text{&way.password_file, bad_secret}, "Secret of up to 20 bytes."},
+          {"cipher_suite", suite(way.cipher_suite), "17 needs the program `ipmitool`."},
+          {"timeout", limit(way.limit), "Timeout of one request."}};
 }
 
 Table table_of(RedfishSettings& way) {
-  return {{"url", Text{&way.url, bad_web_address}},
-          {"system", Text{&way.system, bad_resource_path}},
-          {"user", Text{&way.user, bad_web_user}},
-          {"password_file", Text{&way.password_file, bad_secret}},
-          {"ca_file", Text{&way.ca_file, bad_path}},
-          {"pin", Text{&way.pin, bad_pin}},
-          {"limit", limit(way.limit)}};
+  return {
+      {"url", Text{&way.url, bad_web_address}, "`https://ADDRESS` or `https://ADDRESS:PORT`."},
+      {"system", Text{&way.system, bad_resource_path},
+       "The host, such as `/redfish/v1/Systems/1`. To find it: `curl -k URL/redfish/v1/Systems`."},
+      {"user", Text{&way.user, bad_web_user}, "A user with the role Operator."},
+      {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
+      {"ca_file", Text{&way.ca_file, bad_path}, "CA certificates, instead of those of the system."},
+      {"pin", Text{&way.pin, bad_pin}, "`sha256//...` of the BMC's own certificate."},
+      {"timeout", limit(way.limit), "Timeout of one request."}};
 }
 
 Table table_of(AmtSettings& way) {
-  return {{"url", Text{&way.url, bad_web_address}},
-          {"user", Text{&way.user, bad_web_user}},
-          {"password_file", Text{&way.password_file, bad_secret}},
-          {"ca_file", Text{&way.ca_file, bad_path}},
-          {"pin", Text{&way.pin, bad_pin}},
-          {"limit", limit(way.limit)}};
-}
-
-// Returns the keys that this kind of way requires, because they have no default.
-Keys needed(const WaySettings& way) {
-  static const std::map<std::string_view, Keys> kNeeded{
-      {WolSettings::kKind, {"mac", "broadcast"}},
-      {IpmiSettings::kKind, {"address", "user", "password_file"}},
-      {RedfishSettings::kKind, {"url", "system", "user", "password_file"}},
-      {AmtSettings::kKind, {"url", "password_file"}}};
-  const auto found = kNeeded.find(kind_of(way));
-  return found == kNeeded.end() ? Keys{} : found->second;
+  return {{"url", Text{&way.url, bad_web_address},
+           "`https://ADDRESS:16993`, or `http://ADDRESS:16992` without encryption."},
+          {"user", Text{&way.user, bad_web_user}, "A user of Intel AMT."},
+          {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
+          {"ca_file", Text{&way.ca_file, bad_path}, "As for `redfish`."},
+          {"pin", Text{&way.pin, bad_pin}, "As for `redfish`."},
+          {"timeout", limit(way.limit), "Timeout of one request. Use at least 20s."}};
 }
 
 template <std::size_t... I>
@@ -81,21 +75,15 @@ std::vector<WaySettings> one_of_each(std::index_sequence<I...> /*all*/) {
   return {WaySettings{std::in_place_index<I>}...};
 }
 
-const std::vector<WaySettings>& kinds() {
-  static const auto kWays =
-      one_of_each(std::make_index_sequence<std::variant_size_v<WaySettings>>{});
-  return kWays;
-}
-
 std::vector<std::string> all_kinds() {
   std::vector<std::string> out;
-  for (const WaySettings& way : kinds())
+  for (const WaySettings& way : wake_methods())
     out.emplace_back(kind_of(way));
   return out;
 }
 
 std::optional<WaySettings> of_kind(const std::string& kind) {
-  for (const WaySettings& way : kinds())
+  for (const WaySettings& way : wake_methods())
     if (kind_of(way) == kind) return way;
   return {};
 }
@@ -110,8 +98,11 @@ std::string unknown_kind(const std::string& kind) {
 void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
                        WaySettings& way) {
   const Table table = way_table(way);
-  reader.map(node, {table, label, "", {}});
-  for (const std::string& key : needed(way))
+  std::vector<OldName> old;
+  if (std::ranges::count(table, std::string{"timeout"}, &Setting::key) > 0)
+    old.push_back({"limit", {"timeout"}});
+  reader.map(node, {table, label, "", {}, old});
+  for (const std::string& key : required_keys(way))
     if (!reader.places().contains(label + key))
       reader.fault(node.Mark(), label + key,
                    "is missing; " + std::string{kind_of(way)} + " needs it");
@@ -148,6 +139,22 @@ void read_way(Reader& reader, const std::string& key, const YAML::Node& node,
 }
 
 }  // namespace
+
+Keys required_keys(const WaySettings& way) {
+  static const std::map<std::string_view, Keys> kNeeded{
+      {WolSettings::kKind, {"mac", "broadcast"}},
+      {IpmiSettings::kKind, {"address", "user", "password_file"}},
+      {RedfishSettings::kKind, {"url", "system", "user", "password_file"}},
+      {AmtSettings::kKind, {"url", "password_file"}}};
+  const auto found = kNeeded.find(kind_of(way));
+  return found == kNeeded.end() ? Keys{} : found->second;
+}
+
+const std::vector<WaySettings>& wake_methods() {
+  static const auto kWays =
+      one_of_each(std::make_index_sequence<std::variant_size_v<WaySettings>>{});
+  return kWays;
+}
 
 Table way_table(WaySettings& way) {
   return std::visit([](auto& settings) { return table_of(settings); }, way);

@@ -5,6 +5,12 @@
 
 namespace drivers::config {
 
+/// One wake method of each kind, with its defaults.
+const std::vector<WaySettings>& wake_methods();
+
+/// The keys that have no default.
+std::set<std::string> required_keys(const WaySettings& way);
+
 /// The settings of one way. Empty for `exec`, which is an argument list.
 Table way_table(WaySettings& way);
 

@@ -57,7 +57,7 @@ std::optional<Error> clear_the_way(const std::string& path) {
   if (is_alive(path))
     return refused(path,
                    "another process listens there; stop that controller, or give this one "
-                   "another tail.socket");
+                   "another socket.path");
   if (unlink(path.c_str()) != 0) return failed(path, "unlink of the one a dead process left");
   return {};
 }
@@ -68,7 +68,7 @@ std::optional<Error> give_to(const std::string& path, const std::string& group) 
   struct group* found = nullptr;
   getgrnam_r(group.c_str(), &entry, room.data(), room.size(), &found);
   if (found == nullptr)
-    return refused(path, "there is no group '" + group + "' (tail.group, tail.operators)");
+    return refused(path, "there is no group '" + group + "' (socket.group, socket.admin_group)");
   if (lchown(path.c_str(), static_cast<uid_t>(-1), found->gr_gid) != 0)
     return refused(path, "the controller's user must be in its group: adduser nemuri " + group);
   return {};

@@ -205,7 +205,7 @@ struct PaperFigure {
   std::int64_t energy_j = 0;
 };
 
-/// The defaults of conf.yaml, but with `power.proof: off`.
+/// The defaults of conf.yaml, but with `power.wake_test.mode: off`.
 actors::Settings default_settings();
 
 struct Scenario {
@@ -221,6 +221,7 @@ struct Scenario {
   std::vector<Fault> faults;
   std::vector<Deed> deeds;  ///< virsh commands of people and tools, not of nemuri
   std::vector<PaperFigure> paper;
+  config::Faults warnings{};  ///< about old names in `conf`
 };
 
 /// Sets one value of the file, even if the file does not contain it. Examples of keys:

@@ -501,7 +501,7 @@ TEST_CASE("director: a false host: its duties cannot pass for a request of nemur
 
 TEST_CASE("director: a false host: nor can its reason not to sleep") {
   Settings settings = pool_of(1, 1);
-  settings.power.after_hand = 1min;
+  settings.hold_manual = settings.power.after_hand = 1min;
   World world{settings};
   world.host("s1").refuses = ports::RefusalKind::person;
   world.host("s1").says = kCommand;

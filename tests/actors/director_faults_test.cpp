@@ -99,7 +99,7 @@ TEST_CASE("director: started anew: a move that failed is not tried before a full
   const reactor::Instant start = world.now();
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   const Settings& settings = world.settings();
-  CHECK(world.now() - start >= settings.window * settings.window_cover_pct / 100);
+  CHECK(world.now() - start >= settings.window * kWindowCoverPct / 100);
   world.run(settings.migration.cool_down);
   CHECK(world.migrations().size() == 1);
 }

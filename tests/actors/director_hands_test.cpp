@@ -78,7 +78,7 @@ TEST_CASE("hands: a drill that is asked for does not wait until the host is left
 TEST_CASE("hands: a sleep test waits for its turn, and somebody wakes the host: no test") {
   World world = quiet_world(2);
   Settings settings = world.settings();
-  settings.power.after_hand = 10min;
+  settings.hold_manual = settings.power.after_hand = 10min;
   world.set(settings);
   world.give(input::DrillAsked{{{"s1"}, {"s2"}}});
   world.run(100ms);

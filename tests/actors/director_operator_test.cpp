@@ -37,7 +37,7 @@ World two_active(Duration copy_takes) {
 /// What people touched is left alone for ten minutes.
 void respect_people(World& world) {
   Settings settings = world.settings();
-  settings.power.after_hand = 10min;
+  settings.hold_manual = settings.power.after_hand = 10min;
   world.set(std::move(settings));
 }
 
@@ -233,7 +233,7 @@ TEST_CASE("director: settings: a lower threshold counts at once") {
   CHECK(world.migrations().empty());
   Settings settings = pool_of(1, 2);
   settings.distribution_threshold_pct = 50;
-  settings.admission_margin_pct = 5;
+  settings.admission_max_cpu_pct = 45;
   world.set(settings);
   CHECK(world.run_until([&] { return world.place("a") == "s1"; }, 60s));
 }

@@ -149,7 +149,7 @@ TEST_CASE("preflight: a host that does not answer: the move waits, and not for l
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   const reactor::Instant awake = world.now();
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
-  CHECK(world.now() - awake <= world.settings().migration.preflight_wait + 200ms);
+  CHECK(world.now() - awake <= kPreflightWait + 200ms);
   world.check_replays();
 }
 

@@ -44,6 +44,18 @@ TEST_CASE("pack: full: the VM with the least memory leaves, of those that are en
   CHECK(move.motive == Motive::overload);
 }
 
+TEST_CASE("pack: a host is full only if it reaches both limits of the settings") {
+  for (const auto limit :
+       {&Settings::pack_overload_now_pct, &Settings::pack_overload_average_pct}) {
+    Bench bench = full_host();
+    bench.add(kSecond);
+    bench.pool.settings.*limit = 95;
+    CHECK(only<Move>(bench.plan()).to == kSecond);
+    bench.pool.settings.*limit = 96;
+    CHECK(bench.plan().empty());
+  }
+}
+
 TEST_CASE("pack: full: to the fullest host with room, else an empty one, else one that sleeps") {
   Bench bench = full_host();
   bench.add({"s1"}, HostState::asleep);
@@ -235,7 +247,7 @@ TEST_CASE("pack: a pool of equal hosts: together at night, on more hosts by day"
   world.check_replays();
 }
 
-TEST_CASE("pack: power.spare keeps room awake for the VMs of failed hosts") {
+TEST_CASE("pack: power.failover_hosts keeps room awake for the VMs of failed hosts") {
   Settings settings = equal_hosts(5);
   settings.power.spare = 1;
   std::string second_host = "h1";
@@ -262,7 +274,7 @@ TEST_CASE("pack: power.spare keeps room awake for the VMs of failed hosts") {
   world.check_replays();
 }
 
-TEST_CASE("pack: power.spare does not split a VM over the free memory of two hosts") {
+TEST_CASE("pack: power.failover_hosts does not split a VM over the free memory of two hosts") {
   Bench bench{std::make_unique<Pack>()};
   bench.pool.settings.power.spare = 1;
   bench.add({"s1"}, HostState::asleep);

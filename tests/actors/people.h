@@ -16,7 +16,7 @@ using namespace actors;
 inline World world_of_people(Duration after_hand = 10min) {
   World world = quiet_world(1);
   Settings settings = world.settings();
-  settings.power.after_hand = after_hand;
+  settings.hold_manual = settings.power.after_hand = after_hand;
   world.set(settings);
   return world;
 }

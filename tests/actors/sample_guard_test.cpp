@@ -16,7 +16,6 @@ using Verdict = SampleGuard::Verdict;
 
 namespace {
 
-constexpr GuardSettings kSettings;
 constexpr std::int64_t kCores = 4;
 constexpr Duration kSkew = 5h;  // the host booted so much before the controller started
 
@@ -52,7 +51,7 @@ class Host {
   /// Read on time: at its second on the loop's clock.
   Verdict hears(const ports::HostSample& one) { return hears_at(one.seq * 1s, one); }
   Verdict hears_at(Duration loop, const ports::HostSample& one) {
-    return guard_.judge(Instant{1h + loop}, one, cores, kSettings);
+    return guard_.judge(Instant{1h + loop}, one, cores);
   }
   std::optional<ReasonCode> wrong() const {
     return guard_.wrong() ? std::optional{guard_.wrong()->code} : std::nullopt;
@@ -106,14 +105,6 @@ TEST_CASE("sample guard: frozen: any one figure that moves makes it good") {
     one.vms.front().use.memory.count += n % 2;
     CHECK(host.hears(one) == Verdict::good);
   }
-}
-
-TEST_CASE("sample guard: frozen: 0 in conf.yaml: not judged") {
-  GuardSettings settings;
-  settings.frozen_samples = 0;
-  SampleGuard guard;
-  for (std::int64_t n = 1; n < 100; ++n)
-    CHECK(guard.judge(Instant{n * 1s}, frozen(n, 700), kCores, settings) == Verdict::good);
 }
 
 TEST_CASE("sample guard: more CPU than all cores give, of the host or of a VM: wrong") {
@@ -219,7 +210,7 @@ TEST_CASE("sample guard: cut at any sample and restored: goes on as before") {
   for (std::int64_t n = 4; n < 40; ++n) {
     SampleGuard other = restored(host.guard());
     const auto one = n < 16 ? frozen(n, 700) : shifted(sample(n), n < 30 ? 60s : 0s);
-    const auto verdict = other.judge(Instant{1h + n * 1s}, one, kCores, kSettings);
+    const auto verdict = other.judge(Instant{1h + n * 1s}, one, kCores);
     CHECK(host.hears(one) == verdict);
     CHECK(to_json(host.guard()) == to_json(other));
   }

@@ -295,7 +295,7 @@ TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") 
 TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
   Life life = moving_vm(Motive::asked);
   life.on(CameTo{kOther, kAny, {}});
-  const Instant until = life.now + life.settings.power.after_hand;
+  const Instant until = life.now + life.settings.hold_manual;
   CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
   CHECK(to(life.after(1min, Movable{})) == unknown);
   CHECK(life.actor.free_at() == until);
@@ -373,10 +373,10 @@ TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to th
 
 TEST_CASE("vm: it flaps: what is longer ago than remembered counts no more") {
   Life life = resting_vm(kHome, kAny);
-  life.settings.flapping = {.trips = 2, .window = 1h, .remember = 2h};
+  life.settings.flapping = {.trips = 2, .window = 1h};
   for (int trip = 1; trip <= 5; ++trip)
     go_round(life);  // three of them too often
-  life.now += 2h;
+  life.now += 24h;
   for (int trip = 1; trip <= 2; ++trip)
     go_round(life);
   CHECK(goes(life, kOther, kBusy, Motive::overload)->reason.clears_at == life.now + 60s);

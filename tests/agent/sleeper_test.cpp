@@ -150,9 +150,9 @@ TEST_CASE("sleep: wake_after, and no clock that could: refused, with the way out
   Bench bench;
   bench.kernel.remove("class/rtc");
   CHECK(bench.check().empty());
-  CHECK(without(bench.check(Duration{60'000}), "rtc0 is missing (fix it, or set power.dead_man") ==
+  CHECK(without(bench.check(Duration{60'000}), "rtc0 is missing (fix it, or set power.max_sleep") ==
         "");
-  CHECK(without(bench.sleep(Duration{60'000}).failure.value_or(""), "power.dead_man: 0s") == "");
+  CHECK(without(bench.sleep(Duration{60'000}).failure.value_or(""), "power.max_sleep: 0s") == "");
   CHECK(bench.kernel.read("power/state") == "freeze mem disk\n");
 }
 

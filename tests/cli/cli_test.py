@@ -18,11 +18,11 @@ NEMURI = os.environ["NEMURI"]
 LIMIT = 60  # seconds: beside builds one start took 13 s
 COMMANDS = ["run", "agent", "tail", "status", "explain", "energy", "report", "maintenance", "sleep", "create", "place",
             "start", "migrate", "stop", "pause", "resume",
-            "replay", "join", "doctor", "wake", "power", "sim"]
+            "replay", "join", "doctor", "wake", "power", "sim", "settings"]
 CONF = """pool: cli
 state_dir: {state}
 redis: {{listen: ""}}
-tail: {{group: "{group}"}}
+socket: {{group: "{group}"}}
 hosts:
 - {{name: wh1, role: warehouse, wake: [{{exec: ["/bin/true"]}}]}}
 - {{name: s1, role: server, wake: [{{exec: ["/bin/true"]}}]}}
@@ -325,6 +325,15 @@ class Controller(unittest.TestCase):
         self.until(lambda: "read again" in self.log())
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
+
+    def test_an_old_name_gets_a_warning_in_the_check_at_the_start_and_at_a_reload(self):
+        self.write(CONF + "start_patience: 5s\n")
+        warning = "conf.yaml:8:1: start_patience: is an old name; write startup_timeout"
+        checked = nemuri("run", "--check", "--config", self.config)
+        self.assertEqual(checked.returncode, 0)
+        self.assertIn(warning, checked.stderr)
+        self.start().send_signal(signal.SIGHUP)
+        self.until(lambda: self.log().count(warning) == 2)
 
     def test_a_reload_says_that_a_dry_run_needs_a_restart(self):
         process = self.start()

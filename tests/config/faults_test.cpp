@@ -16,18 +16,18 @@ struct Broken {
 // Right hosts follow on each of these.
 const std::vector<Broken> kSettings{
     {"unknown key", "windows: 10s\n", "1:1: windows: unknown key; did you mean 'window'?"},
-    {"unknown key in a section", "hold:\n  sever: 20s\n",
-     "2:3: hold.sever: unknown key; did you mean 'server'?"},
+    {"unknown key in a section", "hold:\n  defalt: 20s\n",
+     "2:3: hold.defalt: unknown key; did you mean 'default'?"},
     {"key of another section", "return_threshold: 40%\n",
-     "1:1: return_threshold: unknown key here; did you mean consolidation.return_threshold?"},
+     "1:1: return_threshold: unknown key here; did you mean paper2011.return_threshold?"},
     {"key like nothing", "zebra: 1\n", "1:1: zebra: unknown key; known here: "},
-    {"dotted key", "hold.server: 20s\n",
-     "1:1: hold.server: is written nested: 'hold:' and below it 'server:'"},
+    {"dotted key", "hold.default: 20s\n",
+     "1:1: hold.default: is written nested: 'hold:' and below it 'default:'"},
     {"key twice", "window: 10s\npolicy: paper2011\nwindow: 12s\n",
      "3:1: window: is given twice, first in line 1"},
-    {"section twice", "hold:\n  server: 20s\nhold:\n  warehouse: 20s\n",
+    {"section twice", "hold:\n  default: 20s\nhold:\n  warehouse: 20s\n",
      "3:1: hold: is given twice, first in line 1"},
-    {"section without content", "hold:\n", "1:1: hold: is a section; expected below it: server, "},
+    {"section without content", "hold:\n", "1:1: hold: is a section; expected below it: default, "},
     {"value for a section", "hold: 20s\n", "1:7: hold: is a section"},
     {"section for a value", "window:\n  server: 20s\n",
      "2:3: window: is a section here; expected a"},
@@ -37,14 +37,14 @@ const std::vector<Broken> kSettings{
     {"wrong unit", "window: 10min\n",
      "1:9: window: '10min' ends in 'min', which is not a unit here"},
     {"decimal", "window: 1.5s\n", "1:9: window: '1.5s' is not a whole number"},
-    {"word for a number", "warehouse:\n  tickets: one\n",
-     "2:12: warehouse.tickets: 'one' is not a whole number"},
-    {"share without %", "distribution:\n  threshold: 90\n",
-     "2:14: distribution.threshold: '90' has no unit; expected a share such as 90%"},
+    {"word for a number", "admission:\n  tickets: one\n",
+     "2:12: admission.tickets: 'one' is not a whole number"},
+    {"share without %", "admission:\n  max_cpu: 90\n",
+     "2:12: admission.max_cpu: '90' has no unit; expected a share such as 90%"},
     {"thousand bytes", "redis:\n  keep_bytes: 256MB\n",
      "2:15: redis.keep_bytes: '256MB' ends in 'MB', which is not a unit here"},
-    {"out of range", "warehouse:\n  tickets: 0\n",
-     "2:12: warehouse.tickets: 0 is out of range; allowed: 1..64"},
+    {"out of range", "admission:\n  tickets: 0\n",
+     "2:12: admission.tickets: 0 is out of range; allowed: 1..64"},
     {"negative", "window: -10s\n", "1:9: window: -10s is out of range; allowed: 2s..10m"},
     {"more than a number holds", "window: 99999999999999999999s\n",
      "1:9: window: '99999999999999999999s' is too large a number"},
@@ -56,8 +56,8 @@ const std::vector<Broken> kSettings{
     {"unknown policy", "policy: genetic\n", "1:9: policy: 'genetic' is not known here"},
     {"blank in a name", "pool: my pool\n", "1:7: pool: 'my pool' is not a valid name"},
     {"relative path", "state_dir: nemuri\n", "1:12: state_dir: 'nemuri' is not an absolute path"},
-    {"socket path too long", "tail:\n  socket: /" + std::string(120, 'x') + "\n",
-     "2:11: tail.socket: the path has 121 bytes"},
+    {"socket path too long", "socket:\n  path: /" + std::string(120, 'x') + "\n",
+     "2:9: socket.path: the path has 121 bytes"},
     {"no list", "exclude: db1\n", "1:10: exclude: is not a list; expected a list of names"},
     {"excluded twice", "exclude: [db1, db2, db1]\n", "1:21: exclude: names 'db1' twice"},
     {"rule without VMs", "rules:\n  - at_most: 1\n",
@@ -91,22 +91,30 @@ const std::vector<Broken> kSettings{
      "2:3: redis.password_file: belongs to the Redis of redis.url"},
     {"URI that is the same for all hosts", "libvirt:\n  uri: qemu:///system\n",
      "2:8: libvirt.uri: 'qemu:///system' is not a libvirt URI with ADDRESS in it"},
-    {"return above overload", "consolidation:\n  return_threshold: 95%\n",
-     "2:3: consolidation.return_threshold: must be below distribution.threshold, or VMs would "
-     "move back and forth (consolidation.return_threshold is 95%, distribution.threshold is 90%)"},
-    {"overload below return", "distribution:\n  threshold: 40%\n",
-     "2:3: consolidation.return_threshold: must be below"},
-    {"margin leaves nothing", "warehouse:\n  admission_margin: 90%\n",
+    {"return above overload", "paper2011:\n  return_threshold: 95%\n",
+     "2:3: paper2011.return_threshold: must be below paper2011.overload_threshold, or VMs would "
+     "move back and forth (paper2011.return_threshold is 95%, paper2011.overload_threshold is "
+     "90%)"},
+    {"overload below return", "paper2011:\n  overload_threshold: 40%\nadmission: {max_cpu: 35%}\n",
+     "2:3: paper2011.return_threshold: must be below"},
+    {"admission above overload", "paper2011:\n  overload_threshold: 70%\n",
+     "2:3: admission.max_cpu: must not be above paper2011.overload_threshold"},
+    {"old margin leaves nothing", "warehouse:\n  admission_margin: 90%\n",
      "2:3: warehouse.admission_margin: must be below"},
-    {"hold shorter than the window", "hold:\n  server: 5s\n",
-     "2:3: hold.server: must not be shorter than the window"},
-    {"first longer than longest", "power:\n  backoff_first: 1h\n",
-     "2:3: power.backoff_first: must not be longer than power.backoff_longest"},
-    {"one way longer than all", "power:\n  wake_deadline: 30s\n",
-     "2:3: power.wake_each: must not be longer"},
-    {"order outlives its suspend", "power:\n  order_ttl: 1m\n",
-     "2:3: power.order_ttl: must not be longer than power.suspend_deadline"},
-    {"command outlives its turn", "exec:\n  limit: 2m\n", "2:3: exec.limit: must not be longer"},
+    {"old name with a wrong value", "power:\n  after_hand: 5\n",
+     "2:15: power.after_hand: '5' has no unit"},
+    {"old name in a contradiction", "exec:\n  limit: 2m\n",
+     "2:3: power.command_timeout: must not be longer"},
+    {"unknown key in an old section", "exec:\n  zebra: 1\n",
+     "2:3: exec.zebra: unknown key; `nemuri settings` lists"},
+    {"hold shorter than the window", "hold:\n  default: 5s\n",
+     "2:3: hold.default: must not be shorter than the window"},
+    {"first longer than longest", "power:\n  min_backoff: 1h\n",
+     "2:3: power.min_backoff: must not be longer than power.max_backoff"},
+    {"one way longer than all", "power:\n  wake_timeout: 30s\n",
+     "2:3: power.wake_method_timeout: must not be longer"},
+    {"command outlives its turn", "power:\n  command_timeout: 2m\n",
+     "2:3: power.command_timeout: must not be longer"},
     {"second document", "window: 10s\n---\nwindow: 11s\n", "2:1: has a second document"},
     {"text after the end", "window: 10s\n...\nwindow: 11s\n", "3:1: has a second document"},
     {"second one with a comma", "window: 10s\n---\n, a", "2:1: has a second document"},
@@ -178,8 +186,8 @@ const std::vector<Broken> kWays{
      "4:98: hosts.h1.wake[1].ipmi.cipher_suite: '1' is not known here; choose one of: 3, 17"},
     {"port too large", "ipmi: {address: b, user: u, password_file: x, port: 65536}",
      "4:90: hosts.h1.wake[1].ipmi.port: 65536 is out of range; allowed: 1..65535"},
-    {"limit beyond its turn", "ipmi: {address: b, user: u, password_file: x, limit: 2m}",
-     "4:84: hosts.h1.wake[1].ipmi.limit: must not be longer than power.wake_each"},
+    {"limit beyond its turn", "ipmi: {address: b, user: u, password_file: x, timeout: 2m}",
+     "4:84: hosts.h1.wake[1].ipmi.timeout: must not be longer than power.wake_method_timeout"},
     {"unknown key of a way", "ipmi: {adress: b, address: b, user: u, password_file: x}",
      "4:45: hosts.h1.wake[1].ipmi.adress: unknown key; did you mean 'address'?"},
     {"path in the url",
@@ -282,23 +290,23 @@ TEST_CASE("config: hosts without roles are alike; with roles, the paper's rules 
   CHECK(policy_of("policy: pack\n" + kHosts) == "pack");
   check({"", "", "2:6: hosts.h1.role: is missing"},
         "hosts:\n  - {name: h1, may_sleep: false}\npolicy: paper2011\n");
-  check({"", "", "1:10: memory.overcommit: needs `policy: pack`"},
-        "memory: {overcommit: 150%}\n" + kHosts);
+  check({"", "", "1:8: pack.memory_overcommit: needs `policy: pack`"},
+        "pack: {memory_overcommit: 150%}\n" + kHosts);
 }
 
 TEST_CASE("config: several faults: all are told, by line") {
-  const auto result = read("windw: 10s\nhold:\n  server: 20\ndry_run: 1\n" + kHosts +
+  const auto result = read("windw: 10s\nhold:\n  default: 20\ndry_run: 1\n" + kHosts +
                            "  - {name: wh1, role: server}\n  - {role: x}\nwindow: []\n");
   std::vector<std::string> places;
   for (const Fault& fault : std::get<Faults>(result))
     places.push_back(std::to_string(fault.line) + " " + fault.key);
-  CHECK(places == std::vector<std::string>{"1 windw", "3 hold.server", "4 dry_run", "8 hosts",
+  CHECK(places == std::vector<std::string>{"1 windw", "3 hold.default", "4 dry_run", "8 hosts",
                                            "9 hosts[4].name", "9 hosts[4].may_sleep",
                                            "9 hosts[4].role", "10 window"});
 }
 
 TEST_CASE("config: a fault in one of two settings that must agree: no word on the other") {
-  const auto result = read("window: 30\nhold:\n  server: 5s\n" + kHosts);
+  const auto result = read("window: 30\nhold:\n  default: 5s\n" + kHosts);
   CHECK(std::get<Faults>(result).size() == 1);
 }
 

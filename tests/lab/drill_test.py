@@ -6,7 +6,7 @@ import unittest
 from lab import NEMURI, run
 from pool import PoolTest
 
-PROVING = {"power": {"proof": "required", "drill_sleep": "2s", "dead_man": "0s"}}
+PROVING = {"power": {"wake_test": {"mode": "required", "sleep": "2s"}, "max_sleep": "0s"}}
 
 
 class Drill(PoolTest):

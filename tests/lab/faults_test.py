@@ -65,7 +65,7 @@ class ThereAndBack(Broken):
 class Crashed(Broken):
     # nemuri starts nothing of a host that crashed.
     def test_warehouse_node_then_target(self):
-        self.run_pool({"migration": {"doubt_limit": "4s"}, **AWAKE})
+        self.run_pool({"migration": {"status_timeout": "4s"}, **AWAKE})
         self.settled()
         gone = self.warehouse_node_crashes()
         with fault(self.lab, "link-slow", "h1"):
@@ -99,7 +99,7 @@ class BadTarget(PoolTest):
 
     def test_the_vm_goes_elsewhere(self):
         self.hook_on("h2", '[ "$2" = migrate ] || exit 0\nsleep 600')
-        self.run_pool({"migration": {"doubt_limit": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
+        self.run_pool({"migration": {"status_timeout": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
                        "exclude": ["vm1"]})
         late = self.busy_until(actor="migration", text="no switch to h2")
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
@@ -118,7 +118,7 @@ class SecondChoice(PoolTest):
     hosts, guests = 3, ["vm0", "vm1"]
 
     def test_wake_never_comes(self):
-        self.run_pool({"power": {"wake_each": "2s", "wake_deadline": "5s"}, "exec": {"limit": "1s"}})
+        self.run_pool({"power": {"wake_method_timeout": "2s", "wake_timeout": "5s", "command_timeout": "1s"}})
         self.settled()
         self.lab.let_wakes_fail("h2")
         self.addCleanup(self.lab.let_wakes_fail, "h2", False)

@@ -278,7 +278,7 @@ class Ends(ByHand):
     def ends_on_its_target(self, *words):
         """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
         self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"},
-                       "power": {"after_hand": "10m"}})
+                       "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
         self.busy_until(0, actor="migration", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
@@ -295,7 +295,7 @@ class Ends(ByHand):
     # The new libvirtd does not know how the VM ended.
     @needs_postcopy
     def test_destroyed_on_its_source_unheard(self):
-        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "doubt_limit": "4s"}})
+        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "status_timeout": "4s"}})
         self.settled()
         resumed = self.busy_until(0, actor="migration", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
@@ -324,7 +324,7 @@ class Ends(ByHand):
             self.wait(actor="host", name="h1", to="silent", after=resumed)
         return resumed, target
 
-    # libvirt needs more than `libvirt.call_limit` to destroy the remains on the target.
+    # libvirt needs more than `libvirt.call_timeout` to destroy the remains on the target.
     @needs_postcopy
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
         resumed, _ = self.loses_its_source()
@@ -429,7 +429,7 @@ class Ends(ByHand):
         self.is_back()
 
     def test_destroyed_where_nemuri_had_moved_it(self):
-        self.run_pool({**OWN, "power": {"after_hand": "10m"}})
+        self.run_pool({**OWN, "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
         host = self.goes_out()
         self.virsh(host, "destroy", "vm0")
@@ -617,7 +617,7 @@ class LeftOver(ByHand):
 
     @needs_postcopy
     def test_a_third_host_ran_it_and_the_controller_restarts(self):
-        settings = {"power": {"never_sleep": self.lab.names}, "migration": {"doubt_limit": "3s"}}
+        settings = {"power": {"never_sleep": self.lab.names}, "migration": {"status_timeout": "3s"}}
         self.run_pool(settings)
         self.all_have_answered()
         self.slow_link("h1", 24)
@@ -641,7 +641,7 @@ class Figures(ByHand):
 
     # It was idle before the gap and is busy after it: what was measured before says nothing.
     def test_a_gap_makes_old_figures_void(self):
-        self.run_pool({"hold": {"server": "12s", "warehouse": "4s"}})
+        self.run_pool({"hold": {"default": "12s", "warehouse": "4s"}})
         self.settled()
         host = self.goes_out()
         self.lab.load("vm0", IDLE)

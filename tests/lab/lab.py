@@ -26,13 +26,13 @@ WINDOW_S = 4
 SETTINGS = {
     "snapshot_every": "10s",
     "window": f"{WINDOW_S}s",
-    "distribution": {"threshold": "50%", "min_relief": "15%"},  # idle guests: 48 % beside builds
-    "consolidation": {"return_threshold": "25%"},
-    "hold": {"server": "4s", "warehouse": "4s"},
-    "warehouse": {"memory_reserve": "128MiB"},
+    # Idle guests use 48 % beside builds.
+    "paper2011": {"overload_threshold": "50%", "min_relief": "15%", "return_threshold": "25%"},
+    "hold": {"default": "4s", "warehouse": "4s", "manual": "0s"},
+    "admission": {"max_cpu": "45%", "memory_reserve": "128MiB"},
     "libvirt": {"uri": "qemu+tcp://ADDRESS/system", "reconnect_longest": "1s"},
     # They have no clock of their own, and see the terminals of the machine; tests wake them by hand.
-    "power": {"proof": "off", "dead_man": "0s", "after_hand": "0s"},
+    "power": {"wake_test": {"mode": "off"}, "max_sleep": "0s", "manual_grace": "0s"},
 }
 
 # Hosts are woken by this, so that a test can count the calls and let them come to nothing.

@@ -7,8 +7,8 @@ from pool import PoolTest
 
 HOST_MIB, GUEST_MIB, RESERVE_MIB = 1000, 256, 300
 GROWS_MIB_S, GROWN_MIB = 40, 180
-USED = {"policy": "pack", "memory": {"overcommit": "200%"},
-        "warehouse": {"memory_reserve": f"{RESERVE_MIB}MiB"}}
+USED = {"policy": "pack", "pack": {"memory_overcommit": "200%"},
+        "admission": {"memory_reserve": f"{RESERVE_MIB}MiB"}}
 
 
 class Overcommitted(PoolTest):

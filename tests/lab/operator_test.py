@@ -9,7 +9,7 @@ import unittest
 from lab import BUSY, IDLE, NEMURI, WINDOW_S, content_of, until
 from pool import USES_POSTCOPY, PoolTest, needs_postcopy
 
-NEVER = {"distribution": {"threshold": "100%"}}
+NEVER = {"paper2011": {"overload_threshold": "100%"}, "admission": {"max_cpu": "95%"}}
 
 
 class Operator(PoolTest):
@@ -21,7 +21,7 @@ class Operator(PoolTest):
         mark = self.tail.mark()
         self.controller.configure({})
         self.controller.send(signal.SIGHUP)
-        said = self.wait(actor="pool", text="distribution.threshold", after=mark)
+        said = self.wait(actor="pool", text="paper2011.overload_threshold", after=mark)
         self.assertIn("50%", said["text"])
         there = self.wait(actor="vm", name="vm0", to="resting", after=said)
         self.lab.load("vm0", IDLE)
@@ -63,7 +63,7 @@ class Operator(PoolTest):
         until(lambda: "nemuri keeps the old settings" in self.controller.log(), 10, "the fault is in the log")
         for word in ("no_such_setting", "window"):
             self.assertIn(word, self.controller.log())
-        self.assertEqual(self.tail.find(text="distribution.threshold"), [])
+        self.assertEqual(self.tail.find(text="paper2011.overload_threshold"), [])
         self.assertEqual(self.controller.status()["state"], "leading")
 
     # A slow link, so that there is a middle: memory follows for some seconds after the switch.
@@ -87,7 +87,7 @@ class Operator(PoolTest):
         self.replay("--all")
 
     def test_a_vm_is_created_then_stopped_then_started(self):
-        self.run_pool({"power": {"after_hand": "20s"}})
+        self.run_pool({"power": {"manual_grace": "20s"}, "hold": {"manual": "20s"}})
         self.settled()
         file = f"{self.lab.scratch}/new.xml"
         definition = content_of(f"{self.lab.folder}/hosts/h1/run/vm0.xml")

@@ -146,8 +146,8 @@ class PoolTest(unittest.TestCase):
 
     def run_pool_by_hand(self, vm):
         """A controller that is ready for `nemuri migrate VM`, and moves nothing by itself. h1 and h2 never sleep."""
-        self.run_pool({"distribution": {"threshold": "100%"}, "hold": {"server": "1h"},
-                       "hosts": self.lab.equal_hosts(awake=2)})
+        self.run_pool({"paper2011": {"overload_threshold": "100%"}, "admission": {"max_cpu": "95%"},
+                       "hold": {"default": "1h"}, "hosts": self.lab.equal_hosts(awake=2)})
         for host in self.lab.names:
             self.wait(actor="host", name=host, to="awake")
         until(lambda: all(host["memory_kib"] for host in self.controller.status()["hosts"]), 60,

@@ -12,7 +12,7 @@ ONE_PASS_MBIT = 24            # what is sent until the limit is less than a pass
 DIRTY_MIB_S, WSS_MIB = 12, 24  # twice the link, in a set that no pause of 300 ms carries over
 GIVEN_UP_S = 10               # longer than libvirts wait for one another
 LIMIT_S = 10                  # 80 s/GiB, for 128 MiB
-BY = {mode: {"migration": {"mode": mode, "precopy_limit_per_gib": "80s", "cool_down": "1s"}}
+BY = {mode: {"migration": {"mode": mode, "precopy_timeout_per_gib": "80s", "cool_down": "1s"}}
       for mode in ("precopy", "precopy_then_postcopy")}
 
 

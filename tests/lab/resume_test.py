@@ -14,7 +14,7 @@ SWITCH_MBIT = 6     # the switch then takes about 1 s
 DIRTY_MIB_S, WSS_MIB = 20, 24
 # A break right after the resume may hang QEMU (libvirt.md C6). So this share of the memory arrives first.
 IN_ITS_STRIDE = 0.3
-SETTINGS = {"migration": {"doubt_limit": "4s", "resume_wait": "1s", "half_open_after": "5s"}}
+SETTINGS = {"migration": {"status_timeout": "4s", "resume_wait": "1s", "half_open_timeout": "5s"}}
 
 
 @needs_postcopy
@@ -141,7 +141,7 @@ class Broken(HalfWay):
 
 class NearlyThere(HalfWay):
     """QEMU has sent all memory, but 12 MB still wait in the source's socket (libvirt.md C10)."""
-    settings = {"migration": {**SETTINGS["migration"], "half_open_after": "20s"}}
+    settings = {"migration": {**SETTINGS["migration"], "half_open_timeout": "20s"}}
 
     def setUp(self):
         self.lab("in", "h1", "sysctl", "net.ipv4.tcp_wmem=12000000 12000000 12000000")
@@ -186,7 +186,7 @@ class NobodyCanSave(PoolTest):
 
     # Its target may notice, or wait for ever: its agent ends that. Either way nobody is asked.
     def test_source_gives_up(self):
-        self.is_started_anew("link-cut", "h1", 15, {"resume_limit": "20s"})
+        self.is_started_anew("link-cut", "h1", 15, {"resume_timeout": "20s"})
         self.assertEqual(self.tail.find(text="NEEDS OPERATOR"), [])
 
     def is_started_anew(self, kind, host, seconds, settings=None):

@@ -9,7 +9,7 @@ from lab import BUSY, IDLE, content_of, fault, until
 from pool import PoolTest, Redis, needs_postcopy
 
 FAR_MBIT = 48  # the memory of a guest follows for some 10 s
-RESTART = {"migration": {"doubt_limit": "4s", "on_lost": "restart"}, "power": {"never_sleep": ["h1"]}}
+RESTART = {"migration": {"status_timeout": "4s", "on_lost": "restart"}, "power": {"never_sleep": ["h1"]}}
 
 
 class Takeover(PoolTest):

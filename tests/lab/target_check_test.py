@@ -21,7 +21,7 @@ class TargetCheck(PoolTest):
 
     def setUp(self):
         hosts = [{"name": name, "may_sleep": False} for name in self.lab.names]
-        self.settings = {"hosts": hosts, "policy": "pack", "warehouse": {"ticket_expiry": "12s"}}
+        self.settings = {"hosts": hosts, "policy": "pack", "admission": {"ticket_timeout": "12s"}}
         self.run_pool(self.settings)
 
     def file(self, text):

@@ -432,7 +432,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can
   int open = 0;
   const auto try_all = [&](const HostId& source, const HostId& target) {
     int& count = begun.emplace_back();
-    for (int i = 0; i < 8; ++i, ++open)  // as many as libvirt.migrate_calls
+    for (int i = 0; i < 8; ++i, ++open)  // as many as migration.max_parallel
       hypervisor.migrate({.vm = kTestVm,
                           .source = source,
                           .target = target,

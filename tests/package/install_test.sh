@@ -157,7 +157,7 @@ cgroup = /var/cgroup
 suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini
     systemctl restart nemuri-agent' &&
     # They have no clock that could wake them, and see the terminals of this machine.
-    on srv1 'printf "power:\n  dead_man: 0s\n  after_hand: 0s\n" >>/etc/nemuri/conf.yaml'
+    on srv1 'printf "power:\n  max_sleep: 0s\n  manual_grace: 0s\nhold:\n  manual: 0s\n" >>/etc/nemuri/conf.yaml'
 }
 password_of_root() {
   on srv1 'echo 01:02:03:04 | install -m 600 /dev/stdin /tmp/secret

@@ -31,7 +31,7 @@ redis-password-file=/etc/nemuri/redis.password
 address=127.0.0.1
 suspend=sys
 """
-SETTINGS = {"pool": "s3", "start_patience": "1s", "libvirt": {"reconnect_longest": "1s"}}
+SETTINGS = {"pool": "s3", "startup_timeout": "1s", "libvirt": {"reconnect_longest": "1s"}}
 
 
 class Guest:
@@ -97,7 +97,7 @@ class S3Test(unittest.TestCase):
                  {"name": "s1", "role": "server", "wake": [{"ipmi": self.bmc.way()}],
                   "suspend": {"verify": "s3"},
                   "libvirt_uri": f"qemu+tcp://127.0.0.1:{self.libvirt_port}/system"}]
-        power = {"after_hand": "0s", **self.settings.get("power", {})}  # the tests switch it on
+        power = {"manual_grace": "0s", **self.settings.get("power", {})}  # the tests switch it on
         conf = {**SETTINGS, **self.settings, "power": power, "state_dir": self.state, "hosts": hosts,
                 "redis": {"listen": f"127.0.0.1:{self.redis_port}"}}
         with open(f"{self.folder}/conf.yaml", "w", encoding="utf-8") as out:
@@ -181,7 +181,7 @@ class S3Test(unittest.TestCase):
 
 
 class ByTheController(S3Test):
-    settings = {"power": {"proof": "required", "drill_sleep": "3s", "idle_before_sleep": "8s"}}
+    settings = {"power": {"wake_test": {"mode": "required", "sleep": "3s"}, "idle_before_sleep": "8s"}}
 
     def test_a_drill_suspends_it_and_wakes_it_by_ipmi(self):
         ordered = self.wait(actor="host", name="s1", to="suspending", text="sleep test: ")

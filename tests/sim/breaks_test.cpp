@@ -14,7 +14,7 @@ namespace {
 // about 9.1 s, the switch at 10.2 s, it runs on its target from 12.2 s on.
 constexpr const char* kWorld = R"(
 length: 120s
-conf: {migration: {mode: MODE, doubt_limit: 30s}}
+conf: {migration: {mode: MODE, status_timeout: 30s}}
 link: {bandwidth_mb_s: 100, setup: 1s, downtime: 2s}
 hosts:
   - {name: wh, role: warehouse, cores: 1, memory: 8GiB, may_sleep: false}
@@ -168,7 +168,7 @@ TEST_CASE("breaks: C4, and the source crashes as the migration is resumed: lost"
 
 // Its memory takes 20 s over the network, and its limit is 4 s.
 TEST_CASE("breaks: a precopy that may be switched is, at its limit, and arrives") {
-  const std::string tail = tail_of("precopy_then_postcopy, precopy_limit_per_gib: 2s",
+  const std::string tail = tail_of("precopy_then_postcopy, precopy_timeout_per_gib: 2s",
                                    "{kind: redis_gone, at: 100s, until: 101s}");
   INFO(tail);
   CHECK(tail.find("precopy did not end within 4.0 s: switched to postcopy") != std::string::npos);
@@ -180,7 +180,7 @@ TEST_CASE("breaks: a precopy that may be switched is, at its limit, and arrives"
 // The abort gets lost while the controller can't write its journal.
 TEST_CASE("breaks: a precopy at its limit while Redis is gone: given up once it is back") {
   const std::string tail =
-      tail_of("precopy, precopy_limit_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
+      tail_of("precopy, precopy_timeout_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
   INFO(tail);
   CHECK(tail.find("precopy did not end within 4.0 s and was stopped") != std::string::npos);
   CHECK(tail.find("copying -> stayed") != std::string::npos);
@@ -227,13 +227,13 @@ TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back,
 // It switches at 10.2 s, and would run on its target from 12.2 s on.
 TEST_CASE("breaks: its source gives up before it ran: its agent ends the rest of it; lost") {
   const std::string fault = "{kind: migration_cut, host: srv, at: 11s, until: 30s}";
-  const std::string tail = tail_of("postcopy, resume_limit: 20s", fault);
+  const std::string tail = tail_of("postcopy, resume_timeout: 20s", fault);
   INFO(tail);
   CHECK(tail.find("connection to the source is broken; its agent closes it") != std::string::npos);
   CHECK(tail.find("stranded -> lost") != std::string::npos);
   CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
-  const std::string anew = tail_of("postcopy, resume_limit: 20s, on_lost: restart", fault);
+  const std::string anew = tail_of("postcopy, resume_timeout: 20s, on_lost: restart", fault);
   CHECK(anew.find("clearing -> stayed") != std::string::npos);
 }
 

@@ -35,7 +35,7 @@ class Goals(unittest.TestCase):
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office(self):
         for overcommit, hosts in (("100%", 6.2), ("150%", 4.2)):
-            median = medians("office", "--no-baselines", "--set", f"conf.memory.overcommit={overcommit}",
+            median = medians("office", "--no-baselines", "--set", f"conf.pack.memory_overcommit={overcommit}",
                              "--set", f"trace={TRACES}/rnd-2013-08-week1-100vm-cpu.csv.gz")
             self.assertLessEqual(median("hosts_on_mean"), hosts)
             self.assertLessEqual(median("slatah_pct"), 0.1)

@@ -148,7 +148,7 @@ class Live(unittest.TestCase):
         os.chmod(self.folder.name, 0o711)
         program, conf = shutil.copy(NEMURI, self.folder.name), os.path.join(self.folder.name, "conf.yaml")
         with open(conf, "w") as out:
-            json.dump({"state_dir": self.state, "tail": {"group": "users", "operators": "staff"},
+            json.dump({"state_dir": self.state, "socket": {"group": "users", "admin_group": "staff"},
                        "web": {"listen": ""}, "hosts": [{"name": "h1", "may_sleep": False}]}, out)
         path = os.path.join(self.state, "nemuri.sock")
 
@@ -160,7 +160,7 @@ class Live(unittest.TestCase):
             self.start("--config", conf)
             self.tail().wait(LIMIT, actor="pool")
             self.assertIn("h1", typed("users", program, "host", "list").stdout)
-            self.assertIn("tail.operators", typed("users", program, "resume").stderr)
+            self.assertIn("socket.admin_group", typed("users", program, "resume").stderr)
             self.assertIn("socket of their own",
                           typed("users", "socat", "-t", str(LIMIT), "-", f"UNIX:{path}", input='{"op":"pause"}').stdout)
             self.assertEqual(typed("staff", program, "resume").returncode, 0)

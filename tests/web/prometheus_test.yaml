@@ -1,6 +1,6 @@
 # `busy` needs a host of its own. `broken` does not wake, so `good` takes the VM, and `spare` sleeps.
 length: 1h
-conf: {power: {wake_each: 3s, wake_deadline: 5s}}
+conf: {power: {wake_method_timeout: 3s, wake_timeout: 5s}}
 link: {bandwidth_mb_s: 120}
 hosts:
   - {name: wh, role: warehouse, cores: 1, memory: 8GiB}

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 
+#include "drivers/config/config.h"
 #include "tools/command_line/options.h"
 #include "tools/commands/commands.h"
 #include "tools/sim/sim.h"
@@ -28,7 +29,7 @@ void add_run(CLI::App& app, int& exit_code) {
       "end.");
   command
       ->add_option("--config", options->config,
-                   "Settings of the pool; /usr/share/doc/nemuri/conf.yaml explains them")
+                   "Settings of the pool; `nemuri settings` explains them")
       ->capture_default_str();
   command->add_flag("--dry-run", options->dry_run,
                     "Show what nemuri would do; move no VM and put no host to sleep");
@@ -176,8 +177,8 @@ void add_sleep(CLI::App& app, int& exit_code) {
       app.add_subcommand("sleep", "Puts an empty host to sleep, even if you have just used it");
   command->footer(
       "Example: nemuri sleep srv2\n"
-      "Without this command, the host stays awake for power.after_hand after you used it.\n"
-      "The host still waits for power.idle_before_sleep and power.awake_least.");
+      "Without this command, the host stays awake for power.manual_grace after you used it.\n"
+      "The host still waits for power.idle_before_sleep and power.min_awake.");
   command->add_option("host", options->hosts, "Names of hosts")->required();
   command->add_flag("--no-wait", options->no_wait, "Do not wait until the hosts sleep");
   command->add_option("--socket", options->socket, "Socket of `nemuri run`");
@@ -228,12 +229,12 @@ CLI::App* add_for_vm(CLI::App& app, const char* name, const char* what, const ch
 
 void add_migrate(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<VmOptions>();
-  CLI::App* command = add_for_vm(
-      app, "migrate", "Moves a VM to another host",
-      "Examples: nemuri migrate web1 srv2\n"
-      "          nemuri migrate web1\n"
-      "nemuri wakes the host if it sleeps. The VM then stays there for power.after_hand.",
-      *options);
+  CLI::App* command =
+      add_for_vm(app, "migrate", "Moves a VM to another host",
+                 "Examples: nemuri migrate web1 srv2\n"
+                 "          nemuri migrate web1\n"
+                 "nemuri wakes the host if it sleeps. The VM then stays there for hold.manual.",
+                 *options);
   command->add_option("host", options->host, "Host to which it moves; default: nemuri chooses one");
   command->callback([options, &exit_code] { exit_code = migrate(*options); });
 }
@@ -340,7 +341,7 @@ void add_wake(CLI::App& app, int& exit_code) {
       "          nemuri wake --all --config /etc/nemuri/conf.yaml\n"
       "Tries the `wake` entries of a host in order. It tries the next one if a request fails, or\n"
       "if the power state is not on after --watch. If the controller runs, the host then stays\n"
-      "awake for power.after_hand.\n"
+      "awake for power.manual_grace.\n"
       "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
   command->add_option("HOST", options->hosts, "Names of hosts in conf.yaml");
   command->add_flag("--all", options->all, "Wake all hosts that have `wake` in conf.yaml");
@@ -430,6 +431,12 @@ void add_sim(CLI::App& app, int& exit_code) {
   command->callback([options, &exit_code] { exit_code = sim_tool::simulate(*options); });
 }
 
+void add_settings(CLI::App& app) {
+  app.add_subcommand("settings", "Explains all settings of conf.yaml, with their defaults")
+      ->footer("Example: nemuri settings | grep timeout")
+      ->callback([] { std::fputs(drivers::config::reference().c_str(), stdout); });
+}
+
 void add_version(CLI::App& app, int&) {
   app.add_subcommand("version", "Prints the version")->callback([] {
     std::puts("nemuri " NEMURI_VERSION);
@@ -458,6 +465,7 @@ void add_all(CLI::App& app, int& exit_code) {
   add_wake(app, exit_code);
   add_replay(app, exit_code);
   add_sim(app, exit_code);
+  add_settings(app);
   add_version(app, exit_code);
 }
 

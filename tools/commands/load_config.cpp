@@ -43,9 +43,9 @@ std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
     if (name.empty()) continue;
     const group* found = getgrnam(name.c_str());
     if (found == nullptr)
-      out.insert("tail: there is no group " + name);
+      out.insert("socket: there is no group " + name);
     else if (geteuid() != 0 && getegid() != found->gr_gid && group_member(found->gr_gid) == 0)
-      out.insert("tail: the controller's user must be in this group: adduser nemuri " + name);
+      out.insert("socket: the controller's user must be in this group: adduser nemuri " + name);
   }
   return out;
 }

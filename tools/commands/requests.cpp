@@ -160,7 +160,7 @@ Requests::Answer Requests::let_sleep(const Request& request) {
     if (host == director.pool().hosts.end()) return no_host(id);
     std::string why = actors::why_awake(director.pool(), director.pool_state(), host->second);
     if (why.empty() && host->second.reserve)
-      why = "it is a reserve (power.reserve_hosts, power.spare)";
+      why = "it is a reserve (power.reserve_hosts, power.failover_hosts)";
     if (!why.empty()) return Error{Errc::refused, id.text + " stays awake: " + why};
   }
   for (const HostId& host : hosts)

@@ -17,6 +17,7 @@ using drivers::config::Loaded;
 
 namespace {
 
+constexpr std::size_t kLongestFaults = 4'000;
 constexpr reactor::Duration kLongestFarewell{60'000};  // longest wait for running migrations
 
 drivers::local::LineServer::Options tail_options(const drivers::DriverSettings& settings) {
@@ -104,7 +105,7 @@ actors::ControllerSetup Running::setup() {
       .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); }};
 }
 
-// If the sockets are in the state folder, the groups in `tail` need the right to enter it. All
+// If the sockets are in the state folder, the groups in `socket` need the right to enter it. All
 // other files there are private.
 reactor::Result<reactor::Unit> Running::open() {
   const drivers::TailSettings& tail = config_.drivers.tail;
@@ -116,7 +117,6 @@ reactor::Result<reactor::Unit> Running::open() {
 }
 
 void Running::read_config_again() {
-  constexpr std::size_t kLongestText = 4'000;
   if (!options_.simulate.empty())
     return keep_settings(" is not read: a simulation has its own settings");
   auto read = drivers::config::load(options_.config);
@@ -124,7 +124,7 @@ void Running::read_config_again() {
   const auto& faults = std::get<drivers::config::Faults>(read);
   keep_settings(
       " has faults, so nemuri keeps the old settings; " +
-      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kLongestText));
+      actors::clean(drivers::config::to_text(faults, options_.config, "; "), kLongestFaults));
 }
 
 void Running::keep_settings(const std::string& why) {
@@ -145,6 +145,9 @@ void Running::take(Loaded config) {
     said += (said.empty() ? "" : "; ") + change.text;
     if (change.needs_restart) said += " (takes effect at the next start)";
   }
+  if (said.empty()) said = "nothing changed";
+  if (!config.warnings.empty())
+    said += "; " + actors::clean(to_text(config.warnings, options_.config, "; "), kLongestFaults);
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;
   config_ = std::move(config);
@@ -157,8 +160,8 @@ void Running::take(Loaded config) {
       if (!result.ok())
         drivers::log::error("cannot update the users of our Redis: {}", result.error().detail);
     });
-  drivers::log::info("{} read again: {}", options_.config, said.empty() ? "nothing changed" : said);
-  controller_.settings_changed(config_.settings, said.empty() ? "nothing changed" : said);
+  drivers::log::info("{} read again: {}", options_.config, said);
+  controller_.settings_changed(config_.settings, said);
 }
 
 void Running::wind_down() {

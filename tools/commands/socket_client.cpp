@@ -44,7 +44,7 @@ Result<SocketClient> SocketClient::connect(const std::string& path, std::chrono:
   if (::connect(client.socket_.get(), generic, sizeof address) != 0)
     return socket_error("cannot connect to " + path,
                         errno == EACCES
-                            ? " (be root, or see tail.group and tail.operators in conf.yaml)"
+                            ? " (be root, or see socket.group and socket.admin_group in conf.yaml)"
                             : " (is `nemuri run` running? --socket names another socket)");
   return client;
 }

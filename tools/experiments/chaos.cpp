@@ -49,9 +49,10 @@ Duration settles_within(const Scenario& scenario) {
   const actors::PowerSettings& power = settings.power;
   const actors::MigrationSettings& migration = settings.migration;
   return power.suspend_deadline + power.backoff_longest + power.wake_deadline +
-         power.idle_before_sleep + migration.doubt_limit + migration.cool_down_longest +
-         resumes_take(migration) + settings.ticket_expiry + settings.hold_server +
-         settings.hold_warehouse + settings.window + kSpare + looks_of(scenario);
+         power.idle_before_sleep + migration.doubt_limit +
+         std::max(migration.cool_down_longest, migration.quarantine) + resumes_take(migration) +
+         settings.ticket_expiry + settings.hold_server + settings.hold_warehouse + settings.window +
+         kSpare + looks_of(scenario);
 }
 
 std::vector<std::string> in_both(const std::vector<std::string>& a,

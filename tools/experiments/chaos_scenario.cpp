@@ -25,7 +25,7 @@ constexpr Ucores kPercent = 10'000;
 constexpr std::int64_t kLeastBytes = 100 * kMegabyte;  // bandwidth of the slowest link
 constexpr std::int64_t kMostDirty = kLeastBytes / 8;   // low enough for every precopy to end
 
-// Some pools test that hosts wake (power.proof), and some have a reserve of awake hosts.
+// Some pools test that hosts wake (power.wake_test.mode), and some have a reserve of awake hosts.
 void draw_power(Random& random, actors::PowerSettings& out) {
   if (random.chance(250)) out.proof = actors::Proof::required;
   out.drill_sleep = ms(random, 1'000, 3'000);
@@ -58,7 +58,7 @@ actors::Settings settings(Random random) {
   out.migration.resume_tries = 100;  // enough until the faults are over
   out.migration.half_open_after = ms(random, 5'000, 15'000);
   out.migration.cool_down = ms(random, 2'000, 5'000);
-  out.migration.cool_down_longest = Duration{10'000};
+  out.migration.quarantine = out.migration.cool_down_longest = Duration{10'000};
   out.power.idle_before_sleep = random.chance(500) ? Duration{0} : ms(random, 0, 10'000);
   out.power.suspend_deadline = ms(random, 12'000, 20'000);
   out.power.wake_each = ms(random, 4'000, 15'000);
@@ -67,6 +67,7 @@ actors::Settings settings(Random random) {
   out.power.backoff_longest = Duration{10'000};
   out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
   draw_power(random, out.power);
+  out.hold_manual = out.power.after_hand;
   if (random.chance(700)) out.policy = "pack";
   if (random.chance(200)) out.memory_overcommit_pct = 150;
   return out;

@@ -1,5 +1,5 @@
 
-#include "drivers/config/table.h"
+#include "drivers/config/old_names.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
@@ -24,8 +24,8 @@ void read_conf(Reading& in, const YAML::Node& node) {
   if (!node.IsMap())
     return in.reader.fault(node.Mark(), "conf", "is not a section; expected settings of conf.yaml");
   config::Loaded conf{in.out.settings, {}};
-  const Table settings = config::settings_table(conf);
-  in.reader.map(node, {settings, "conf.", "", {}});
+  config::read_settings(in.reader, node, "conf.", {}, conf);
+  in.out.warnings = in.reader.warnings();
   in.out.settings = conf.settings;
 }
 

@@ -9,11 +9,12 @@ from lab import IDLE, Lab  # noqa: E402
 from pool import Controller  # noqa: E402
 import fault  # noqa: E402
 
-SETTINGS = {"migration": {"doubt_limit": "12s", "resume_wait": "2s", "resume_limit": "60s",
-                          "cool_down": "5s", "cool_down_longest": "20s"},
+SETTINGS = {"migration": {"status_timeout": "12s", "resume_wait": "2s", "resume_timeout": "60s",
+                          "cool_down": "5s", "max_cool_down": "20s"},
+            "host": {"quarantine": "20s"},
             "redis": {"keep": "24h"},  # all of it is replayed
-            "power": {"wake_each": "10s", "wake_deadline": "20s", "backoff_first": "5s",
-                      "backoff_longest": "20s"}}
+            "power": {"wake_method_timeout": "10s", "wake_timeout": "20s", "min_backoff": "5s",
+                      "max_backoff": "20s"}}
 PID_FILES = "/run/libvirt/qemu"
 
 

@@ -2,7 +2,7 @@
 seed: 1
 length: 24h
 conf:
-  warehouse: {memory_reserve: 0KiB, tickets: 3}
+  admission: {memory_reserve: 0KiB, tickets: 3}
 link:
   bandwidth_mb_s: 125
   usable: 50%

@@ -5,7 +5,7 @@ conf:
   snapshot_every: 1m
   migration:
     mode: precopy
-    precopy_limit_per_gib: 40s
+    precopy_timeout_per_gib: 40s
 link: {bandwidth_mb_s: 120}
 hosts:
   - {name: wh1, role: warehouse, cores: 1, memory: 8GiB, overhead: 5%}

@@ -4,8 +4,8 @@ length: 300s
 conf:
   snapshot_every: 1m
   power:
-    wake_each: 10s
-    wake_deadline: 30s
+    wake_method_timeout: 10s
+    wake_timeout: 30s
 link: {bandwidth_mb_s: 120}
 hosts:
   - {name: wh1, role: warehouse, cores: 1, memory: 8GiB, overhead: 5%}

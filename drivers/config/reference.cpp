@@ -1,0 +1,124 @@
+// Writes docs/settings.md from the tables of settings.
+#include <fmt/ranges.h>
+
+#include "drivers/config/hosts.h"
+#include "drivers/config/old_names.h"
+#include "drivers/config/table.h"
+#include "drivers/config/ways.h"
+
+namespace drivers::config {
+
+namespace {
+
+constexpr std::string_view kPage = R"(# Which settings are there?
+
+`nemuri settings` prints this page. [conf.yaml](../conf.yaml) is an example to begin with.
+
+Write only the settings that you change, and your `hosts`. A dot means nesting: `hold.default` is
+`default:` below `hold:`. Values are whole numbers with a unit, such as 500ms, 10s, 5m, 1h, 1d, 90%,
+64MiB, 100MiB/s or 90W. The brackets give the default and the allowed values.
+
+`nemuri run --check` lists all faults. After a change, type `systemctl reload nemuri`, or restart
+nemuri if the setting needs that.
+
+{}
+## hosts
+A list of all hosts. nemuri prefers the first ones.
+
+{}
+## Wake methods
+nemuri tries the entries of a host's `wake` in order. [power.md](power.md) has examples.
+
+A *secret* is a file with one line and mode 0600 or 0400, owned by the user that runs nemuri. A name
+without a slash means a systemd credential. nemuri reads a file for each request, but a new
+credential needs a restart.
+
+### exec
+Program and arguments, run without a shell. Exit status 0 means that the request was sent. Write no
+passwords here. The program must never cut the power or reset the host, because nemuri may run it
+while the host runs VMs.
+{}
+## rules
+A list of rules for VMs. If a rule is broken, nemuri moves a VM, or says why it cannot. A VM can
+also bring its own rules as [labels](by-hand.md#i-want-vms-apart-together-or-on-certain-hosts).
+
+{}
+## meters
+A list of watt meters: smart plugs, PDUs, UPSs. Meters with the same URL or program share one
+request. [energy.md](energy.md) has examples.
+
+{}
+## Old names
+nemuri accepts these keys with a warning. If you also write the new name, its value counts.
+`distribution.threshold` minus `warehouse.admission_margin` gives `admission.max_cpu`.
+
+| old | new |
+|---|---|
+| `limit` of a wake method | `timeout` |
+{})";
+
+std::string describe(const Setting& setting) {
+  std::vector<std::string> facts;
+  if (const std::string value = show(setting); !is_list(setting) && value != "\"\"")
+    facts.push_back(fmt::format("`{}`", value));
+  if (const std::string values = allowed(setting); !values.empty()) facts.push_back(values);
+  if (setting.takes == Takes::restart) facts.emplace_back("needs a restart");
+  return fmt::format("- **`{}`**{}: {}\n", setting.key,
+                     facts.empty() ? "" : fmt::format(" ({})", fmt::join(facts, "; ")),
+                     setting.help);
+}
+
+std::string describe(const Table& table) {
+  std::string out;
+  for (const Setting& setting : table)
+    out += describe(setting);
+  return out;
+}
+
+std::string describe_sections() {
+  Loaded defaults;
+  defaults.settings.policy = "pack";  // as for hosts without roles
+  std::string out, section;
+  for (const Setting& setting : settings_table(defaults)) {
+    if (setting.help.empty()) continue;
+    const std::size_t dot = setting.key.find('.');
+    if (dot != std::string::npos && setting.key.substr(0, dot) != section) {
+      section = setting.key.substr(0, dot);
+      out += fmt::format("\n## {}\n", section);
+    }
+    out += describe(setting);
+  }
+  return out;
+}
+
+std::string describe_wake_methods() {
+  std::string out;
+  for (WaySettings method : wake_methods())
+    if (const Table table = way_table(method); !table.empty())
+      out += fmt::format("\n### {}\nRequired: `{}`.\n\n{}", kind_of(method),
+                         fmt::join(required_keys(method), "`, `"), describe(table));
+  return out;
+}
+
+std::string describe_old_names() {
+  std::string out;
+  for (const OldName& old : old_names())
+    out += old.now.empty()
+               ? fmt::format("| `{}` | none; remove it |\n", old.key)
+               : fmt::format("| `{}` | `{}` |\n", old.key, fmt::join(old.now, "` and `"));
+  return out;
+}
+
+}  // namespace
+
+std::string reference() {
+  actors::HostPlan host;
+  HostPower host_power;
+  actors::VmRule rule;
+  MeterSettings meter;
+  return fmt::format(kPage, describe_sections(), describe(host_table(host, host_power)),
+                     describe_wake_methods(), describe(rule_table(rule)),
+                     describe(meter_table(meter)), describe_old_names());
+}
+
+}  // namespace drivers::config
