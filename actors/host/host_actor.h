@@ -54,7 +54,7 @@ using HostEvent = std::variant<Needed, Linked, Sampled, Doubted, SaidDown, Order
 
 enum class HostState { silent, awake, suspending, asleep, waking, faulty };
 constexpr auto names(HostState) {
-  return std::array{"silent"sv, "awake"sv, "suspending"sv, "asleep"sv, "waking"sv, "faulty"sv};
+  return std::array{"unreachable"sv, "awake"sv, "suspending"sv, "asleep"sv, "waking"sv, "faulty"sv};
 }
 
 struct HostChanged {

@@ -22,9 +22,9 @@ enum class Phase {
   ended        ///< the VM ended, or somebody else moved or started it meanwhile
 };
 constexpr auto names(Phase) {
-  return std::array{"preparing"sv, "copying"sv, "switched"sv, "resumed"sv,
-                    "complete"sv,  "stayed"sv,  "stranded"sv, "recovering"sv,
-                    "clearing"sv,  "lost"sv,    "ended"sv};
+  return std::array{"preparing"sv,  "copying"sv, "switched"sv, "resumed"sv,
+                    "complete"sv,   "failed"sv,  "stranded"sv, "recovering"sv,
+                    "restarting"sv, "lost"sv,    "ended"sv};
 }
 
 /// True if this change of phase is allowed. Some phases may repeat, to report a new reason.

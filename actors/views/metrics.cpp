@@ -148,8 +148,8 @@ void add_migrations(Text& text, const Controller& controller) {
   text.metric("nemuri_migrations", "gauge", "Migrations that run now.");
   text.line("", std::to_string(controller.director().pool().migrations.size()));
   text.metric("nemuri_migrations_ended_total", "counter",
-              "Migrations by result. stayed: failed, and the VM runs on its source.");
-  for (const char* result : {"complete", "stayed", "lost", "ended"}) {
+              "Migrations by result. failed: the VM runs on its source.");
+  for (const char* result : {"complete", "failed", "lost", "ended"}) {
     const auto reached = controller.reached().find(result);
     text.line(label("result", result),
               std::to_string(reached == controller.reached().end() ? 0 : reached->second));

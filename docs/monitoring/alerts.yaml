@@ -8,7 +8,7 @@ groups:
         annotations:
           summary: The controller of nemuri does not answer. VMs continue, but no host wakes. Start `nemuri run` again.
 
-      # Redis is gone, another controller has the lease, or too many hosts are silent.
+      # Redis is gone, another controller has the lease, or too many hosts are unreachable.
       - alert: NemuriCannotAct
         expr: nemuri_alert{alert="held"}
         annotations:
@@ -43,7 +43,7 @@ groups:
           summary: Host {{ $labels.host }} is too full for its VMs. `nemuri tail --host {{ $labels.host }}` shows why no VM leaves.
 
       # Only awake hosts: some BMCs measure nothing while the host sleeps.
-      - alert: NemuriMeterSilent
+      - alert: NemuriMeterDown
         expr: |
           nemuri_host_power_watts{source="estimate"}
             and on (instance, host) nemuri_host_state{state="awake"}

@@ -348,7 +348,7 @@ void RedisStream::read_hello(const HostId& host, Done<HostHello> done) {
         const Error error{hello.error().code, key + ": " + hello.error().detail};
         if (error.code == Errc::malformed &&
             std::exchange(said_of_[host], error.detail) != error.detail)
-          log::warn("{}; the host counts as silent until its agent writes it anew", error.detail);
+          log::warn("{}; the host is unreachable until its agent writes it again", error.detail);
         done(error);
       });
 }

@@ -250,7 +250,7 @@ TEST_CASE("director: cut off and back: what its VMs used before that is no reaso
     world.run(1s);
     world.mend("s1", FaultKind::samples_late);
   }
-  REQUIRE(std::ranges::count(world.path("s1"), "awake>silent") == 1);
+  REQUIRE(std::ranges::count(world.path("s1"), "awake>unreachable") == 1);
   world.run(1min);
   CHECK(world.active("a"));
   CHECK(world.migrations().size() == 1);

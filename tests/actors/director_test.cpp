@@ -9,8 +9,8 @@ using Path = std::vector<std::string>;
 
 TEST_CASE("director: empty server nodes sleep, the warehouse with VMs does not") {
   World world = quiet_world();
-  CHECK(world.path("s1") == Path{"silent>awake", "awake>suspending", "suspending>asleep"});
-  CHECK(world.path("wh1") == Path{"silent>awake"});
+  CHECK(world.path("s1") == Path{"unreachable>awake", "awake>suspending", "suspending>asleep"});
+  CHECK(world.path("wh1") == Path{"unreachable>awake"});
   world.check_replays();
 }
 

@@ -138,7 +138,7 @@ class Waiting(unittest.TestCase):
 
     def test_stop_fails_if_the_host_falls_silent(self):
         self.assertEqual(self.exit_code(["stop", "a"], host="h1", to="gone"), 0)
-        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="silent"), 1)
+        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="unreachable"), 1)
 
 
 class Controller(unittest.TestCase):
@@ -265,9 +265,9 @@ class Controller(unittest.TestCase):
     def test_status_and_tail(self):
         process = self.start("--dry-run")
         text = nemuri("status", "--socket", self.socket).stdout
-        for word in ("cli", "dry run", "wh1", "s1", "silent"):
+        for word in ("cli", "dry run", "wh1", "s1", "unreachable"):
             self.assertIn(word, text)
-        self.assertIn("silent", nemuri("explain", "s1", "--socket", self.socket).stdout)
+        self.assertIn("unreachable", nemuri("explain", "s1", "--socket", self.socket).stdout)
         unknown = nemuri("explain", "nobody", "--socket", self.socket)
         self.assertEqual((unknown.returncode, unknown.stdout), (1, ""))
         self.assertIn("'nobody'", unknown.stderr)

@@ -19,7 +19,7 @@ class Broken(PoolTest):
     def falls_silent(self, kind, host, why):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, kind, host):
-            silent = self.wait(actor="host", name=host, to="silent", text=why, after=mark)
+            silent = self.wait(actor="host", name=host, to="unreachable", text=why, after=mark)
         undone = time.monotonic()
         awake = self.wait(actor="host", name=host, to="awake", after=silent)
         self.report(f"{kind} {host}: silent after {silent.read_at - since:.1f} s, awake "
@@ -51,7 +51,7 @@ class ThereAndBack(Broken):
         with fault(self.lab, "link-slow", "h1"):
             self.lab.load("vm0", load)
             switched = self.wait(actor="migration", name="vm0", to="switched", after=mark)
-            self.assertEqual(self.tail.find(after=mark, to="silent"), [])
+            self.assertEqual(self.tail.find(after=mark, to="unreachable"), [])
             self.falls_silent(*at_the_switch)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=switched)
             self.falls_silent(*after_the_resume)
@@ -105,13 +105,13 @@ class BadTarget(PoolTest):
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
         stranded = self.wait(actor="migration", to="stranded", after=late)
         self.lab("crash", "h2")
-        stayed = self.wait(actor="migration", to="stayed", after=stranded)
+        stayed = self.wait(actor="migration", to="failed", after=stranded)
         self.controller.command("pause")
         self.lab("wake", "h2")
         self.wait(actor="host", name="h2", to="awake", after=stranded)  # nemuri may have woken it already
         self.controller.command("resume")
         self.wait(actor="vm", name="vm0", text="migrated to h3", after=stayed)
-        self.assertEqual(len(self.tail.find(actor="migration", to="stayed")), 1)
+        self.assertEqual(len(self.tail.find(actor="migration", to="failed")), 1)
 
 
 class SecondChoice(PoolTest):
@@ -144,7 +144,7 @@ class SecondChoice(PoolTest):
         mark = self.tail.mark()
         for vm in self.guests:
             self.lab.load(vm, BUSY if vm == "vm0" else 30)
-        stayed = self.wait(actor="migration", name="vm0", to="stayed", after=mark)
+        stayed = self.wait(actor="migration", name="vm0", to="failed", after=mark)
         at_rest = self.wait(actor="vm", name="vm0", to="resting", after=stayed)
         self.report(f"refused: {at_rest['text']}")
         self.assertEqual(self.lab("where", "vm0"), "h1")

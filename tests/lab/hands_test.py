@@ -209,7 +209,7 @@ class Places(ByHand):
                            "--bandwidth", "4", "vm0", self.lab("uri", "h3"))
         until(lambda: "Unbounded" in self.virsh("h1", "domjobinfo", "vm0"), 20, "vm0 is copied")
         self.lab.load("vm0", BUSY)
-        refused = self.wait(actor="migration", name="vm0", to="stayed", text="another program migrates it")
+        refused = self.wait(actor="migration", name="vm0", to="failed", text="another program migrates it")
         self.assertEqual(refused["from"], "preparing")  # so Redis never listed it as nemuri's migration
         self.virsh("h1", "migrate-postcopy", "vm0")
         self.assertEqual(typed.wait(60), 0)
@@ -307,7 +307,7 @@ class Ends(ByHand):
         finally:
             self.lab("heal", "h1")
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
-        self.assertEqual(self.tail.find(actor="migration", to="clearing"), [])
+        self.assertEqual(self.tail.find(actor="migration", to="restarting"), [])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
     def slow_postcopy(self):
@@ -321,20 +321,20 @@ class Ends(ByHand):
         target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "host-crashed", "h1"):
             self.lab("in", target, "sh", "-c", "kill -STOP $(cat /run/libvirt/qemu/vm0.pid)")
-            self.wait(actor="host", name="h1", to="silent", after=resumed)
+            self.wait(actor="host", name="h1", to="unreachable", after=resumed)
         return resumed, target
 
     # libvirt needs more than `libvirt.call_timeout` to destroy the remains on the target.
     @needs_postcopy
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
         resumed, _ = self.loses_its_source()
-        self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
+        self.assertIn("started again", self.wait(actor="migration", to="failed", after=resumed)["text"])
 
     # libvirt delays the command until nemuri's destroy is over.
     @needs_postcopy
     def test_undefined_while_nemuri_destroys_its_remains(self):
         resumed, target = self.loses_its_source()
-        self.wait(actor="migration", to="clearing", after=resumed)
+        self.wait(actor="migration", to="restarting", after=resumed)
         time.sleep(3)  # the destroy takes 10 s
         self.virsh(target, "undefine", "vm0")
         self.wait(actor="migration", to="lost", after=resumed)
@@ -347,7 +347,7 @@ class Ends(ByHand):
         target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "redis-read-only"):
             self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
-            self.wait(actor="migration", to="clearing", after=resumed)
+            self.wait(actor="migration", to="restarting", after=resumed)
             self.virsh("h1", "destroy", "vm0")
         self.assertIn("somebody may have ended", self.wait(actor="migration", to="lost", after=resumed)["text"])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
@@ -383,7 +383,7 @@ class Ends(ByHand):
         until(lambda: self.answers("vm0"), 120, "vm0 has booted")
         self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
         self.lab.load("vm0", BUSY)
-        self.wait(actor="migration", name="vm0", to="stayed", text="old saved memory")
+        self.wait(actor="migration", name="vm0", to="failed", text="old saved memory")
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
         until(lambda: self.seen() is None, 60, "nemuri knows no definition")
@@ -488,7 +488,7 @@ class AtWork(ByHand):
     def stays_paused_until_resumed(self):
         self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
         self.stays("vm0", {"h1": "paused"})
-        self.wait(actor="migration", name="vm0", to="stayed", text="its owner paused it")
+        self.wait(actor="migration", name="vm0", to="failed", text="its owner paused it")
         self.virsh("h1", "resume", "vm0")
         time.sleep(1)  # nemuri may move it again now, but must not pause it
         self.assertIsNone(self.paused_for_good())

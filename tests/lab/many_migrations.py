@@ -67,7 +67,7 @@ class ManyMigrations(PoolTest):
         figures = self.lab.figures("stat", "vm0")  # `verify` would take longer than the migration
         self.report(f"{number}: to {target} in {took:.1f} s; longest TCP gap so far {figures['longest_tcp_gap_ms']} ms")
         self.assertEqual(figures["host"], target)
-        self.assertEqual(self.tail.find(actor="migration", to="stayed"), [])
+        self.assertEqual(self.tail.find(actor="migration", to="failed"), [])
         for damage in "bad_pages", "bad_blocks", "disk_errors", "broken_connections":
             self.assertEqual(figures[damage], 0, figures)
 

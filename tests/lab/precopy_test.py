@@ -52,9 +52,9 @@ class NeverEnds(PoolTest):
     def stays(self, kind, host, after, lasts=0):
         copying = self.wait(actor="migration", name="vm0", to="copying", after=after)
         with fault(self.lab, kind, host):
-            silent = self.wait(actor="host", name=host, to="silent", after=copying)
+            silent = self.wait(actor="host", name=host, to="unreachable", after=copying)
             time.sleep(max(0.0, copying.read_at + lasts - time.monotonic()))
-        stayed = self.wait(actor="migration", name="vm0", to="stayed", after=copying)
+        stayed = self.wait(actor="migration", name="vm0", to="failed", after=copying)
         self.report(f"{kind} {host}: {stayed['text']}")
         self.wait(actor="host", name=host, to="awake", after=silent)
         self.assertEqual(self.lab("where", "vm0"), "h1")
@@ -62,7 +62,7 @@ class NeverEnds(PoolTest):
 
     def given_up(self, mark):
         copying = self.wait(actor="migration", name="vm0", to="copying", after=mark)
-        stayed = self.wait(actor="migration", name="vm0", to="stayed", after=copying)
+        stayed = self.wait(actor="migration", name="vm0", to="failed", after=copying)
         took = stayed["t_ms"] - copying["t_ms"]
         self.assertGreaterEqual(took, LIMIT_S * 1000)
         self.assertIn("precopy did not end within 10.0 s", stayed["text"])

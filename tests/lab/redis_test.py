@@ -77,7 +77,7 @@ class OwnRedis(RedisTest):
         mark = self.tail.mark()
         with fault(self.lab, kind):
             blind = self.wait(actor="pool", to="blind", after=mark)
-            silent = self.wait(actor="host", name="h1", to="silent", after=mark)
+            silent = self.wait(actor="host", name="h1", to="unreachable", after=mark)
         self.report(f"{kind}: {blind['text']}")
         self.wait(actor="pool", to="leading", after=blind)
         self.wait(actor="host", name="h1", to="awake", after=silent)

@@ -198,8 +198,8 @@ class NobodyCanSave(PoolTest):
         with fault(self.lab, kind, host):
             time.sleep(seconds)
         heal()
-        clearing = self.wait(actor="migration", name="vm0", to="clearing", after=switched)
-        anew = self.wait(actor="migration", name="vm0", to="stayed", after=clearing)
+        clearing = self.wait(actor="migration", name="vm0", to="restarting", after=switched)
+        anew = self.wait(actor="migration", name="vm0", to="failed", after=clearing)
         self.assertEqual(self.tail.find(after=switched, actor="migration", to="resumed"), [])
         self.report(f"started anew {(anew['t_ms'] - switched['t_ms']) / 1000:.1f} s after the switch")
         self.assertEqual(self.lab("where", "vm0"), "h1")

@@ -60,7 +60,7 @@ class Snapshots(PoolTest):
 
     def migration_fails(self):
         self.lab("in", "h2", "touch", "/run/refuse")
-        self.assertIn("Hook script", self.wait(actor="migration", to="stayed", after=self.migrate("h2"))["text"])
+        self.assertIn("Hook script", self.wait(actor="migration", to="failed", after=self.migrate("h2"))["text"])
         self.is_restored_on("h1")
         self.lab("in", "h2", "rm", "/run/refuse")
 

@@ -70,8 +70,8 @@ class EndsInTheMiddle(Takeover):
         with fault(self.lab, "host-crashed", "h2"):
             leading = self.next_one(RESTART)
             self.wait(actor="vm", name="vm0", text="from h1 to h2", after=leading)
-        stayed = self.wait(actor="migration", name="vm0", to="stayed", after=leading)
-        self.report(f"{stayed['from']} -> stayed: {stayed['text']}")
+        stayed = self.wait(actor="migration", name="vm0", to="failed", after=leading)
+        self.report(f"{stayed['from']} -> failed: {stayed['text']}")
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.assertEqual(self.tail.find(after=leading, text="has shown the other part"), [])
         until(lambda: "up=" in self.lab("stat", "vm0", check=False), 60, "the guest answers")
@@ -91,7 +91,7 @@ class EndsInTheMiddle(Takeover):
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
         self.wait(actor="host", name="h2", to="asleep", after=ended)
         self.assertIn("runs on no host", self.lab("where", "vm0", check=False))
-        self.assertEqual(self.tail.find(after=resumed, to="clearing"), [])
+        self.assertEqual(self.tail.find(after=resumed, to="restarting"), [])
         self.replay()
 
 

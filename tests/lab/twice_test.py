@@ -24,7 +24,7 @@ class Twice(PoolTest):
         self.assertEqual(self.controller.status()["hosts"][1]["state"], "awake")
         run("sh", "-c", twice["text"].split("NEEDS OPERATOR: ")[-1], env=self.lab.environment)
         self.assertEqual(self.states("vm0"), {"h1": "running"})
-        self.wait(actor="migration", name="vm0", to="stayed", after=twice)
+        self.wait(actor="migration", name="vm0", to="failed", after=twice)
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
         self.lab.load("vm0", IDLE)
         self.replay()

@@ -47,25 +47,25 @@ std::string tail_of(const std::string& mode, const std::string& fault,
   return out;
 }
 
-/// "copying -> stayed" and the like: how its first migration ended.
+/// "copying -> failed" and the like: how its first migration ended.
 std::string end_of(const std::string& mode, const std::string& fault) {
   const std::string tail = tail_of(mode, fault);
   if (tail.find("BROKEN") != std::string::npos) return tail;
-  for (const char* end : {"-> complete", "-> stayed", "-> lost"}) {
+  for (const char* end : {"-> complete", "-> failed", "-> lost"}) {
     const auto at = tail.find(end);
     if (at == std::string::npos || tail.rfind("migration it", at) == std::string::npos) continue;
-    const auto others = {tail.find("-> complete"), tail.find("-> stayed"), tail.find("-> lost")};
+    const auto others = {tail.find("-> complete"), tail.find("-> failed"), tail.find("-> lost")};
     if (at == std::min(others)) return end;
   }
   return tail;
 }
 
 TEST_CASE("breaks: P1, P2: before the switch nothing is lost: it stays") {
-  CHECK(end_of("precopy", "{kind: libvirtd_killed, host: wh, at: 15s, until: 20s}") == "-> stayed");
+  CHECK(end_of("precopy", "{kind: libvirtd_killed, host: wh, at: 15s, until: 20s}") == "-> failed");
   CHECK(end_of("precopy", "{kind: libvirtd_killed, host: srv, at: 15s, until: 20s}") ==
-        "-> stayed");
-  CHECK(end_of("precopy", "{kind: migration_cut, host: wh, at: 15s, until: 40s}") == "-> stayed");
-  CHECK(end_of("precopy", "{kind: host_crash, host: wh, at: 15s, until: 40s}") == "-> stayed");
+        "-> failed");
+  CHECK(end_of("precopy", "{kind: migration_cut, host: wh, at: 15s, until: 40s}") == "-> failed");
+  CHECK(end_of("precopy", "{kind: host_crash, host: wh, at: 15s, until: 40s}") == "-> failed");
 }
 
 TEST_CASE("breaks: C1: the target's daemon is killed between switch and resume: lost") {
@@ -78,8 +78,8 @@ TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it run
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}");
   INFO(tail);
-  CHECK(tail.find("-> clearing") != std::string::npos);
-  CHECK(tail.find("clearing -> stayed") != std::string::npos);
+  CHECK(tail.find("-> restarting") != std::string::npos);
+  CHECK(tail.find("restarting -> failed") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
@@ -89,18 +89,18 @@ TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not start
                                    "  - {kind: redis_gone, at: 15s, until: 60s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 55s}]");
   INFO(tail);
-  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("restarting -> lost") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
 TEST_CASE(
     "breaks: its owner destroys the remains as their definition is read: that is the reason") {
-  // `clearing` begins at 20107 ms, and libvirt answers 5 ms later.
+  // `restarting` begins at 20107 ms, and libvirt answers 5 ms later.
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 20109ms}]");
   INFO(tail);
-  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("restarting -> lost") != std::string::npos);
   CHECK(tail.find("somebody may have ended") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
@@ -123,7 +123,7 @@ TEST_CASE("breaks: its guest shuts itself down on its way: ended, wherever that 
     INFO(tail);
     CHECK(tail.find("-> ended") != std::string::npos);
     CHECK(tail.find("vm it moving -> gone") != std::string::npos);
-    CHECK(tail.find("-> clearing") == std::string::npos);
+    CHECK(tail.find("-> restarting") == std::string::npos);
     CHECK(tail.find("BROKEN") == std::string::npos);
   }
 }
@@ -183,7 +183,7 @@ TEST_CASE("breaks: a precopy at its limit while Redis is gone: given up once it 
       tail_of("precopy, precopy_timeout_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
   INFO(tail);
   CHECK(tail.find("precopy did not end within 4.0 s and was stopped") != std::string::npos);
-  CHECK(tail.find("copying -> stayed") != std::string::npos);
+  CHECK(tail.find("copying -> failed") != std::string::npos);
 }
 
 TEST_CASE("breaks: C5: a target that does not notice: its agent closes the connection; resumed") {
@@ -234,7 +234,7 @@ TEST_CASE("breaks: its source gives up before it ran: its agent ends the rest of
   CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
   const std::string anew = tail_of("postcopy, resume_timeout: 20s, on_lost: restart", fault);
-  CHECK(anew.find("clearing -> stayed") != std::string::npos);
+  CHECK(anew.find("restarting -> failed") != std::string::npos);
 }
 
 TEST_CASE("breaks: a host crashes under half of a VM: lost, said once the host is back") {
@@ -247,7 +247,7 @@ TEST_CASE("breaks: a host crashes under half of a VM: lost, said once the host i
 
 TEST_CASE("breaks: an answer is lost: looks find out whether anything was begun") {
   CHECK(end_of("postcopy", "{kind: answer_lost, host: srv, at: 0s, until: 20s}") == "-> complete");
-  CHECK(end_of("postcopy", "{kind: request_lost, host: srv, at: 0s, until: 20s}") == "-> stayed");
+  CHECK(end_of("postcopy", "{kind: request_lost, host: srv, at: 0s, until: 20s}") == "-> failed");
 }
 
 TEST_CASE("breaks: the controller is killed in a migration: the next one finds where the VM is") {
@@ -271,7 +271,7 @@ TEST_CASE("breaks: the controller is killed between destroy and start: the VM st
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "  - {kind: controller_killed, at: 20350ms, until: 23s}");
   INFO(tail);
-  CHECK(tail.find("-> clearing") != std::string::npos);
+  CHECK(tail.find("-> restarting") != std::string::npos);
   CHECK(tail.find("nemuri does not start it again") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }

@@ -45,8 +45,8 @@ TEST_CASE("faults: samples late or lost: their host is silent, and awake once th
                             "{kind: samples_lost, host: srv, at: 20s, until: 30s}"}) {
     const std::string tail = tail_with(std::string{"  - "} + fault);
     INFO(tail);
-    CHECK(has(tail, "host srv awake -> silent: no samples"));
-    CHECK(has(tail, "host srv silent -> awake"));
+    CHECK(has(tail, "host srv awake -> unreachable: no samples"));
+    CHECK(has(tail, "host srv unreachable -> awake"));
     CHECK_FALSE(has(tail, "BROKEN"));
   }
 }
@@ -61,26 +61,26 @@ TEST_CASE("faults: samples twice or of a wrong wall clock: nothing to say") {
 TEST_CASE("faults: figures of 0, or frozen: not believed, so their host is silent till they end") {
   const std::string zero = tail_with("  - {kind: samples_zero, host: srv, at: 20s, until: 40s}");
   INFO(zero);
-  CHECK(has(zero, "22.008 host srv awake -> silent: its samples are ignored: all figures"));
-  CHECK(has(zero, "40.008 host srv silent -> awake"));
+  CHECK(has(zero, "22.008 host srv awake -> unreachable: its samples are ignored: all figures"));
+  CHECK(has(zero, "40.008 host srv unreachable -> awake"));
   CHECK_FALSE(has(zero, "vm busy resting -> asking"));
   const std::string frozen =
       tail_with("  - {kind: samples_frozen, host: srv, at: 20s, until: 40s}");
   INFO(frozen);
-  CHECK(has(frozen, "31.008 host srv awake -> silent: its samples are ignored: the figures"));
-  CHECK(has(frozen, "40.008 host srv silent -> awake"));
+  CHECK(has(frozen, "31.008 host srv awake -> unreachable: its samples are ignored: the figures"));
+  CHECK(has(frozen, "40.008 host srv unreachable -> awake"));
 }
 
 TEST_CASE("faults: an idle host's figures hardly move: believed all the same") {
-  CHECK_FALSE(
-      has(tail_with("  - {kind: samples_frozen, host: wh, at: 119s}"), "host wh awake -> silent"));
+  CHECK_FALSE(has(tail_with("  - {kind: samples_frozen, host: wh, at: 119s}"),
+                  "host wh awake -> unreachable"));
 }
 
 TEST_CASE("faults: an agent dies: its host is silent till its successor says hello") {
   const std::string tail = tail_with("  - {kind: agent_dead, host: srv, at: 20s, until: 30s}");
   INFO(tail);
-  CHECK(has(tail, "host srv awake -> silent"));
-  CHECK(has(tail, "31.008 host srv silent -> awake"));
+  CHECK(has(tail, "host srv awake -> unreachable"));
+  CHECK(has(tail, "31.008 host srv unreachable -> awake"));
 }
 
 // Chaos found this. The models dropped such events, so a VM seemed to run, but ran nowhere.

@@ -120,7 +120,7 @@ TEST_CASE("hands: destroyed in the middle of a migration: no loss, and not start
             "}\nconf: {migration: {on_lost: restart}}"};
     INFO(run.tail);
     CHECK(run.well());
-    CHECK_FALSE(run.says("-> clearing"));
+    CHECK_FALSE(run.says("-> restarting"));
   }
 }
 

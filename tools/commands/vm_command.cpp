@@ -24,7 +24,7 @@ using Ended = std::optional<int> (*)(const Json& line, const Json& answer);
 
 bool falls_silent(const Json& line, const std::string& host) {
   return line.value("actor", "") == "host" && line.value("name", "") == host &&
-         line.value("to", "") == "silent";
+         line.value("to", "") == "unreachable";
 }
 
 // Sends the request, then prints the VM's lines of the tail until `ended` gives an exit code.

@@ -144,7 +144,7 @@ def lines_of(loss, lines):
 
 
 def rests_after(line):
-    return line["to"] in ("complete", "stayed", "gone")
+    return line["to"] in ("complete", "failed", "gone")
 
 
 def seconds(line):

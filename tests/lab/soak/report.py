@@ -8,7 +8,7 @@ def report(pool, rounds, operator):
           f"{dict(rounds.not_begun)}")
     migrations = [line for line in pool.lines if line.get("actor") == "migration"]
     ended = collections.Counter(line["to"] for line in migrations
-                                if line["to"] in ("complete", "stayed", "lost"))
+                                if line["to"] in ("complete", "failed", "lost"))
     resumed = [line for line in migrations if (line["from"], line["to"]) == ("recovering", "complete")]
     print(f"migrations: {dict(ended)}, of the complete ones resumed: {len(resumed)}; "
           f"an operator was asked for: {dict(operator.asked_for)}")
