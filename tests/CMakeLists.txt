@@ -1,6 +1,6 @@
 # One test program a layer or driver, from tests/<name>/*_test.cpp; its ctest label says what it
 # needs. `unit` needs nothing, `redis` a redis-server, `contract` the real thing behind a port,
-# `lab` libvirt hosts (root), `power` the other end of a way of waking. Tests that also have the label
+# `lab` libvirt hosts (root), `power` the other end of a wake method. Tests that also have the label
 # `long` belong to `tools/test --long` only. See tests/README.md.
 set(CMAKE_UNITY_BUILD OFF)
 

@@ -119,7 +119,7 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
     return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
            "` ends that";
   if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
-    return "libvirt has not answered the order to start it, and may still start it; nemuri "
+    return "libvirt has not answered the command to start it, and may still start it; nemuri "
            "waits two minutes; if libvirt hangs there, restart it";
   if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";

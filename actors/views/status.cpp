@@ -36,8 +36,8 @@ Json desk_status(const Host& host) {
   out["tickets_out"] = host.desk.tickets_out();
   out["tickets"] = host.terms.desk.tickets;
   out["waiting"] = host.desk.waiting();
-  out["promised_mcores"] = promised.cpu.count;
-  out["promised_kib"] = promised.memory.count;
+  out["reserved_mcores"] = promised.cpu.count;
+  out["reserved_kib"] = promised.memory.count;
   return out;
 }
 
@@ -58,7 +58,7 @@ Json power_status(Instant now, const Pool& pool, const Host& host) {
   Json out = Json::object();
   out["may_sleep"] = host.plan.may_sleep;
   if (const std::string duties = duties_of(host); !duties.empty()) out["duties"] = duties;
-  out["proven"] = wakes.proven(now, pool.settings.power);
+  out["wake_tested"] = wakes.proven(now, pool.settings.power);
   if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
   out["sleeps"] = wakes.sleeps();
   out["tried"] = wakes.tried();
@@ -67,9 +67,9 @@ Json power_status(Instant now, const Pool& pool, const Host& host) {
   for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
     if (const auto took = wakes.percentile(pct)) out[key] = took->count();
   out["reserve"] = host.reserve;
-  out["ways"] = Json::array();
+  out["wake_methods"] = Json::array();
   for (const WayRecord& way : wakes.ways())
-    out["ways"].push_back(way_status(way));
+    out["wake_methods"].push_back(way_status(way));
   return out;
 }
 
@@ -92,12 +92,12 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   add_io(out, host, host.load.io());
   if (const auto pct = pool.load_pct(host)) out["load_pct"] = *pct;
   out["memory_kib"] = host.hello ? host.hello->memory.count : 0;
-  out["booked_kib"] = host.use.memory.count;
+  out["allocated_kib"] = host.use.memory.count;
   out["vms"] = host.use.residents.size();
   out["needed_by"] = Pool::needed_by(host);
   out["maintenance"] = host.record.in_maintenance();
   out["uri"] = pool.libvirt_uri(host);
-  out["libvirt"] = host.linked ? "linked" : host.link_uri.empty() ? "closed" : "connecting";
+  out["libvirt"] = host.linked ? "connected" : host.link_uri.empty() ? "closed" : "connecting";
   out["power"] = power_status(now, pool, host);
   if (const auto& why = host.refused ? host.refused : host.said) out["waits"] = to_text(*why);
   if (auto doubt = why_may_be_on(host))
@@ -109,7 +109,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
         wait_of(now, {.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until});
   else if (const auto why = host.actor.left_awake(now, host.plan, pool.settings.power))
     out["waits"] = wait_of(now, *why);
-  out["desk"] = desk_status(host);
+  out["admission"] = desk_status(host);
   return out;
 }
 
@@ -181,7 +181,7 @@ Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
   return other_migration("saved", name, {move.source, move.target},
                          "an earlier controller began it, and nemuri does not know yet how it "
                          "ended; do not migrate VM " +
-                             move.vm.text() + " by hand now");
+                             move.vm.text() + " manually now");
 }
 
 // The list of VMs lacks a VM that has been migrating since nemuri first saw it.
@@ -191,7 +191,7 @@ void add_migrations_by_hand(const Pool& pool, Json& out) {
       const auto ends = pool.vms.contains(vm) ? std::nullopt : ends_of(pool, vm);
       if (!ends || ends->target != id || moved_by_us(pool, vm, *ends)) continue;
       const bool works = hosts_where(pool, vm, ports::is_failed).empty();
-      out.push_back(other_migration("by-hand", part.name, *ends,
+      out.push_back(other_migration("manual", part.name, *ends,
                                     works ? "you or another program began it"
                                           : to_text({.code = ReasonCode::broken_by_owner})));
     }

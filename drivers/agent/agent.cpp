@@ -86,7 +86,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool first = !watch_.known();
   if (!inventory.ok()) {
     if (!first) return;  // have_domains() asks again in a second
-    log::warn("no hello yet: {}", inventory.error().detail);
+    log::warn("cannot read the host info yet: {}", inventory.error().detail);
     return loop_.after(kInventoryAgain, [this] { look_at_inventory(); });
   }
   auto vms = inventory.value().vms;
@@ -141,7 +141,7 @@ void Agent::put_hello() {
 void Agent::heard(const HeardOrder& heard) {
   const auto epoch = gate_.epoch();
   const auto why_not = gate_.check(heard.order, heard.age);
-  log::info("order {}: {}", heard.id.text, actors::name_of(heard.order.kind));
+  log::info("command {}: {}", heard.id.text, actors::name_of(heard.order.kind));
   if (gate_.epoch() != epoch && watch_.known()) put_hello();
   if (why_not)
     refuse(heard, RefusalKind::stale_order, *why_not);
@@ -196,7 +196,7 @@ void Agent::accept(const HeardOrder& heard) {
 }
 
 void Agent::refuse(const HeardOrder& heard, RefusalKind refusal, std::string detail) {
-  log::info("order {}: refused: {}", heard.id.text, detail);
+  log::info("command {}: refused: {}", heard.id.text, detail);
   reply({{}, heard.id, ReplyKind::refused, refusal, std::move(detail), {}, heard.order.vm});
 }
 
@@ -236,7 +236,7 @@ void Agent::look_for_residents(int look) {
 }
 
 void Agent::act(const Say& action) {
-  log::info("order {}: {} {}", action.reply.order.text, actors::name_of(action.reply.kind),
+  log::info("command {}: {} {}", action.reply.order.text, actors::name_of(action.reply.kind),
             action.reply.detail);
   reply(action.reply);
 }
@@ -288,7 +288,7 @@ void Agent::begin_after_sleep() {
 void Agent::notice_foreign_sleep() {
   const Duration slept = boottime() - steady_time() - slept_so_far_;
   if (slept < kForeignSleep) return;
-  log::warn("this host slept for {} ms without an order", slept.count());
+  log::warn("this host slept for {} ms without a command", slept.count());
   sampling_.stop();
   act(ComeUp{true});
   reply({{}, {}, ReplyKind::resumed, {}, {}, slept});

@@ -62,7 +62,7 @@ void OrderReader::command(const redis::Words& words, void (OrderReader::*then)(c
 void OrderReader::failed(const reactor::Error& error) {
   if (error.code != reactor::Errc::refused) return;
   if (std::exchange(said_, error.detail) != error.detail)
-    log::error("orders are not heard: Redis refuses to read {}: {}", stream_, error.detail);
+    log::error("cannot receive commands: Redis refuses to read {}: {}", stream_, error.detail);
   loop_.after(kPauseAfterRefusal, [this, run = run_] {
     if (run == run_ && connection_.up()) find_end();
   });
@@ -117,7 +117,7 @@ void OrderReader::deliver(const Value& entries, std::int64_t now_ms) {
     from_ = {entry.items[0].text};
     const auto order = redis::decode_order(entry.items[1]);
     if (!order.ok()) {
-      log::warn("order {} in {} is left out: {}", from_->text, stream_, order.error().detail);
+      log::warn("command {} in {} is left out: {}", from_->text, stream_, order.error().detail);
       continue;
     }
     const auto age = static_cast<std::uint64_t>(now_ms) - redis::as_numbers(*from_).first;

@@ -43,7 +43,7 @@ PowerActions PowerKeeper::handle(Instant now, const SuspendAsked& event) {
     case State::asleep: break;
   }
   return {refuse(event.order, RefusalKind::unable,
-                 "on the way to sleep by order " + under_way_.order.text)};
+                 "already going to sleep, by command " + under_way_.order.text)};
 }
 
 PowerActions PowerKeeper::begin(const SuspendAsked& event) {
@@ -56,7 +56,7 @@ PowerActions PowerKeeper::begin(const SuspendAsked& event) {
 // whether the order arrived, and then expects only answers to the second order.
 PowerActions PowerKeeper::take_over(Instant now, const SuspendAsked& event) {
   PowerActions actions{refuse(under_way_.order, RefusalKind::stale_order,
-                              "order " + event.order.text + " took its place")};
+                              "command " + event.order.text + " took its place")};
   if (!said_down()) {
     actions.emplace_back(begin(event).front());
     return actions;
@@ -70,8 +70,7 @@ PowerActions PowerKeeper::take_over(Instant now, const SuspendAsked& event) {
 PowerActions PowerKeeper::handle(Instant /*now*/, const CancelAsked& event) {
   const bool meant = !event.of || *event.of == under_way_.order;
   if (state_ == State::up || state_ == State::asleep || !meant)
-    return {
-        refuse(event.order, RefusalKind::unable, "there is no such order that can be called off")};
+    return {refuse(event.order, RefusalKind::unable, "there is no such command to cancel")};
   PowerActions actions{say(event.order, ReplyKind::accepted)};
   if (said_down()) actions.emplace_back(ComeUp{});
   state_ = State::up;

@@ -46,10 +46,10 @@ std::vector<Rule> of_times(const Loaded& in) {
            "must not be longer than power.max_backoff"},
           {{"power.wake_method_timeout", "power.wake_timeout"},
            power.wake_each > power.wake_deadline,
-           "must not be longer than power.wake_timeout, the time for all ways of waking together"},
+           "must not be longer than power.wake_timeout, the time for all wake methods together"},
           {{"power.command_timeout", "power.wake_method_timeout"},
            in.drivers.wake.exec_limit > power.wake_each,
-           "must not be longer than power.wake_method_timeout, the time for one way of waking"}};
+           "must not be longer than power.wake_method_timeout, the time for one wake method"}};
 }
 
 std::vector<Rule> of_redis(const RedisSettings& redis) {
@@ -147,7 +147,7 @@ void check_way(Reader& reader, const std::string& label, const WaySettings& way,
   };
   if (const auto* limit = limit_of(way); limit != nullptr && *limit > wake_each)
     fault("timeout",
-          "must not be longer than power.wake_method_timeout, the time for one way of waking");
+          "must not be longer than power.wake_method_timeout, the time for one wake method");
   if (const char* key = without_tls(way); key != nullptr && !reader.faulty(label + "url"))
     fault(key, "needs TLS, but the url is http; write https, or remove this setting");
 }

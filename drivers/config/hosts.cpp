@@ -41,11 +41,11 @@ void check_proof(Reader& reader, const std::string& label, const YAML::Mark& mar
   if (host.plan.verify == actors::SuspendProof::s3 && !reader.faulty(label + "wake") &&
       std::ranges::none_of(host.power.wake, reads))
     fault(
-        "'s3' needs a way to read the host's power state; add a way of waking by ipmi, redfish or "
+        "'s3' needs a way to read the host's power state; add the wake method ipmi, redfish or "
         "amt, or a power_command, or write `verify: none`");
 }
 
-// A host that may sleep needs a way of waking. Otherwise somebody must switch it on by hand.
+// A host that may sleep needs a wake method. Otherwise somebody must switch it on by hand.
 void check(Reader& reader, const std::string& label, const YAML::Mark& mark, const Host& host) {
   if (!reader.places().contains(label + "name"))
     reader.fault(mark, label + "name", "is missing; every host needs a name");

@@ -138,7 +138,9 @@ std::string expected(const Setting& setting) {
           [](const Text&) { return string{"a text"}; },
           [](const Names&) { return string{"a list of names, such as [db1, db2]"}; },
           [](const Command&) { return string{"an argument list, such as [/bin/x, -v]"}; },
-          [](const Ways&) { return string{"a list of ways, such as - exec: [argument, ...]"}; }},
+          [](const Ways&) {
+            return string{"a list of wake methods, such as - exec: [argument, ...]"};
+          }},
       setting.slot);
 }
 

@@ -1,4 +1,4 @@
-// Checks for the settings of a way of waking (`hosts[].wake`). They work like those in
+// Checks for the settings of a wake method (`hosts[].wake`). They work like those in
 // text_rules.h.
 #pragma once
 

@@ -92,7 +92,7 @@ std::string unknown_kind(const std::string& kind) {
   const std::string near = nearest(kind, all_kinds());
   const std::string advice = near.empty() ? fmt::format("known: {}", fmt::join(all_kinds(), ", "))
                                           : "did you mean '" + near + "'?";
-  return "'" + kind.substr(0, 64) + "' is not a way of waking; " + advice;
+  return "'" + kind.substr(0, 64) + "' is not a wake method; " + advice;
 }
 
 void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
@@ -128,7 +128,7 @@ void read_way(Reader& reader, const std::string& key, const YAML::Node& node,
               std::vector<WaySettings>& into) {
   if (!node.IsMap() || node.size() != 1 || !node.begin()->first.IsScalar())
     return reader.fault(node.Mark(), key,
-                        fmt::format("has an item that is not a way of waking; expected one key, of "
+                        fmt::format("has an item that is not a wake method; expected one key, of "
                                     "{}, such as `exec: [argument, ...]`",
                                     fmt::join(all_kinds(), ", ")));
   const YAML::Node kind = node.begin()->first;

@@ -1,4 +1,4 @@
-// The list `wake` of a host. Each way of waking is a map with one key, which names its kind.
+// The list `wake` of a host. Each wake method is a map with one key, which names its kind.
 #pragma once
 
 #include "drivers/config/reader.h"

@@ -351,7 +351,7 @@ Result<Unit> start(const Conn& conn, const std::string& xml) {
   if (domain.get() != nullptr) return Unit{};
   const Fault fault = last_fault();
   return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown,
-                "starting a VM from its kept definition", fault, "look whether it is there");
+                "starting a VM from its saved definition", fault, "look whether it is there");
 }
 
 // Checks the UUID first: libvirt would silently replace a definition with the same name and UUID.

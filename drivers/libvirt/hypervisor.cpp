@@ -51,7 +51,8 @@ std::function<Result<T>(const Conn&)> about(Result<T> (*run)(const Conn&, const 
 }
 
 Error no_link(const std::string& what, const HostId& host) {
-  return {Errc::unreachable, what + ": no link to " + host.text + " at present; nothing was asked"};
+  return {Errc::unreachable,
+          what + ": no connection to " + host.text + " at present; nothing was asked"};
 }
 
 }  // namespace
@@ -158,7 +159,7 @@ void Hypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmS
 
 void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
   this->call<Survey>(
-      call.host, "surveying the host", Errc::unreachable,
+      call.host, "probing the host", Errc::unreachable,
       [call](const Conn& conn) { return libvirt::survey(conn, call); }, std::move(done));
 }
 

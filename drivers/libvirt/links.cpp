@@ -206,7 +206,7 @@ void Links::lose(const HostId& host, Link& link, const std::string& why) {
 
 void Links::retry(const HostId& host, Link& link, const std::string& why) {
   if (link.pause == kReconnectFirst)  // only the first failure is logged
-    log::warn("libvirt: no link to {}: {}; tried again until it is closed", host.text, why);
+    log::warn("libvirt: no connection to {}: {}; tried again until it is closed", host.text, why);
   retire(link.attempt);
   link.why_down = why;
   link.named.clear();

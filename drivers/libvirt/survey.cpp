@@ -139,15 +139,15 @@ Result<Survey> survey(const Conn& conn, const SurveyCall& call) {
   const auto capabilities = text ? xml::read_capabilities(*text) : std::nullopt;
   if (!capabilities)
     return failed(Errc::unreachable, "reading the capabilities", last_fault(),
-                  "asked again when it is linked again");
+                  "nemuri asks again after it has reconnected");
   Survey out;
   out.offers = read_offers(conn, *capabilities);
   read_vms(conn, call.vms, capabilities->cpu, out);
   for (const GuestCpu& cpu : call.cpus)
     out.fits.push_back(compare(conn, cpu));
   if (virConnectIsAlive(conn.get()) == 1) return out;
-  return failed(Errc::unreachable, "surveying the host", last_fault(),
-                "asked again when it is linked again");
+  return failed(Errc::unreachable, "probing the host", last_fault(),
+                "nemuri asks again after it has reconnected");
 }
 
 }  // namespace drivers::libvirt

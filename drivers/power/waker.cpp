@@ -58,9 +58,10 @@ void Waker::wake(const HostId& host, int way, Done<Unit> done) {
 void Waker::read(const HostId& host, Done<Power> done) {
   const auto found = hosts_.find(host);
   if (found == hosts_.end() || found->second.reader == nullptr)
-    return fail(std::move(done), Errc::refused,
-                "host " + host.text +
-                    " has no `power_command:` in conf.yaml, and no way of waking that reads");
+    return fail(
+        std::move(done), Errc::refused,
+        "host " + host.text +
+            " has no `power_command:` in conf.yaml, and no wake method that reads the power state");
   enqueue(reads_, *found->second.reader, std::move(done), &Way::read);
 }
 

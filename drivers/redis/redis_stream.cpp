@@ -235,7 +235,7 @@ void RedisStream::mark_definition(const KeptMove& move, Done<Unit> done) {
       {"EVAL", kMark, "1", settings_.keys.moves(), move.vm.text(), actors::json_text(move)},
       [done = std::move(done)](const Result<Value>& reply) {
         if (!reply.ok()) return done(not_written(reply.error()));
-        if (reply.value().integer == 0) return done(Error{Errc::refused, "no definition is kept"});
+        if (reply.value().integer == 0) return done(Error{Errc::refused, "no definition is saved"});
         done(Unit{});
       });
 }
@@ -320,7 +320,7 @@ void RedisStream::get(const std::string& key, Done<std::string> done) {
   commands_.command({"GET", key}, [key, done = std::move(done)](const Result<Value>& reply) {
     if (!reply.ok()) return done(reply.error());
     if (reply.value().kind == Value::Kind::nil)
-      return done(Error{Errc::refused, key + " is not there: none is kept"});
+      return done(Error{Errc::refused, key + " is not there: none is saved"});
     done(reply.value().text);
   });
 }

@@ -121,7 +121,7 @@ std::vector<std::string> ask_for_hello(const std::string& key) {
 Result<HostHello> decode_hello(const Value& fields) {
   if (fields.kind == Value::Kind::integer)
     return malformed("host hash", "longer than any agent writes");
-  if (fields.items.empty()) return Error{Errc::refused, "the host has never said hello"};
+  if (fields.items.empty()) return Error{Errc::refused, "the agent has never sent its host info"};
   auto hello = unflatten<HostHello>(fields, "host hash");
   if (!hello.ok()) return hello;
   const std::string fault = fault_of(hello.value());

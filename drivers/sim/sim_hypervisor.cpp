@@ -203,7 +203,7 @@ void SimHypervisor::ask(const HostId& host, Duration takes, Done<T> done, How ho
   const auto place = linked(host);
   loop_.after(takes, [this, host, place, how, done = std::move(done)] {
     if (!place || !daemon_runs(*place))
-      return done(Error{Errc::unreachable, "libvirt of " + host.text + ": no link"});
+      return done(Error{Errc::unreachable, "libvirt of " + host.text + ": no connection"});
     const Result<T> result = how(*place);
     if (answers(*place)) return done(result);
     done(Error{Errc::outcome_unknown, "libvirt of " + host.text + " does not answer"});

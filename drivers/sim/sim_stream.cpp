@@ -124,7 +124,7 @@ void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
   const bool same = found != moves_.end() && found->second.source == move.source;
   if (found == moves_.end() || (!same && !is_over(move.stage)))
     return loop_.after(kRedisAnswers,
-                       [done = std::move(done)] { done(Error{Errc::refused, "none is kept"}); });
+                       [done = std::move(done)] { done(Error{Errc::refused, "none is saved"}); });
   if (same) found->second = move;
   found->second.stage = move.stage;
   kept(std::move(done));
@@ -208,7 +208,7 @@ void SimStream::read(const std::map<Key, std::string>& from, const Key& key,
   loop_.after(kRedisAnswers, [this, &from, key, done = std::move(done)] {
     const auto found = from.find(key);
     if (gone()) return done(Error{Errc::unreachable, "GET: Redis does not answer"});
-    if (found == from.end()) return done(Error{Errc::refused, "none is kept"});
+    if (found == from.end()) return done(Error{Errc::refused, "none is saved"});
     done(found->second);
   });
 }
@@ -217,7 +217,8 @@ void SimStream::read_hello(const HostId& host, Done<HostHello> done) {
   loop_.after(kRedisAnswers, [this, host, done = std::move(done)] {
     const auto found = hellos_.find(host);
     if (gone()) return done(Error{Errc::unreachable, "HGETALL host: Redis does not answer"});
-    if (found == hellos_.end()) return done(Error{Errc::refused, host.text + " never said hello"});
+    if (found == hellos_.end())
+      return done(Error{Errc::refused, host.text + " never sent its host info"});
     done(found->second);
   });
 }

@@ -146,7 +146,7 @@ TEST_CASE("director: somebody else's migration, found under way, is never given 
   CHECK(world.acts(ports::DomainAct::abort) == 0);
   CHECK(world.state("s1") == HostState::awake);
   const Json status = status_of(world.now(), world.director());
-  CHECK(status["migrations"].at(0)["id"] == "by-hand");
+  CHECK(status["migrations"].at(0)["id"] == "manual");
   CHECK(status["shut_off"].empty());
 }
 

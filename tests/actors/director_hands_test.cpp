@@ -75,7 +75,7 @@ TEST_CASE("hands: a drill that is asked for does not wait until the host is left
   CHECK(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 1min));
 }
 
-TEST_CASE("hands: a sleep test waits for its turn, and somebody wakes the host: no test") {
+TEST_CASE("hands: a wake test waits for its turn, and somebody wakes the host: no test") {
   World world = quiet_world(2);
   Settings settings = world.settings();
   settings.hold_manual = settings.power.after_hand = 10min;

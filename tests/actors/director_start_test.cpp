@@ -313,9 +313,10 @@ TEST_CASE("hands: libvirt needs long for a start: that is no failure, unless it 
   const bool ends = world.host("s1").start_takes < 1h;
   world.give(input::StartAsked{vm_id("a"), {"s1"}});
   world.run(50s);
-  CHECK(off()["why_not"] ==
-        "libvirt has not answered the order to start it, and may still start it; nemuri waits two "
-        "minutes; if libvirt hangs there, restart it");
+  CHECK(
+      off()["why_not"] ==
+      "libvirt has not answered the command to start it, and may still start it; nemuri waits two "
+      "minutes; if libvirt hangs there, restart it");
   world.run(3min);
   CHECK(world.pool().vms.contains(vm_id("a")) == ends);
   CHECK(world.count("a", ReasonCode::not_started) == (ends ? 0 : 1));

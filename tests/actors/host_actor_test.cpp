@@ -29,7 +29,7 @@ TEST_CASE("host: silent: its power says that it sleeps: asleep; its hash may be 
   CHECK(life.on(PowerSaid{ports::Power::asleep}).change->to == asleep);
 }
 
-TEST_CASE("host: silent: nobody can tell whether it sleeps: each way of waking is tried once") {
+TEST_CASE("host: silent: nobody can tell whether it sleeps: each wake method is tried once") {
   HostLife life;
   life.plan.wake_ways = {"wol", "ipmi"};
   life.after(10s, Tick{});

@@ -191,14 +191,14 @@ TEST_CASE(
   }
 }
 
-TEST_CASE("migration: lost, and no definition is kept: what can't be started is not destroyed") {
+TEST_CASE("migration: lost, and no definition is saved: what can't be started is not destroyed") {
   Life life = unchecked_one();
-  CHECK(life.on(DefinitionKept{"no definition is kept", true}).effects.empty());
+  CHECK(life.on(DefinitionKept{"no definition is saved", true}).effects.empty());
   CHECK(life.phase() == lost);
-  CHECK(life.migration.reason().detail == "no definition is kept");
+  CHECK(life.migration.reason().detail == "no definition is saved");
 }
 
-TEST_CASE("migration: only its kept definition tells of it: lost, and not started anew") {
+TEST_CASE("migration: only its saved definition tells of it: lost, and not started anew") {
   Life life;
   life.settings.on_lost = OnLost::restart;
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);
@@ -209,7 +209,7 @@ TEST_CASE("migration: only its kept definition tells of it: lost, and not starte
   CHECK(life.phase() == lost);
 }
 
-TEST_CASE("migration: only its kept definition tells of it, then a part shows: started anew") {
+TEST_CASE("migration: only its saved definition tells of it, then a part shows: started anew") {
   Life life;
   life.settings.on_lost = OnLost::restart;
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);

@@ -73,7 +73,7 @@ class Usage(unittest.TestCase):
             file.flush()
             done = nemuri("join", "h1", "10.0.0.1", "--config", file.name)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("set up each agent by hand", done.stderr)
+        self.assertIn("set up each agent manually", done.stderr)
 
     def test_nobody_listens_is_1_and_says_what_to_do(self):
         for command in ("tail", "status"):
@@ -115,14 +115,14 @@ class Waiting(unittest.TestCase):
 
     def test_maintenance_waits_for_a_host_that_seems_empty_but_cannot_be_asked(self):
         answers = [[{"type": "status", "vms": [], "hosts": [{"name": "h1", "state": "awake", "libvirt": link}]}]
-                   for link in ("connecting", "linked", "linked")]
+                   for link in ("connecting", "connected", "connected")]
         code, said = self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)
         self.assertEqual(code, 0)
         self.assertRegex(said, "libvirt on h1 does not answer\nno VM runs on h1")
 
     def test_maintenance_fails_if_a_vm_is_lost_on_the_way(self):
         def exit_code(*states):
-            hosts = [{"name": "h1", "state": "awake", "libvirt": "linked"}]
+            hosts = [{"name": "h1", "state": "awake", "libvirt": "connected"}]
             answers = [[{"type": "status", "hosts": hosts, "vms": [{"id": "1", "name": "a", **vm}] if vm else []}]
                        for vm in (*states, states[-1])]
             return self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)[0]

@@ -139,15 +139,15 @@ const std::vector<Broken> kMoreHosts{
      "  - {name: h1, role: server, may_sleep: false, suspend: {verify: command}}\n",
      "4:58: hosts.h1.suspend.verify: 'command' needs a power_command"},
     {"way of no kind", "  - {name: h1, role: server, wake: [{snmp: x}]}\n",
-     "4:38: hosts.h1.wake: 'snmp' is not a way of waking; known: exec, wol, ipmi, redfish, amt"},
+     "4:38: hosts.h1.wake: 'snmp' is not a wake method; known: exec, wol, ipmi, redfish, amt"},
     {"way misspelt", "  - {name: h1, role: server, wake: [{ipmy: {}}]}\n",
-     "4:38: hosts.h1.wake: 'ipmy' is not a way of waking; did you mean 'ipmi'?"},
+     "4:38: hosts.h1.wake: 'ipmy' is not a wake method; did you mean 'ipmi'?"},
     {"way with two kinds", "  - {name: h1, role: server, wake: [{exec: [/bin/true], wol: x}]}\n",
-     "4:37: hosts.h1.wake: has an item that is not a way of waking"},
+     "4:37: hosts.h1.wake: has an item that is not a wake method"},
     {"way without settings", "  - {name: h1, role: server, wake: [{wol: x}]}\n",
      "4:43: hosts.h1.wake: wol is a section; expected its settings below it"},
     {"way as a text", "  - {name: h1, role: server, wake: [etherwake]}\n",
-     "4:37: hosts.h1.wake: has an item that is not a way of waking"},
+     "4:37: hosts.h1.wake: has an item that is not a wake method"},
     {"command line as a text", "  - {name: h1, role: server, wake: [{exec: wake h1}]}\n",
      "4:44: hosts.h1.wake: exec is not a list here; expected an argument list"},
     {"secret in a command",
@@ -246,7 +246,7 @@ TEST_CASE("config: one fault in a host: its place, the host and advice") {
     check(broken, kHosts + broken.text);
 }
 
-TEST_CASE("config: one fault in a way of waking: its place, the way and advice") {
+TEST_CASE("config: one fault in a wake method: its place, the way and advice") {
   for (const Broken& broken : kWays)
     check(broken, kHosts + "  - {name: h1, role: server, wake: [{" + broken.text + "}]}\n");
 }

@@ -20,23 +20,23 @@ class Drill(PoolTest):
         self.controller.end(signal.SIGKILL)
         self.run_pool(PROVING)
         self.settled()
-        self.assertEqual(self.tail.find(actor="host", text="sleep test: "), [])
+        self.assertEqual(self.tail.find(actor="host", text="wake test: "), [])
         self.replay()
 
     def proved_one_after_the_other(self):
-        first = self.wait(actor="host", to="suspending", text="sleep test: ")
-        passed = self.wait(actor="host", name=first["name"], text="sleep test passed: ")
-        second = self.wait(actor="host", to="suspending", text="sleep test: ", after=passed)
+        first = self.wait(actor="host", to="suspending", text="wake test: ")
+        passed = self.wait(actor="host", name=first["name"], text="wake test passed: ")
+        second = self.wait(actor="host", to="suspending", text="wake test: ", after=passed)
         self.assertEqual({first["name"], second["name"]}, {"h2", "h3"})
         asleep = [line["name"] for line in self.tail.find(actor="host", to="asleep")
                   if line["t_ms"] < passed["t_ms"]]
         self.assertEqual(asleep, [first["name"]])
-        self.wait(actor="host", name=second["name"], text="sleep test passed: ", after=second)
+        self.wait(actor="host", name=second["name"], text="wake test passed: ", after=second)
         self.report(f"{first['name']}: {passed['text']}")
 
     def by_hand(self):
         done = run(NEMURI, "power", "test", "h2", "--socket", self.controller.socket, limit=90)
-        self.assertIn("sleep test passed: ", done.stdout)
+        self.assertIn("wake test passed: ", done.stdout)
         refused = run(NEMURI, "power", "test", "h1", "--socket", self.controller.socket, check=False)
         self.assertEqual(refused.returncode, 1)
         self.assertIn("needed by 1 VM", refused.stdout)

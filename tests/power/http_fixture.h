@@ -1,4 +1,4 @@
-// The ways of waking over HTTP, each on a loop of its own, with a password file.
+// The wake methods over HTTP, each on a loop of its own, with a password file.
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""nemuri wake: straight from conf.yaml to the ways of waking, without a controller or Redis."""
+"""nemuri wake: straight from conf.yaml to the wake methods, without a controller or Redis."""
 import os
 import shutil
 import socket

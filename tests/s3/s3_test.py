@@ -184,12 +184,12 @@ class ByTheController(S3Test):
     settings = {"power": {"wake_test": {"mode": "required", "sleep": "3s"}, "idle_before_sleep": "8s"}}
 
     def test_a_drill_suspends_it_and_wakes_it_by_ipmi(self):
-        ordered = self.wait(actor="host", name="s1", to="suspending", text="sleep test: ")
+        ordered = self.wait(actor="host", name="s1", to="suspending", text="wake test: ")
         asleep = self.wait(actor="host", name="s1", to="asleep", after=ordered)
         self.assertIn("off", self.bmc.ipmitool("power", "status"))
         waking = self.wait(actor="host", name="s1", to="waking", after=asleep)
         awake = self.wait(actor="host", name="s1", to="awake", after=waking)
-        self.wait(actor="host", name="s1", text="sleep test passed: ", after=asleep)
+        self.wait(actor="host", name="s1", text="wake test passed: ", after=asleep)
         slept_ms = int(self.reply("resumed")["slept_ms"])
         self.assertGreater(slept_ms, 500)
         self.memory_is_kept()

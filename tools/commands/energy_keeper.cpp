@@ -109,7 +109,7 @@ void EnergyKeeper::close_hour() {
 void EnergyKeeper::say_if_new(const reactor::Result<reactor::Unit>& written) {
   const std::string fault = written.ok() ? "" : written.error().detail;
   if (std::exchange(said_, fault) != fault && !fault.empty())
-    drivers::log::error("the energy of the last minutes cannot be kept: {}", fault);
+    drivers::log::error("the energy of the last minutes cannot be saved: {}", fault);
 }
 
 }  // namespace commands

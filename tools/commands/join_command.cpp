@@ -86,7 +86,7 @@ int join(const JoinOptions& options) {
   if (!config->drivers.redis.url.empty())
     return fail(
         "join",
-        "it does not work with redis.url; set up each agent by hand: see nemuri agent --help",
+        "it does not work with redis.url; set up each agent manually: see nemuri agent --help",
         kBadUsage);
   if (listen.empty())
     return fail(

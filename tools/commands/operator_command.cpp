@@ -60,7 +60,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
       out.push_back(fmt::format("{} is {}", name, state));
     else if (used)
       out.push_back(name + " may still have a part of a VM; see nemuri status");
-    else if (state == "awake" && host.value("libvirt", "") != "linked")
+    else if (state == "awake" && host.value("libvirt", "") != "connected")
       out.push_back("libvirt on " + name + " does not answer");
   }
   return out;

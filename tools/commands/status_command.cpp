@@ -71,9 +71,10 @@ void print_hosts(const Json& status) {
     const std::string load =
         host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
     std::string desk;
-    if (host.contains("desk"))
-      desk = fmt::format("{}/{} out, {} wait", host["desk"]["tickets_out"].get<int>(),
-                         host["desk"]["tickets"].get<int>(), host["desk"]["waiting"].get<int>());
+    if (host.contains("admission"))
+      desk = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
+                         host["admission"]["tickets"].get<int>(),
+                         host["admission"]["waiting"].get<int>());
     fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
@@ -92,7 +93,7 @@ std::string proof_of(const Json& power) {
                                     : "never sleeps";
   const std::string ago =
       power.contains("woke_ms_ago") ? time_of(power, "woke_ms_ago") + " ago" : "";
-  if (power.value("proven", false)) return "woke " + ago;
+  if (power.value("wake_tested", false)) return "woke " + ago;
   return ago.empty() ? "not tested yet" : "woke " + ago + ", needs a new test";
 }
 
@@ -103,16 +104,16 @@ void print_wakes(const std::string& name, const Json& in, const std::string& mor
              in.value("tried", 0), share, time_of(in, "p50_ms"), time_of(in, "p95_ms"), more);
 }
 
-// Prints a line for each host, and one for each of its ways of waking that was tried.
+// Prints a line for each host, and one for each of its wake methods that was tried.
 void print_power(const Json& status) {
-  fmt::print("{:<18}{:>6}/{:<6}{:>6}{:>10}{:>10}  {}\n", "HOST, WAY", "WOKE", "TRIED", "LAST 32",
-             "P50", "P95", "STATE, PROOF");
+  fmt::print("{:<18}{:>6}/{:<6}{:>6}{:>10}{:>10}  {}\n", "HOST, METHOD", "WOKE", "TRIED", "LAST 32",
+             "P50", "P95", "STATE, WAKE TEST");
   for (const Json& host : status["hosts"]) {
     const Json& power = host["power"];
     print_wakes(host.value("name", ""), power,
                 host.value("state", "") + ", " + proof_of(power) +
                     (power.value("reserve", false) ? ", in the reserve" : ""));
-    for (const Json& way : power["ways"])
+    for (const Json& way : power["wake_methods"])
       print_wakes("  " + way.value("name", ""), way, "");
   }
 }

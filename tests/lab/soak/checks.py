@@ -50,7 +50,7 @@ def damaged_guests(pool):
 
 def tickets_out(pool):
     return [f"a ticket is out: {host}" for host in pool.controller.status()["hosts"]
-            if host.get("desk", {}).get("tickets_out", 0)]
+            if host.get("admission", {}).get("tickets_out", 0)]
 
 
 # A Redis that was killed may have lost the last of what it had taken: a hole each, and no more. One that

@@ -118,7 +118,7 @@ class Hands:
         if "migrating" not in self.virsh(host, "domstate", "--reason", vm):
             return False
         try:
-            return any(seen["name"] == host and seen["libvirt"] != "linked"
+            return any(seen["name"] == host and seen["libvirt"] != "connected"
                        for seen in self.pool.controller.status()["hosts"])
         except (AssertionError, OSError, ValueError):
             return True
