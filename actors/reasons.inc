@@ -256,7 +256,7 @@ ROW(leading_pool, "this controller leads the pool, epoch {0n}"),
 ROW(blind_pool, "{detail}; nemuri moves no VM and puts no host to sleep"),
 ROW(budget_spent, "the limit of {0n migration} an hour is reached (migration.max_per_hour)"),
 ROW(pause_begun,
-    "nemuri moves no VM and puts no host to sleep; to end this, type `nemuri resume`"),
+    "nemuri moves no VM and puts no host to sleep; to end this, type `nemuri pool resume`"),
 ROW(pause_over, "no longer paused"),
 ROW(hosts_silent,
     "{0n} of {1n} hosts do not report (limit {2p}); nemuri moves no more VMs and puts no host "

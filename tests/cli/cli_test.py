@@ -17,7 +17,7 @@ import unittest
 NEMURI = os.environ["NEMURI"]
 LIMIT = 60  # seconds: beside builds one start took 13 s
 COMMANDS = ["run", "agent", "tail", "status", "explain", "energy", "report", "maintenance", "sleep", "create", "place",
-            "start", "migrate", "stop", "pause", "resume",
+            "start", "migrate", "stop", "pool",
             "replay", "join", "doctor", "wake", "power", "sim", "settings"]
 CONF = """pool: cli
 state_dir: {state}
@@ -39,6 +39,12 @@ class Usage(unittest.TestCase):
             done = nemuri(command, "--help")
             self.assertEqual(done.returncode, 0)
             self.assertRegex(done.stdout, rf"Examples?:\s+nemuri {command}\b")
+
+    def test_pause_and_resume_without_pool_still_run_and_give_a_hint(self):
+        for word in ("pause", "resume"):
+            done = nemuri(word, "--socket", "/nonexistent")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"(?s)is now `nemuri pool {word}`.*/nonexistent")
 
     def test_version(self):
         done = nemuri("version")
@@ -280,12 +286,12 @@ class Controller(unittest.TestCase):
 
     def test_a_pause_outlives_its_controller(self):
         process = self.start()
-        self.assertEqual(nemuri("pause", "--for", "1h", "--socket", self.socket).returncode, 0)
+        self.assertEqual(nemuri("pool", "pause", "--for", "1h", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "paused")
         self.end(process)
         self.start(leads=False)
         self.until(lambda: self.status()["state"] == "paused")
-        self.assertEqual(nemuri("resume", "--socket", self.socket).returncode, 0)
+        self.assertEqual(nemuri("pool", "resume", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
 
     def test_it_raises_a_low_limit_of_open_files(self):

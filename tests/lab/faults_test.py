@@ -69,9 +69,9 @@ class Crashed(Broken):
         self.settled()
         gone = self.warehouse_node_crashes()
         with fault(self.lab, "link-slow", "h1"):
-            self.controller.command("pause")  # a slow boot is an overload, and would move the guest too early
+            self.controller.command("pool", "pause")  # a slow boot is an overload, and would move the guest too early
             self.lab("guest", "h1", "vm0")
-            self.controller.command("resume")
+            self.controller.command("pool", "resume")
             self.lab.load("vm0", BUSY)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=gone)
             self.falls_silent("host-crashed", "h2", NO_SAMPLE)
@@ -106,10 +106,10 @@ class BadTarget(PoolTest):
         stranded = self.wait(actor="migration", to="stranded", after=late)
         self.lab("crash", "h2")
         stayed = self.wait(actor="migration", to="failed", after=stranded)
-        self.controller.command("pause")
+        self.controller.command("pool", "pause")
         self.lab("wake", "h2")
         self.wait(actor="host", name="h2", to="awake", after=stranded)  # nemuri may have woken it already
-        self.controller.command("resume")
+        self.controller.command("pool", "resume")
         self.wait(actor="vm", name="vm0", text="migrated to h3", after=stayed)
         self.assertEqual(len(self.tail.find(actor="migration", to="failed")), 1)
 

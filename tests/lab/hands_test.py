@@ -505,7 +505,7 @@ class AtWork(ByHand):
 
     def first_resume_works(self):
         self.busy_until(0, actor="migration", to="copying")
-        run(NEMURI, "pause", "--socket", self.controller.socket)  # else its load may start the next migration
+        run(NEMURI, "pool", "pause", "--socket", self.controller.socket)  # else its load may start the next migration
         self.virsh("h1", "suspend", "vm0")
         works = self.types("h1", "resume", "vm0").wait(60) == 0
         if not works:
@@ -514,7 +514,7 @@ class AtWork(ByHand):
             self.virsh("h1", "resume", "vm0")
         self.lab.load("vm0", IDLE)
         self.stays("vm0", {"h1": "running"})
-        run(NEMURI, "resume", "--socket", self.controller.socket)
+        run(NEMURI, "pool", "resume", "--socket", self.controller.socket)
         return works
 
     # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.

@@ -82,7 +82,7 @@ class Live(unittest.TestCase):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         host = self.tail().wait(LIMIT, actor="vm", to="resting")["host"]
         here = ["--socket", os.path.join(self.state, "nemuri.sock")]
-        subprocess.run([NEMURI, "pause", *here], check=True, capture_output=True)
+        subprocess.run([NEMURI, "pool", "pause", *here], check=True, capture_output=True)
         with subprocess.Popen(["timeout", str(LIMIT), NEMURI, "maintenance", *here, host], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as waits:
             self.assertTrue(any("the pool is paused" in line for line in waits.stdout))
@@ -160,10 +160,10 @@ class Live(unittest.TestCase):
             self.start("--config", conf)
             self.tail().wait(LIMIT, actor="pool")
             self.assertIn("h1", typed("users", program, "host", "list").stdout)
-            self.assertIn("socket.admin_group", typed("users", program, "resume").stderr)
+            self.assertIn("socket.admin_group", typed("users", program, "pool", "resume").stderr)
             self.assertIn("socket of their own",
                           typed("users", "socat", "-t", str(LIMIT), "-", f"UNIX:{path}", input='{"op":"pause"}').stdout)
-            self.assertEqual(typed("staff", program, "resume").returncode, 0)
+            self.assertEqual(typed("staff", program, "pool", "resume").returncode, 0)
             self.assertEqual(typed("nogroup", program, "status").returncode, 1)
             for private in os.listdir(self.state):
                 self.assertEqual(os.stat(os.path.join(self.state, private)).st_mode & 0o007, 0, private)

@@ -150,21 +150,24 @@ void add_power(CLI::App& app, int& exit_code) {
   command->callback([options, &exit_code] { exit_code = test_power(*options); });
 }
 
-void add_pause(CLI::App& app, int& exit_code) {
+void add_pool(CLI::App& app, int& exit_code) {
   constexpr std::int64_t kLongestPause = 366LL * 24 * 3'600'000;  // ms
   auto socket = std::make_shared<std::string>();
   auto ms = std::make_shared<std::int64_t>(0);
-  CLI::App* begin = app.add_subcommand("pause", "nemuri moves no VM and puts no host to sleep");
-  begin->footer("Example: nemuri pause --for 2h");
+  CLI::App* pool = app.add_subcommand("pool", "Pauses or resumes the decisions of nemuri");
+  pool->require_subcommand(1);
+  pool->footer("Example: nemuri pool pause --for 2h");
+  CLI::App* begin = pool->add_subcommand("pause", "nemuri moves no VM and puts no host to sleep");
+  begin->footer("Example: nemuri pool pause --for 2h");
   begin
       ->add_option(
           "--for", *ms,
-          "End the pause after this time, such as 30m or 2h; default: until `nemuri resume`")
+          "End the pause after this time, such as 30m or 2h; default: until `nemuri pool resume`")
       ->option_text("TIME")
       ->transform(time_with_unit())
       ->check(CLI::Range(std::int64_t{1}, kLongestPause));
-  CLI::App* end = app.add_subcommand("resume", "Ends a pause");
-  end->footer("Example: nemuri resume");
+  CLI::App* end = pool->add_subcommand("resume", "Ends a pause");
+  end->footer("Example: nemuri pool resume");
   for (CLI::App* command : {begin, end}) {
     command->add_option("--socket", *socket, "Socket of `nemuri run`");
     command->callback([=, &exit_code] { exit_code = pause(*socket, command == begin, *ms); });
@@ -459,7 +462,7 @@ void add_all(CLI::App& app, int& exit_code) {
   add_start(app, exit_code);
   add_stop(app, exit_code);
   add_create(app, exit_code);
-  add_pause(app, exit_code);
+  add_pool(app, exit_code);
   add_join(app, exit_code);
   add_doctor(app, exit_code);
   add_wake(app, exit_code);
@@ -488,6 +491,14 @@ std::vector<std::string> without_noun(std::vector<std::string> words) {
   return words;
 }
 
+/// Earlier versions had `nemuri pause` and `nemuri resume`.
+std::vector<std::string> with_pool(std::vector<std::string> words) {
+  if (words.empty() || (words[0] != "pause" && words[0] != "resume")) return words;
+  std::fprintf(stderr, "nemuri: this command is now `nemuri pool %s`\n", words[0].c_str());
+  words.insert(words.begin(), "pool");
+  return words;
+}
+
 }  // namespace
 
 int run(int argc, char** argv) {
@@ -502,7 +513,7 @@ int run(int argc, char** argv) {
   int exit_code = 0;
   add_all(app, exit_code);
   try {
-    const auto words = without_noun({argv + 1, argv + argc});
+    const auto words = without_noun(with_pool({argv + 1, argv + argc}));
     app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : kBadUsage;

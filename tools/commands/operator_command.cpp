@@ -181,7 +181,7 @@ int pause(const std::string& socket, bool on, std::int64_t ms) {
   Json request{{"op", "pause"}, {"on", on}};
   if (ms > 0) request["time_ms"] = ms;
   const auto answer = ask(command_socket(socket), request);
-  return answer.ok() ? 0 : fail(on ? "pause" : "resume", answer.error().detail);
+  return answer.ok() ? 0 : fail(on ? "pool pause" : "pool resume", answer.error().detail);
 }
 
 }  // namespace commands

@@ -193,12 +193,12 @@ class Hands:
         self.end()
         if self.every_s:
             # Otherwise a host that was woken for its stopped VMs falls asleep again at once.
-            until(lambda: not self.tried(self.pool.controller.command, "pause"), 60, "nemuri pauses")
+            until(lambda: not self.tried(self.pool.controller.command, "pool", "pause"), 60, "nemuri pauses")
             for vm in self.pool.guests:
                 error = self.tried_often(self.bring_back, vm)
                 if error:
                     self.wrong.append(f"{vm}, which its owner left {self.wanted[vm]}, can't be started again: {error}")
-            self.pool.controller.command("resume")
+            self.pool.controller.command("pool", "resume")
         return self.wrong
 
     def tried_often(self, call, *words):
