@@ -111,6 +111,16 @@ std::string show(const Setting& setting) {
       setting.slot);
 }
 
+std::string allowed(const Setting& setting) {
+  return std::visit(
+      Overloaded{
+          [](const Number& to) { return range_of(to); },
+          [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.least, to.most); },
+          [](const Choice& to) { return fmt::format("{}", fmt::join(to.words, ", ")); },
+          [](const auto&) { return std::string{}; }},
+      setting.slot);
+}
+
 bool is_list(const Setting& setting) {
   return std::holds_alternative<Names>(setting.slot) ||
          std::holds_alternative<Command>(setting.slot) ||
@@ -128,7 +138,9 @@ std::string expected(const Setting& setting) {
           [](const Text&) { return string{"a text"}; },
           [](const Names&) { return string{"a list of names, such as [db1, db2]"}; },
           [](const Command&) { return string{"an argument list, such as [/bin/x, -v]"}; },
-          [](const Ways&) { return string{"a list of ways, such as - exec: [argument, ...]"}; }},
+          [](const Ways&) {
+            return string{"a list of wake methods, such as - exec: [argument, ...]"};
+          }},
       setting.slot);
 }
 

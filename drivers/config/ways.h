@@ -1,9 +1,15 @@
-// The list `wake` of a host. Each way of waking is a map with one key, which names its kind.
+// The list `wake` of a host. Each wake method is a map with one key, which names its kind.
 #pragma once
 
 #include "drivers/config/reader.h"
 
 namespace drivers::config {
+
+/// One wake method of each kind, with its defaults.
+const std::vector<WaySettings>& wake_methods();
+
+/// The keys that have no default.
+std::set<std::string> required_keys(const WaySettings& way);
 
 /// The settings of one way. Empty for `exec`, which is an argument list.
 Table way_table(WaySettings& way);

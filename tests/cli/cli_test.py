@@ -17,12 +17,12 @@ import unittest
 NEMURI = os.environ["NEMURI"]
 LIMIT = 60  # seconds: beside builds one start took 13 s
 COMMANDS = ["run", "agent", "tail", "status", "explain", "energy", "report", "maintenance", "sleep", "create", "place",
-            "start", "migrate", "stop", "pause", "resume",
-            "replay", "join", "doctor", "wake", "power", "sim"]
+            "start", "migrate", "stop", "pool",
+            "replay", "join", "doctor", "wake", "power", "sim", "settings"]
 CONF = """pool: cli
 state_dir: {state}
 redis: {{listen: ""}}
-tail: {{group: "{group}"}}
+socket: {{group: "{group}"}}
 hosts:
 - {{name: wh1, role: warehouse, wake: [{{exec: ["/bin/true"]}}]}}
 - {{name: s1, role: server, wake: [{{exec: ["/bin/true"]}}]}}
@@ -39,6 +39,12 @@ class Usage(unittest.TestCase):
             done = nemuri(command, "--help")
             self.assertEqual(done.returncode, 0)
             self.assertRegex(done.stdout, rf"Examples?:\s+nemuri {command}\b")
+
+    def test_pause_and_resume_without_pool_still_run_and_give_a_hint(self):
+        for word in ("pause", "resume"):
+            done = nemuri(word, "--socket", "/nonexistent")
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, f"(?s)is now `nemuri pool {word}`.*/nonexistent")
 
     def test_version(self):
         done = nemuri("version")
@@ -73,7 +79,7 @@ class Usage(unittest.TestCase):
             file.flush()
             done = nemuri("join", "h1", "10.0.0.1", "--config", file.name)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("set up each agent by hand", done.stderr)
+        self.assertIn("set up each agent manually", done.stderr)
 
     def test_nobody_listens_is_1_and_says_what_to_do(self):
         for command in ("tail", "status"):
@@ -115,14 +121,14 @@ class Waiting(unittest.TestCase):
 
     def test_maintenance_waits_for_a_host_that_seems_empty_but_cannot_be_asked(self):
         answers = [[{"type": "status", "vms": [], "hosts": [{"name": "h1", "state": "awake", "libvirt": link}]}]
-                   for link in ("connecting", "linked", "linked")]
+                   for link in ("connecting", "connected", "connected")]
         code, said = self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)
         self.assertEqual(code, 0)
         self.assertRegex(said, "libvirt on h1 does not answer\nno VM runs on h1")
 
     def test_maintenance_fails_if_a_vm_is_lost_on_the_way(self):
         def exit_code(*states):
-            hosts = [{"name": "h1", "state": "awake", "libvirt": "linked"}]
+            hosts = [{"name": "h1", "state": "awake", "libvirt": "connected"}]
             answers = [[{"type": "status", "hosts": hosts, "vms": [{"id": "1", "name": "a", **vm}] if vm else []}]
                        for vm in (*states, states[-1])]
             return self.play(["maintenance", "h1"], [{"type": "maintenance"}], *answers)[0]
@@ -138,7 +144,7 @@ class Waiting(unittest.TestCase):
 
     def test_stop_fails_if_the_host_falls_silent(self):
         self.assertEqual(self.exit_code(["stop", "a"], host="h1", to="gone"), 0)
-        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="silent"), 1)
+        self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="unreachable"), 1)
 
 
 class Controller(unittest.TestCase):
@@ -265,9 +271,9 @@ class Controller(unittest.TestCase):
     def test_status_and_tail(self):
         process = self.start("--dry-run")
         text = nemuri("status", "--socket", self.socket).stdout
-        for word in ("cli", "dry run", "wh1", "s1", "silent"):
+        for word in ("cli", "dry run", "wh1", "s1", "unreachable"):
             self.assertIn(word, text)
-        self.assertIn("silent", nemuri("explain", "s1", "--socket", self.socket).stdout)
+        self.assertIn("unreachable", nemuri("explain", "s1", "--socket", self.socket).stdout)
         unknown = nemuri("explain", "nobody", "--socket", self.socket)
         self.assertEqual((unknown.returncode, unknown.stdout), (1, ""))
         self.assertIn("'nobody'", unknown.stderr)
@@ -280,12 +286,12 @@ class Controller(unittest.TestCase):
 
     def test_a_pause_outlives_its_controller(self):
         process = self.start()
-        self.assertEqual(nemuri("pause", "--for", "1h", "--socket", self.socket).returncode, 0)
+        self.assertEqual(nemuri("pool", "pause", "--for", "1h", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "paused")
         self.end(process)
         self.start(leads=False)
         self.until(lambda: self.status()["state"] == "paused")
-        self.assertEqual(nemuri("resume", "--socket", self.socket).returncode, 0)
+        self.assertEqual(nemuri("pool", "resume", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
 
     def test_it_raises_a_low_limit_of_open_files(self):
@@ -325,6 +331,15 @@ class Controller(unittest.TestCase):
         self.until(lambda: "read again" in self.log())
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
+
+    def test_an_old_name_gets_a_warning_in_the_check_at_the_start_and_at_a_reload(self):
+        self.write(CONF + "start_patience: 5s\n")
+        warning = "conf.yaml:8:1: start_patience: is an old name; write startup_timeout"
+        checked = nemuri("run", "--check", "--config", self.config)
+        self.assertEqual(checked.returncode, 0)
+        self.assertIn(warning, checked.stderr)
+        self.start().send_signal(signal.SIGHUP)
+        self.until(lambda: self.log().count(warning) == 2)
 
     def test_a_reload_says_that_a_dry_run_needs_a_restart(self):
         process = self.start()

@@ -19,7 +19,7 @@ class Broken(PoolTest):
     def falls_silent(self, kind, host, why):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, kind, host):
-            silent = self.wait(actor="host", name=host, to="silent", text=why, after=mark)
+            silent = self.wait(actor="host", name=host, to="unreachable", text=why, after=mark)
         undone = time.monotonic()
         awake = self.wait(actor="host", name=host, to="awake", after=silent)
         self.report(f"{kind} {host}: silent after {silent.read_at - since:.1f} s, awake "
@@ -51,7 +51,7 @@ class ThereAndBack(Broken):
         with fault(self.lab, "link-slow", "h1"):
             self.lab.load("vm0", load)
             switched = self.wait(actor="migration", name="vm0", to="switched", after=mark)
-            self.assertEqual(self.tail.find(after=mark, to="silent"), [])
+            self.assertEqual(self.tail.find(after=mark, to="unreachable"), [])
             self.falls_silent(*at_the_switch)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=switched)
             self.falls_silent(*after_the_resume)
@@ -65,13 +65,13 @@ class ThereAndBack(Broken):
 class Crashed(Broken):
     # nemuri starts nothing of a host that crashed.
     def test_warehouse_node_then_target(self):
-        self.run_pool({"migration": {"doubt_limit": "4s"}, **AWAKE})
+        self.run_pool({"migration": {"status_timeout": "4s"}, **AWAKE})
         self.settled()
         gone = self.warehouse_node_crashes()
         with fault(self.lab, "link-slow", "h1"):
-            self.controller.command("pause")  # a slow boot is an overload, and would move the guest too early
+            self.controller.command("pool", "pause")  # a slow boot is an overload, and would move the guest too early
             self.lab("guest", "h1", "vm0")
-            self.controller.command("resume")
+            self.controller.command("pool", "resume")
             self.lab.load("vm0", BUSY)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=gone)
             self.falls_silent("host-crashed", "h2", NO_SAMPLE)
@@ -99,26 +99,26 @@ class BadTarget(PoolTest):
 
     def test_the_vm_goes_elsewhere(self):
         self.hook_on("h2", '[ "$2" = migrate ] || exit 0\nsleep 600')
-        self.run_pool({"migration": {"doubt_limit": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
+        self.run_pool({"migration": {"status_timeout": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
                        "exclude": ["vm1"]})
         late = self.busy_until(actor="migration", text="no switch to h2")
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
         stranded = self.wait(actor="migration", to="stranded", after=late)
         self.lab("crash", "h2")
-        stayed = self.wait(actor="migration", to="stayed", after=stranded)
-        self.controller.command("pause")
+        stayed = self.wait(actor="migration", to="failed", after=stranded)
+        self.controller.command("pool", "pause")
         self.lab("wake", "h2")
         self.wait(actor="host", name="h2", to="awake", after=stranded)  # nemuri may have woken it already
-        self.controller.command("resume")
+        self.controller.command("pool", "resume")
         self.wait(actor="vm", name="vm0", text="migrated to h3", after=stayed)
-        self.assertEqual(len(self.tail.find(actor="migration", to="stayed")), 1)
+        self.assertEqual(len(self.tail.find(actor="migration", to="failed")), 1)
 
 
 class SecondChoice(PoolTest):
     hosts, guests = 3, ["vm0", "vm1"]
 
     def test_wake_never_comes(self):
-        self.run_pool({"power": {"wake_each": "2s", "wake_deadline": "5s"}, "exec": {"limit": "1s"}})
+        self.run_pool({"power": {"wake_method_timeout": "2s", "wake_timeout": "5s", "command_timeout": "1s"}})
         self.settled()
         self.lab.let_wakes_fail("h2")
         self.addCleanup(self.lab.let_wakes_fail, "h2", False)
@@ -144,7 +144,7 @@ class SecondChoice(PoolTest):
         mark = self.tail.mark()
         for vm in self.guests:
             self.lab.load(vm, BUSY if vm == "vm0" else 30)
-        stayed = self.wait(actor="migration", name="vm0", to="stayed", after=mark)
+        stayed = self.wait(actor="migration", name="vm0", to="failed", after=mark)
         at_rest = self.wait(actor="vm", name="vm0", to="resting", after=stayed)
         self.report(f"refused: {at_rest['text']}")
         self.assertEqual(self.lab("where", "vm0"), "h1")

@@ -209,7 +209,7 @@ class Places(ByHand):
                            "--bandwidth", "4", "vm0", self.lab("uri", "h3"))
         until(lambda: "Unbounded" in self.virsh("h1", "domjobinfo", "vm0"), 20, "vm0 is copied")
         self.lab.load("vm0", BUSY)
-        refused = self.wait(actor="migration", name="vm0", to="stayed", text="another program migrates it")
+        refused = self.wait(actor="migration", name="vm0", to="failed", text="another program migrates it")
         self.assertEqual(refused["from"], "preparing")  # so Redis never listed it as nemuri's migration
         self.virsh("h1", "migrate-postcopy", "vm0")
         self.assertEqual(typed.wait(60), 0)
@@ -278,7 +278,7 @@ class Ends(ByHand):
     def ends_on_its_target(self, *words):
         """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
         self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"},
-                       "power": {"after_hand": "10m"}})
+                       "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
         self.busy_until(0, actor="migration", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
@@ -295,7 +295,7 @@ class Ends(ByHand):
     # The new libvirtd does not know how the VM ended.
     @needs_postcopy
     def test_destroyed_on_its_source_unheard(self):
-        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "doubt_limit": "4s"}})
+        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "status_timeout": "4s"}})
         self.settled()
         resumed = self.busy_until(0, actor="migration", to="resumed")
         target = next(host for host in self.states("vm0") if host != "h1")
@@ -307,7 +307,7 @@ class Ends(ByHand):
         finally:
             self.lab("heal", "h1")
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
-        self.assertEqual(self.tail.find(actor="migration", to="clearing"), [])
+        self.assertEqual(self.tail.find(actor="migration", to="restarting"), [])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
     def slow_postcopy(self):
@@ -321,20 +321,20 @@ class Ends(ByHand):
         target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "host-crashed", "h1"):
             self.lab("in", target, "sh", "-c", "kill -STOP $(cat /run/libvirt/qemu/vm0.pid)")
-            self.wait(actor="host", name="h1", to="silent", after=resumed)
+            self.wait(actor="host", name="h1", to="unreachable", after=resumed)
         return resumed, target
 
-    # libvirt needs more than `libvirt.call_limit` to destroy the remains on the target.
+    # libvirt needs more than `libvirt.call_timeout` to destroy the remains on the target.
     @needs_postcopy
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
         resumed, _ = self.loses_its_source()
-        self.assertIn("started again", self.wait(actor="migration", to="stayed", after=resumed)["text"])
+        self.assertIn("started again", self.wait(actor="migration", to="failed", after=resumed)["text"])
 
     # libvirt delays the command until nemuri's destroy is over.
     @needs_postcopy
     def test_undefined_while_nemuri_destroys_its_remains(self):
         resumed, target = self.loses_its_source()
-        self.wait(actor="migration", to="clearing", after=resumed)
+        self.wait(actor="migration", to="restarting", after=resumed)
         time.sleep(3)  # the destroy takes 10 s
         self.virsh(target, "undefine", "vm0")
         self.wait(actor="migration", to="lost", after=resumed)
@@ -347,7 +347,7 @@ class Ends(ByHand):
         target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "redis-read-only"):
             self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
-            self.wait(actor="migration", to="clearing", after=resumed)
+            self.wait(actor="migration", to="restarting", after=resumed)
             self.virsh("h1", "destroy", "vm0")
         self.assertIn("somebody may have ended", self.wait(actor="migration", to="lost", after=resumed)["text"])
         self.assertEqual(self.states("vm0")["h1"], "shut off")
@@ -383,7 +383,7 @@ class Ends(ByHand):
         until(lambda: self.answers("vm0"), 120, "vm0 has booted")
         self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
         self.lab.load("vm0", BUSY)
-        self.wait(actor="migration", name="vm0", to="stayed", text="old saved memory")
+        self.wait(actor="migration", name="vm0", to="failed", text="old saved memory")
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
         until(lambda: self.seen() is None, 60, "nemuri knows no definition")
@@ -429,7 +429,7 @@ class Ends(ByHand):
         self.is_back()
 
     def test_destroyed_where_nemuri_had_moved_it(self):
-        self.run_pool({**OWN, "power": {"after_hand": "10m"}})
+        self.run_pool({**OWN, "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
         host = self.goes_out()
         self.virsh(host, "destroy", "vm0")
@@ -488,7 +488,7 @@ class AtWork(ByHand):
     def stays_paused_until_resumed(self):
         self.assertEqual(until(self.paused_for_good, 60, "its move is over, and it is paused"), "h1")
         self.stays("vm0", {"h1": "paused"})
-        self.wait(actor="migration", name="vm0", to="stayed", text="its owner paused it")
+        self.wait(actor="migration", name="vm0", to="failed", text="its owner paused it")
         self.virsh("h1", "resume", "vm0")
         time.sleep(1)  # nemuri may move it again now, but must not pause it
         self.assertIsNone(self.paused_for_good())
@@ -505,7 +505,7 @@ class AtWork(ByHand):
 
     def first_resume_works(self):
         self.busy_until(0, actor="migration", to="copying")
-        run(NEMURI, "pause", "--socket", self.controller.socket)  # else its load may start the next migration
+        run(NEMURI, "pool", "pause", "--socket", self.controller.socket)  # else its load may start the next migration
         self.virsh("h1", "suspend", "vm0")
         works = self.types("h1", "resume", "vm0").wait(60) == 0
         if not works:
@@ -514,7 +514,7 @@ class AtWork(ByHand):
             self.virsh("h1", "resume", "vm0")
         self.lab.load("vm0", IDLE)
         self.stays("vm0", {"h1": "running"})
-        run(NEMURI, "resume", "--socket", self.controller.socket)
+        run(NEMURI, "pool", "resume", "--socket", self.controller.socket)
         return works
 
     # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.
@@ -617,7 +617,7 @@ class LeftOver(ByHand):
 
     @needs_postcopy
     def test_a_third_host_ran_it_and_the_controller_restarts(self):
-        settings = {"power": {"never_sleep": self.lab.names}, "migration": {"doubt_limit": "3s"}}
+        settings = {"power": {"never_sleep": self.lab.names}, "migration": {"status_timeout": "3s"}}
         self.run_pool(settings)
         self.all_have_answered()
         self.slow_link("h1", 24)
@@ -641,7 +641,7 @@ class Figures(ByHand):
 
     # It was idle before the gap and is busy after it: what was measured before says nothing.
     def test_a_gap_makes_old_figures_void(self):
-        self.run_pool({"hold": {"server": "12s", "warehouse": "4s"}})
+        self.run_pool({"hold": {"default": "12s", "warehouse": "4s"}})
         self.settled()
         host = self.goes_out()
         self.lab.load("vm0", IDLE)

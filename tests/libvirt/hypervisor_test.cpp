@@ -432,7 +432,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can
   int open = 0;
   const auto try_all = [&](const HostId& source, const HostId& target) {
     int& count = begun.emplace_back();
-    for (int i = 0; i < 8; ++i, ++open)  // as many as libvirt.migrate_calls
+    for (int i = 0; i < 8; ++i, ++open)  // as many as migration.max_parallel
       hypervisor.migrate({.vm = kTestVm,
                           .source = source,
                           .target = target,
@@ -542,7 +542,7 @@ TEST_CASE_FIXTURE(Linked,
   CHECK_FALSE(survey.fits[0].why.empty());
 }
 
-TEST_CASE("survey: no link: unreachable, and the reason why there is none is kept") {
+TEST_CASE("survey: no link: unreachable, and the reason why there is none is saved") {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};

@@ -14,7 +14,7 @@ namespace {
 // about 9.1 s, the switch at 10.2 s, it runs on its target from 12.2 s on.
 constexpr const char* kWorld = R"(
 length: 120s
-conf: {migration: {mode: MODE, doubt_limit: 30s}}
+conf: {migration: {mode: MODE, status_timeout: 30s}}
 link: {bandwidth_mb_s: 100, setup: 1s, downtime: 2s}
 hosts:
   - {name: wh, role: warehouse, cores: 1, memory: 8GiB, may_sleep: false}
@@ -47,25 +47,25 @@ std::string tail_of(const std::string& mode, const std::string& fault,
   return out;
 }
 
-/// "copying -> stayed" and the like: how its first migration ended.
+/// "copying -> failed" and the like: how its first migration ended.
 std::string end_of(const std::string& mode, const std::string& fault) {
   const std::string tail = tail_of(mode, fault);
   if (tail.find("BROKEN") != std::string::npos) return tail;
-  for (const char* end : {"-> complete", "-> stayed", "-> lost"}) {
+  for (const char* end : {"-> complete", "-> failed", "-> lost"}) {
     const auto at = tail.find(end);
     if (at == std::string::npos || tail.rfind("migration it", at) == std::string::npos) continue;
-    const auto others = {tail.find("-> complete"), tail.find("-> stayed"), tail.find("-> lost")};
+    const auto others = {tail.find("-> complete"), tail.find("-> failed"), tail.find("-> lost")};
     if (at == std::min(others)) return end;
   }
   return tail;
 }
 
 TEST_CASE("breaks: P1, P2: before the switch nothing is lost: it stays") {
-  CHECK(end_of("precopy", "{kind: libvirtd_killed, host: wh, at: 15s, until: 20s}") == "-> stayed");
+  CHECK(end_of("precopy", "{kind: libvirtd_killed, host: wh, at: 15s, until: 20s}") == "-> failed");
   CHECK(end_of("precopy", "{kind: libvirtd_killed, host: srv, at: 15s, until: 20s}") ==
-        "-> stayed");
-  CHECK(end_of("precopy", "{kind: migration_cut, host: wh, at: 15s, until: 40s}") == "-> stayed");
-  CHECK(end_of("precopy", "{kind: host_crash, host: wh, at: 15s, until: 40s}") == "-> stayed");
+        "-> failed");
+  CHECK(end_of("precopy", "{kind: migration_cut, host: wh, at: 15s, until: 40s}") == "-> failed");
+  CHECK(end_of("precopy", "{kind: host_crash, host: wh, at: 15s, until: 40s}") == "-> failed");
 }
 
 TEST_CASE("breaks: C1: the target's daemon is killed between switch and resume: lost") {
@@ -78,8 +78,8 @@ TEST_CASE("breaks: C1, and it may be started anew: what is left goes, and it run
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}");
   INFO(tail);
-  CHECK(tail.find("-> clearing") != std::string::npos);
-  CHECK(tail.find("clearing -> stayed") != std::string::npos);
+  CHECK(tail.find("-> restarting") != std::string::npos);
+  CHECK(tail.find("restarting -> failed") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
@@ -89,18 +89,18 @@ TEST_CASE("breaks: its owner destroys the remains while Redis is gone: not start
                                    "  - {kind: redis_gone, at: 15s, until: 60s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 55s}]");
   INFO(tail);
-  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("restarting -> lost") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
 TEST_CASE(
     "breaks: its owner destroys the remains as their definition is read: that is the reason") {
-  // `clearing` begins at 20107 ms, and libvirt answers 5 ms later.
+  // `restarting` begins at 20107 ms, and libvirt answers 5 ms later.
   const std::string tail = tail_of("postcopy, on_lost: restart",
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "deeds: [{kind: destroy_remains, vm: it, at: 20109ms}]");
   INFO(tail);
-  CHECK(tail.find("clearing -> lost") != std::string::npos);
+  CHECK(tail.find("restarting -> lost") != std::string::npos);
   CHECK(tail.find("somebody may have ended") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
@@ -123,7 +123,7 @@ TEST_CASE("breaks: its guest shuts itself down on its way: ended, wherever that 
     INFO(tail);
     CHECK(tail.find("-> ended") != std::string::npos);
     CHECK(tail.find("vm it moving -> gone") != std::string::npos);
-    CHECK(tail.find("-> clearing") == std::string::npos);
+    CHECK(tail.find("-> restarting") == std::string::npos);
     CHECK(tail.find("BROKEN") == std::string::npos);
   }
 }
@@ -168,7 +168,7 @@ TEST_CASE("breaks: C4, and the source crashes as the migration is resumed: lost"
 
 // Its memory takes 20 s over the network, and its limit is 4 s.
 TEST_CASE("breaks: a precopy that may be switched is, at its limit, and arrives") {
-  const std::string tail = tail_of("precopy_then_postcopy, precopy_limit_per_gib: 2s",
+  const std::string tail = tail_of("precopy_then_postcopy, precopy_timeout_per_gib: 2s",
                                    "{kind: redis_gone, at: 100s, until: 101s}");
   INFO(tail);
   CHECK(tail.find("precopy did not end within 4.0 s: switched to postcopy") != std::string::npos);
@@ -180,10 +180,10 @@ TEST_CASE("breaks: a precopy that may be switched is, at its limit, and arrives"
 // The abort gets lost while the controller can't write its journal.
 TEST_CASE("breaks: a precopy at its limit while Redis is gone: given up once it is back") {
   const std::string tail =
-      tail_of("precopy, precopy_limit_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
+      tail_of("precopy, precopy_timeout_per_gib: 2s", "{kind: redis_gone, at: 11s, until: 20s}");
   INFO(tail);
   CHECK(tail.find("precopy did not end within 4.0 s and was stopped") != std::string::npos);
-  CHECK(tail.find("copying -> stayed") != std::string::npos);
+  CHECK(tail.find("copying -> failed") != std::string::npos);
 }
 
 TEST_CASE("breaks: C5: a target that does not notice: its agent closes the connection; resumed") {
@@ -227,14 +227,14 @@ TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back,
 // It switches at 10.2 s, and would run on its target from 12.2 s on.
 TEST_CASE("breaks: its source gives up before it ran: its agent ends the rest of it; lost") {
   const std::string fault = "{kind: migration_cut, host: srv, at: 11s, until: 30s}";
-  const std::string tail = tail_of("postcopy, resume_limit: 20s", fault);
+  const std::string tail = tail_of("postcopy, resume_timeout: 20s", fault);
   INFO(tail);
   CHECK(tail.find("connection to the source is broken; its agent closes it") != std::string::npos);
   CHECK(tail.find("stranded -> lost") != std::string::npos);
   CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
-  const std::string anew = tail_of("postcopy, resume_limit: 20s, on_lost: restart", fault);
-  CHECK(anew.find("clearing -> stayed") != std::string::npos);
+  const std::string anew = tail_of("postcopy, resume_timeout: 20s, on_lost: restart", fault);
+  CHECK(anew.find("restarting -> failed") != std::string::npos);
 }
 
 TEST_CASE("breaks: a host crashes under half of a VM: lost, said once the host is back") {
@@ -247,7 +247,7 @@ TEST_CASE("breaks: a host crashes under half of a VM: lost, said once the host i
 
 TEST_CASE("breaks: an answer is lost: looks find out whether anything was begun") {
   CHECK(end_of("postcopy", "{kind: answer_lost, host: srv, at: 0s, until: 20s}") == "-> complete");
-  CHECK(end_of("postcopy", "{kind: request_lost, host: srv, at: 0s, until: 20s}") == "-> stayed");
+  CHECK(end_of("postcopy", "{kind: request_lost, host: srv, at: 0s, until: 20s}") == "-> failed");
 }
 
 TEST_CASE("breaks: the controller is killed in a migration: the next one finds where the VM is") {
@@ -271,7 +271,7 @@ TEST_CASE("breaks: the controller is killed between destroy and start: the VM st
                                    "{kind: libvirtd_killed, host: wh, at: 11s, until: 20s}\n"
                                    "  - {kind: controller_killed, at: 20350ms, until: 23s}");
   INFO(tail);
-  CHECK(tail.find("-> clearing") != std::string::npos);
+  CHECK(tail.find("-> restarting") != std::string::npos);
   CHECK(tail.find("nemuri does not start it again") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }

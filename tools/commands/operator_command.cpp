@@ -60,7 +60,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
       out.push_back(fmt::format("{} is {}", name, state));
     else if (used)
       out.push_back(name + " may still have a part of a VM; see nemuri status");
-    else if (state == "awake" && host.value("libvirt", "") != "linked")
+    else if (state == "awake" && host.value("libvirt", "") != "connected")
       out.push_back("libvirt on " + name + " does not answer");
   }
   return out;
@@ -181,7 +181,7 @@ int pause(const std::string& socket, bool on, std::int64_t ms) {
   Json request{{"op", "pause"}, {"on", on}};
   if (ms > 0) request["time_ms"] = ms;
   const auto answer = ask(command_socket(socket), request);
-  return answer.ok() ? 0 : fail(on ? "pause" : "resume", answer.error().detail);
+  return answer.ok() ? 0 : fail(on ? "pool pause" : "pool resume", answer.error().detail);
 }
 
 }  // namespace commands
