@@ -18,7 +18,7 @@ Director::Director(Settings settings) {
   stage_.pool.use(std::move(settings));
   const bool known = moves_.use_policy();
   INVARIANT(known);
-  ensure_hosts();
+  ensure_hosts({});
   stage_.touch_all();
 }
 
@@ -54,15 +54,13 @@ void Director::settle() {
 // Redis and the journal.
 void Director::keep_record(Host& host) {
   constexpr Duration kForHundredVms{1'000};
-  host.record_changed = !host.record_read || stage_.now < host.keep_record_at;
-  if (!host.record_read) return;  // it would overwrite what the last controller knew
+  host.record_changed = stage_.now < host.keep_record_at;
   if (host.record_changed) return stage_.agenda.look_again(host, host.keep_record_at);
   host.keep_record_at = stage_.now + kForHundredVms * (host.record.length() / 100);
   stage_.ask(effect::KeepRecord{host.plan.name, host.record});
 }
 
 void Director::tick() {
-  kept_moves_.tick();
   migrations_.tick();
   restorer_.tick();
   vms_.tick();
@@ -109,14 +107,13 @@ void Director::note_due(Host& host) {
     at(host.actor.idle_at(host.plan, settings.power));
 }
 
-// Reads all records before the first hello, because they tell which boot belongs to which host.
 void Director::take(const input::Leading& event) {
   guard_.take(event);
-  kept_moves_.ask();
+  kept_moves_.take(event);
+  for (const VmId& vm : event.snapshots)
+    restorer_.take(input::SnapshotsSaved{vm});
   for (auto& [id, host] : stage_.pool.hosts)
-    readiness_.sync_record(host);
-  for (auto& [id, host] : stage_.pool.hosts)
-    links_.ask_hello(host);
+    meet(host, event.records);
 }
 
 // A hello can close the link. Migrations must be told, because they then miss the events of this
@@ -129,9 +126,13 @@ void Director::take(const input::Hello& event) {
   if (was_linked && !host->linked) migrations_.unlinked(event.host);
 }
 
-void Director::meet(Host& host) {
-  readiness_.sync_record(host);
-  links_.ask_hello(host);
+// If `records` lacks the host, our record is the newest, and Redis may have lost its copy.
+void Director::meet(Host& host, const input::HostRecords& records) {
+  const HostId id = host.plan.name;
+  if (!blind()) links_.ask_hello(host);
+  if (!records.contains(id)) return stage_.keep_record(id);
+  readiness_.load(host, records.at(id));
+  hosts_.recall_use(id);
 }
 
 void Director::tell_people() {
@@ -152,7 +153,7 @@ void Director::take(const input::AlertDone& event) {
 void Director::take(const input::NewSettings& event) {
   stage_.pool.use(event.settings);
   moves_.use_policy();
-  ensure_hosts();
+  ensure_hosts(event.records);
   warn_of_vms_left();
   drop_unplanned();
   stage_.touch_all();
@@ -171,7 +172,7 @@ void Director::warn_of_vms_left() {
   }
 }
 
-void Director::ensure_hosts() {
+void Director::ensure_hosts(const input::HostRecords& records) {
   Pool& pool = stage_.pool;
   for (const HostPlan& plan : pool.settings.hosts)
     pool.hosts.try_emplace(plan.name);
@@ -183,7 +184,7 @@ void Director::ensure_hosts() {
     if (!host.link_uri.empty()) links_.open(host);  // conf.yaml may have another URI now
     if (!added) continue;
     host.desk = AdmissionDesk{plan.name};
-    if (!blind()) meet(host);
+    if (!blind() || records.contains(plan.name)) meet(host, records);
   }
 }
 

@@ -53,11 +53,6 @@ class Director {
   }
   void take(const input::WakeDone& event) { hosts_.take(event); }
   void take(const input::PowerDone& event) { hosts_.take(event); }
-  void take(const input::RecordRead& event) {
-    readiness_.take(event);
-    hosts_.recall_use(event.host);
-  }
-  void take(const input::MovesRead& event) { kept_moves_.take(event); }
   void take(const input::SnapshotsSaved& event) { restorer_.take(event); }
   void take(const input::SnapshotsRestored& event) { restorer_.take(event); }
   void take(const input::DrillAsked& event) { readiness_.take(event); }
@@ -106,8 +101,8 @@ class Director {
   void take(const input::Ticked&) { ticked_ = true; }
 
   // These add and remove hosts, so that the pool matches conf.yaml.
-  void ensure_hosts();
-  void meet(Host& host);
+  void ensure_hosts(const input::HostRecords& records);
+  void meet(Host& host, const input::HostRecords& records);
   void warn_of_vms_left();
   void drop_unplanned();
   void forget(Host& host);

@@ -162,16 +162,12 @@ struct KeepRecord {
   }
 };
 
-struct ReadRecord : OfHost {
-  static constexpr auto kKind = "read_record"sv;
+struct SavePause {
+  static constexpr auto kKind = "save_pause"sv;
   static constexpr bool kConsequences = false;
-};
-
-/// Reads the migrations that an earlier controller saved, and which VMs have saved snapshots.
-struct ReadMoves {
-  static constexpr auto kKind = "read_moves"sv;
-  static constexpr bool kConsequences = false;
-  static void fields(auto&, auto&) {}
+  bool on = true;
+  std::optional<reactor::Instant> until;  ///< none: until an operator ends it
+  static void fields(auto& archive, auto& self) { archive("on", self.on)("until", self.until); }
 };
 
 struct GiveOrder {
@@ -214,9 +210,9 @@ namespace actors {
 using Effect =
     std::variant<effect::ReadHello, effect::OpenLink, effect::CloseLink, effect::LookAt,
                  effect::Search, effect::Survey, effect::ReadPower, effect::KeepDefinition,
-                 effect::MarkDefinition, effect::DropDefinition, effect::ReadMoves, effect::Migrate,
+                 effect::MarkDefinition, effect::DropDefinition, effect::Migrate,
                  effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
-                 effect::KeepRecord, effect::ReadRecord, effect::GiveOrder, effect::Probe,
+                 effect::KeepRecord, effect::SavePause, effect::GiveOrder, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots>;
 
 }  // namespace actors

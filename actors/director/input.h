@@ -177,27 +177,6 @@ struct WakeDone {
   }
 };
 
-/// The host's record, as an earlier controller saved it.
-struct RecordRead {
-  static constexpr auto kKind = "record_read"sv;
-  HostId host;
-  std::optional<HostRecord> record;  ///< none: no record is saved
-  std::optional<Failure> failure;    ///< the record could not be read
-  static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("record", self.record)("failure", self.failure);
-  }
-};
-
-/// The migrations that are saved in Redis.
-struct MovesRead {
-  static constexpr auto kKind = "moves_read"sv;
-  std::vector<ports::KeptMove> moves;
-  std::optional<Failure> failure;  ///< they could not be read
-  static void fields(auto& archive, auto& self) {
-    archive("moves", self.moves)("failure", self.failure);
-  }
-};
-
 /// Redis has, or may have, snapshots of this VM.
 struct SnapshotsSaved {
   static constexpr auto kKind = "snapshots_saved"sv;
@@ -308,10 +287,21 @@ struct PowerDone {
   }
 };
 
+using HostRecords = std::map<HostId, HostRecord>;
+
+/// This controller leads, and this is the content of the store. A director gets `records` and
+/// `pause` only once. After an interruption its own are the newest, and it saves them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
-  static void fields(auto& archive, auto& self) { archive("epoch", self.epoch); }
+  HostRecords records{};
+  std::vector<ports::KeptMove> moves{};
+  std::vector<VmId> snapshots{};  ///< the VMs that have saved snapshots
+  std::optional<PauseAsked> pause{};
+  static void fields(auto& archive, auto& self) {
+    archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
+    archive("snapshots", self.snapshots)("pause", self.pause);
+  }
 };
 
 struct Blind {
@@ -324,8 +314,9 @@ struct NewSettings {
   static constexpr auto kKind = "settings"sv;
   Settings settings;
   std::string difference;  ///< for people: what changed
+  HostRecords records{};   ///< of the hosts that are added
   static void fields(auto& archive, auto& self) {
-    archive("settings", self.settings)("difference", self.difference);
+    archive("settings", self.settings)("difference", self.difference)("records", self.records);
   }
 };
 
@@ -346,15 +337,13 @@ constexpr auto names(Errc) {
 
 namespace actors {
 
-using Input =
-    std::variant<input::Stats, input::Deleted, input::Hello, input::AgentReply, input::Linked,
-                 input::Unlinked, input::News, input::Counted, input::LookDone, input::Searched,
-                 input::Surveyed, input::DefinitionDone, input::MigrateDone, input::ResumeDone,
-                 input::ActDone, input::OrderDone, input::WakeDone, input::PowerDone,
-                 input::RecordRead, input::MovesRead, input::DrillAsked, input::MaintenanceAsked,
-                 input::HostWanted, input::HostReleased, input::PauseAsked, input::MoveAsked,
-                 input::CreateAsked, input::StartAsked, input::StopAsked, input::AlertDone,
-                 input::Leading, input::Blind, input::NewSettings, input::Ticked,
-                 input::SnapshotsSaved, input::SnapshotsRestored>;
+using Input = std::variant<
+    input::Stats, input::Deleted, input::Hello, input::AgentReply, input::Linked, input::Unlinked,
+    input::News, input::Counted, input::LookDone, input::Searched, input::Surveyed,
+    input::DefinitionDone, input::MigrateDone, input::ResumeDone, input::ActDone, input::OrderDone,
+    input::WakeDone, input::PowerDone, input::DrillAsked, input::MaintenanceAsked,
+    input::HostWanted, input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
+    input::StartAsked, input::StopAsked, input::AlertDone, input::Leading, input::Blind,
+    input::NewSettings, input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored>;
 
 }  // namespace actors

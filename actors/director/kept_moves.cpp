@@ -17,11 +17,9 @@ bool has_rebooted(const Host& target, const KeptMove& move) {
 
 }  // namespace
 
-// Replaces our list of open migrations, because another controller may have handled them. Entries
-// that are over stay, so that a lost VM is reported only once.
-void KeptMoves::take(const input::MovesRead& event) {
-  pool_.kept_unread = event.failure.has_value();
-  if (event.failure) return;
+// Replaces our list of open migrations. Entries that are over stay, so that a lost VM is reported
+// only once.
+void KeptMoves::take(const input::Leading& event) {
   std::erase_if(pool_.kept, [](const auto& kept) { return !is_over(kept.second.move.stage); });
   for (const KeptMove& move : event.moves)
     keep(move);
@@ -34,10 +32,6 @@ void KeptMoves::keep(const KeptMove& move) {
   const auto [entry, fresh] = pool_.kept.try_emplace(move.vm, Kept{move});
   if (fresh || is_over(move.stage) || pool_.settings.dry_run) return;
   stage_.ask(effect::MarkDefinition{{{}, entry->second.move}});
-}
-
-void KeptMoves::tick() {
-  if (std::exchange(pool_.kept_unread, false) && !guard_.why_blind()) ask();
 }
 
 void KeptMoves::settle() {

@@ -18,10 +18,7 @@ class KeptMoves {
   KeptMoves(Stage& stage, const PoolGuard& guard, Sightings& sightings)
       : stage_(stage), pool_(stage.pool), guard_(guard), sightings_(sightings) {}
 
-  void ask() { stage_.ask(effect::ReadMoves{}); }
-  void take(const input::MovesRead& event);
-  /// Asks again if reading has failed.
-  void tick();
+  void take(const input::Leading& event);
   /// Called each turn: handles the saved migrations that are due.
   void settle();
 

@@ -141,7 +141,7 @@ Host* Links::same_machine(const Host& host, const std::string& machine) const {
 
 void Links::note_machine(Host& host, const std::string& machine) {
   host.machine = machine;
-  if (!host.record_read || host.record.machine() == machine) return;
+  if (host.record.machine() == machine) return;
   host.record.link_to(machine);
   stage_.keep_record(host.plan.name);
 }
@@ -201,7 +201,7 @@ Host* Links::same_boot(const Host& host, const ports::HostHello& hello) const {
 
 // A host that slept continues its old boot. A new boot means that it lost its memory.
 void Links::note_boot(Host& host, const ports::HostHello& hello) {
-  if (host.record_read && host.record.boot() != hello.boot) {
+  if (host.record.boot() != hello.boot) {
     host.record.booted(hello.boot);
     stage_.keep_record(host.plan.name);
   }

@@ -53,6 +53,7 @@ void PoolGuard::take(const input::PauseAsked& event) {
   const PoolState from = state();
   paused_ = event.on;
   paused_until_ = event.until;
+  stage_.ask(effect::SavePause{paused_, paused_until_});
   say(from, paused_ ? *why_held() : Reason{.code = pause_over});
   stage_.touch_all();
 }
@@ -69,6 +70,12 @@ void PoolGuard::take(const input::Leading& event) {
   stage_.epoch = std::max(stage_.epoch, event.epoch);
   const PoolState from = state();
   blind_.reset();
+  if (event.pause) {
+    paused_ = event.pause->on;
+    paused_until_ = event.pause->until;
+  } else {
+    stage_.ask(effect::SavePause{paused_, paused_until_});
+  }
   if (!led_since_) led_since_ = stage_.now;
   stage_.leads_since = stage_.now;
   recount_ = true;

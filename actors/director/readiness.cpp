@@ -62,31 +62,10 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   return {};
 }
 
-void Readiness::take(const input::RecordRead& event) {
-  Host* host = pool_.find(event.host);
-  if (!host || host->record_read || event.failure) return;
-  host->record_read = true;
-  if (event.record) {
-    const HostRecord seen = std::exchange(host->record, *event.record);
-    if (host->known) host->record.take_shut_off(seen);  // libvirt's list is newer
-    if (seen.may_be_on()) host->record.may_be_on(true);
-    if (seen.in_maintenance()) host->record.maintain(true, seen.maintenance_until());
-  }
-  if (host->order) pool_.plan(*host);  // the record may name duties
-  find_old_definitions(*host);
-  if (host->record.in_maintenance()) guard_.hosts_changed();
-  stage_.touch(*host);
-}
-
-// Reads the record only once. Later calls write it, because our copy is the newest, and Redis may
-// have lost its copy.
-void Readiness::sync_record(const Host& host) {
-  const HostId& id = host.plan.name;
-  if (!host.record_read) {
-    stage_.ask(effect::ReadRecord{id});
-  } else {
-    stage_.keep_record(id);
-  }
+void Readiness::load(Host& host, const HostRecord& saved) {
+  host.record = saved;
+  if (host.order) pool_.plan(host);  // the record may name duties
+  find_old_definitions(host);
 }
 
 // Saves until when the host stays awake for a person. Each command extends this time. To avoid
@@ -94,14 +73,14 @@ void Readiness::sync_record(const Host& host) {
 void Readiness::note_use(Host& host) {
   const Duration step = pool_.settings.power.after_hand / 10;
   const reactor::Instant until = host.actor.used_until();
-  if (!host.record_read || until - host.record.used_until() <= step) return;
+  if (until - host.record.used_until() <= step) return;
   host.record.use(until);
   stage_.keep_record(host.plan.name);
 }
 
 void Readiness::note_duties(Host& host) {
   std::string duties = host.plan.sleeps_on_duty ? "" : duties_of(host);
-  if (!host.record_read || duties == host.record.duties()) return;
+  if (duties == host.record.duties()) return;
   host.record.serve(std::move(duties));
   stage_.keep_record(host.plan.name);
 }
@@ -256,7 +235,7 @@ void Readiness::changed(Host& host, const HostChanged& change, reactor::Instant 
   if (failed) host.record.failed(host.plan, wake.way());
   if (slept) host.record.slept();
   if (change.to == HostState::asleep) host.slept_boot = host.hello ? host.hello->boot : BootId{};
-  if (woke || failed || slept) sync_record(host);
+  if (woke || failed || slept) stage_.keep_record(host.plan.name);
   note_power(host, change);
   if (!drills_.moved(host.plan.name, change.to)) return;
   if (is_back(change)) drill_ended(host, took, resumed);

@@ -16,7 +16,7 @@ class Readiness {
  public:
   Readiness(Stage& stage, PoolGuard& guard) : stage_(stage), pool_(stage.pool), guard_(guard) {}
 
-  void take(const input::RecordRead& event);
+  void load(Host& host, const HostRecord& saved);
   void take(const input::DrillAsked& event);
   void take(const input::MaintenanceAsked& event);
   // These two record which VMs are shut off on a host.
@@ -31,8 +31,6 @@ class Readiness {
 
   /// Call this when a host changed its state. `since`: when the old state began.
   void changed(Host& host, const HostChanged& change, reactor::Instant since);
-  /// Reads the host's record from Redis, or saves it if it was read before.
-  void sync_record(const Host& host);
   /// Saves the time at which a person's use of the host ends, for the next controller.
   void note_use(Host& host);
   /// Saves the host's duties, so that it does not fall asleep while it boots or a service is down.

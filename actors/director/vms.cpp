@@ -79,7 +79,7 @@ void Vms::note_run(const VmId& id) {
 
 void Vms::note_unseen_end(const VmId& id, const HostId& on) {
   Host* host = pool_.find(on);
-  if (!host || host->linked || !host->record_read) return;
+  if (!host || host->linked) return;
   host->record.left_unseen(id);
   stage_.keep_record(on);
 }

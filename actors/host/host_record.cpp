@@ -129,21 +129,6 @@ bool HostRecord::listed(const std::vector<ports::DomainLook>& domains) {
   return std::tie(shut_off_, saved_, ends_) != before;
 }
 
-void HostRecord::take_shut_off(const HostRecord& newer) {
-  shut_off_ = newer.shut_off_;
-  for (const auto& [vm, name] : shut_off()) {
-    const bool ended = newer.last_end(vm) >= 0;
-    const auto mark = newer.saved_memory(vm);
-    if (mark && mark != SavedMemory::outdated)
-      note_memory(vm, Ending::saved, mark == SavedMemory::fresh);
-    else
-      note_memory(vm, mark || ended ? Ending::destroyed : Ending::unknown,
-                  mark ? std::optional{true} : std::nullopt);
-  }
-  for (const auto& [vm, number] : newer.ends_.value_or(Ends{}))
-    if (newer.is_old(vm) || number > (is_old(vm) ? kSavedUnseen : last_end(vm))) ended(vm, number);
-}
-
 std::int64_t HostRecord::last_end(const VmId& vm) const {
   if (!ends_) return -1;
   const auto found = ends_->find(vm);

@@ -70,7 +70,6 @@ class HostRecord {
   /// Updates the record from the list of all domains. True if the record must be saved, because
   /// its VMs, their saved memory or the places where they ran last have changed.
   bool listed(const std::vector<ports::DomainLook>& domains);
-  void take_shut_off(const HostRecord& newer);
   bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
   /// VMs that are defined there and do not run, with their names.
   const std::map<VmId, std::string>& shut_off() const;

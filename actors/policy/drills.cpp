@@ -5,7 +5,7 @@ namespace actors {
 namespace {
 
 bool due(reactor::Instant now, const Host& host, const PowerSettings& settings) {
-  return settings.proof == Proof::required && host.plan.may_sleep && host.record_read &&
+  return settings.proof == Proof::required && host.plan.may_sleep &&
          !host.record.proven(now, settings) && now >= host.drill_not_before;
 }
 

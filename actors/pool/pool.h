@@ -170,7 +170,6 @@ struct Host {
   std::optional<reactor::Instant> filled_at{};
   BootId slept_boot;  ///< the boot in which it fell asleep; empty: not known
   reactor::Instant drill_not_before{};
-  bool record_read = false;             ///< the saved record was read from Redis
   bool record_changed = false;          ///< the record changed since it was written to Redis
   bool reserve = false;                 ///< stays awake for the next busy VM
   std::optional<Reason> said;           ///< the policy's last message about this host
@@ -203,7 +202,7 @@ struct Host {
     archive("to_start", self.to_start);
     archive("shunned_until", self.shunned_until)("slept_boot", self.slept_boot);
     archive("drill_not_before", self.drill_not_before);
-    archive("record_read", self.record_read)("reserve", self.reserve)("said", self.said);
+    archive("reserve", self.reserve)("said", self.said);
     archive("said_idle", self.said_idle);
   }
 };
@@ -274,13 +273,12 @@ struct Pool {
   std::map<VmId, PendingRestore> restores;
   /// Saved migrations of an earlier controller, and of lost VMs.
   std::map<VmId, Kept> kept;
-  bool kept_unread = false;  ///< reading them from Redis has failed
-  RuleGroups rules;          ///< see use() and regroup()
+  RuleGroups rules;  ///< see use() and regroup()
 
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
     archive("cpus", self.cpus)("migrations", self.migrations)("kept", self.kept);
-    archive("kept_unread", self.kept_unread)("restores", self.restores);
+    archive("restores", self.restores);
     archive("rules", self.rules);
   }
 
