@@ -127,7 +127,7 @@ std::set<VmId> Pool::asking(reactor::Instant now) const {
 std::int64_t Pool::needed_by(const Host& host) {
   return static_cast<std::int64_t>(host.use.residents.size() + host.passing.size() +
                                    host.to_start.size()) +
-         host.use.coming + host.use.moves;
+         std::ssize(host.use.coming) + host.use.moves;
 }
 
 std::int64_t Pool::needed_by(const HostId& host) const {
@@ -312,12 +312,13 @@ void Pool::enter(const VmId& id, const Place& place) {
   by_state_[slot(place.state)].insert(id);
   if (place.flaps) flapping_.insert(id);
   if (place.asks_at) asking_.emplace(*place.asks_at, id);
-  if (Host* target = find(place.target)) ++target->use.coming;
+  if (Host* target = find(place.target)) target->use.coming.insert(id);
   Host* host = find(place.host);
   if (!host) return;
   host->use.residents.insert(id);
   host->use.names.emplace(place.name, id);
   host->use.memory.count += place.memory.count;
+  if (place.state == VmState::asking || comes(place.state)) host->use.leaving.insert(id);
   if (place.listens) host->use.listening.insert(id);
 }
 
@@ -326,12 +327,13 @@ void Pool::leave(const VmId& id, const Place& place) {
   by_state_[slot(place.state)].erase(id);
   flapping_.erase(id);
   if (place.asks_at) asking_.erase({*place.asks_at, id});
-  if (Host* target = find(place.target)) --target->use.coming;
+  if (Host* target = find(place.target)) target->use.coming.erase(id);
   Host* host = find(place.host);
   if (!host) return;
   host->use.residents.erase(id);
   host->use.names.erase({place.name, id});
   host->use.memory.count -= place.memory.count;
+  host->use.leaving.erase(id);
   host->use.listening.erase(id);
 }
 

@@ -25,7 +25,8 @@ namespace actors {
 struct Occupancy {
   std::set<VmId> residents;
   std::set<VmId> listening;  ///< VMs whose actors want to know their average load
-  std::int64_t coming = 0;   ///< VMs that move to it or wait for it
+  std::set<VmId> leaving;    ///< residents that ask for another host, wait for it, or move there
+  std::set<VmId> coming;     ///< VMs that move to it or wait for it
   std::int64_t moves = 0;    ///< migrations from or to this host
   Kib memory;                ///< maximum memory of the residents
   std::set<std::pair<std::string, VmId>> names;  ///< names of the residents
