@@ -8,8 +8,9 @@
 // <nlohmann/json.hpp> only where you work with a tree.
 #pragma once
 
+#include <algorithm>
 #include <concepts>
-#include <memory>
+#include <set>
 #include <span>
 
 #include "actors/ports/json_text.h"
@@ -30,20 +31,28 @@ auto to_json(const T& value) {
   return parse_json(json_text(value));
 }
 
-/// Holds the result of parse_json(), for files that do not include the JSON library.
+/// A value inside a ParsedJson, which must outlive it.
+struct JsonValue {
+  enum Type : char { other, boolean, integer, string, array, object } type = other;
+  std::string_view body;
+  /// The items of an array. For an object: key, value, key, value, and so on.
+  std::vector<JsonValue> children() const;
+};
+
+/// Parses in linear time, into one buffer that is not much larger than the text. A Json tree would
+/// be too slow and too large for a snapshot. Invalid text gives a value that nothing can read.
 class ParsedJson {
  public:
   explicit ParsedJson(std::string_view text);
-  ~ParsedJson();
-  const Json& tree() const { return *tree_; }
+  JsonValue tree() const;
 
  private:
-  std::unique_ptr<const Json> tree_;
+  std::string buffer_;
 };
 
 class Reader {
  public:
-  explicit Reader(const Json& in);
+  explicit Reader(const JsonValue& in);
   template <class T>
   Reader& operator()(const char* key, T& value);
   /// True if all requested keys were present and valid.
@@ -51,28 +60,23 @@ class Reader {
 
  private:
   /// Returns the key's value. Null: the key is missing, or an earlier key was wrong.
-  const Json* find(const char* key, bool optional);
+  const JsonValue* find(const char* key, bool optional);
 
-  const Json& in_;
   bool ok_;
+  std::vector<JsonValue> members_;
 };
 
 /// Reads `in` into `value`. Returns false if the JSON is malformed. Then do not use `value`.
-/// Templates must call it as actors::from_json, because the JSON library has this name, too.
 template <class T>
-bool from_json(const Json& in, T& value);
+bool from_json(const JsonValue& in, T& value);
 
 namespace fields_detail {
 
 // One overload for each kind of value; from_json() calls the right one. Keep code in the .cpp file
 // where possible, because there are hundreds of fields, and each copy takes time to compile.
-bool read(const Json& in, std::int64_t& value);
-bool read(const Json& in, bool& value);
-bool read(const Json& in, std::string& value);
-
-/// Return the items of an array, or the members of an object. None: `in` has another type.
-std::optional<std::vector<const Json*>> items_of(const Json& in);
-std::optional<std::vector<std::pair<std::string, const Json*>>> members_of(const Json& in);
+bool read(const JsonValue& in, std::int64_t& value);
+bool read(const JsonValue& in, bool& value);
+bool read(const JsonValue& in, std::string& value);
 
 // Values that are written as a number.
 bool from_number(std::int64_t number, reactor::Duration& value);
@@ -92,7 +96,7 @@ bool from_number(std::int64_t number, Amount<Tag>& value) {
 
 template <class T>
   requires requires(T& value) { from_number(0, value); }
-bool read(const Json& in, T& value) {
+bool read(const JsonValue& in, T& value) {
   std::int64_t number = 0;
   return read(in, number) && from_number(number, value);
 }
@@ -120,52 +124,67 @@ bool from_text(const std::string& text, Enum& value) {
 
 template <class T>
   requires requires(T& value) { from_text({}, value); }
-bool read(const Json& in, T& value) {
+bool read(const JsonValue& in, T& value) {
   std::string text;
   return read(in, text) && from_text(text, value);
 }
 
 template <Described T>
-bool read(const Json& in, T& value) {
+bool read(const JsonValue& in, T& value) {
   Reader reader{in};
   T::fields(reader, value);
   return reader.complete();
 }
 
 template <class T>
-bool read(const Json& in, std::optional<T>& value) {
-  return actors::from_json(in, value.emplace(T{}));  // clang 14 needs the T{}
+bool read(const JsonValue& in, std::optional<T>& value) {
+  return from_json(in, value.emplace(T{}));  // clang 14 needs the T{}
 }
 
 template <class T>
-bool read(const Json& in, std::vector<T>& value) {
-  const auto items = items_of(in);
-  if (!items) return false;
+bool read(const JsonValue& in, std::vector<T>& value) {
+  if (in.type != JsonValue::array) return false;
   value.clear();
-  for (const Json* item : *items) {
+  for (const JsonValue& item : in.children()) {
     T one{};
-    if (!actors::from_json(*item, one)) return false;
+    if (!from_json(item, one)) return false;
     value.push_back(std::move(one));
   }
   return true;
 }
 
+template <class T>
+bool read(const JsonValue& in, std::set<T>& value) {
+  std::vector<T> items;
+  if (!read(in, items)) return false;
+  value = std::set<T>(items.begin(), items.end());
+  return value.size() == items.size();
+}
+
+template <class T, std::size_t N>
+bool read(const JsonValue& in, std::array<T, N>& value) {
+  std::vector<T> items;
+  if (!read(in, items) || items.size() != N) return false;
+  std::move(items.begin(), items.end(), value.begin());
+  return true;
+}
+
 template <class Key, class T>
-bool read(const Json& in, std::map<Key, T>& value) {
-  const auto members = members_of(in);
-  if (!members) return false;
+bool read(const JsonValue& in, std::map<Key, T>& value) {
+  if (in.type != JsonValue::object) return false;
+  const auto members = in.children();
   value.clear();
-  for (const auto& [key, item] : *members) {
+  for (std::size_t i = 0; i < members.size(); i += 2) {
     Key id{};
     T one{};
-    if (!from_text(key, id) || !actors::from_json(*item, one)) return false;
+    if (!read(members[i], id) || !from_json(members[i + 1], one)) return false;
     value.emplace(std::move(id), std::move(one));
   }
   return true;
 }
 
 template <class... Held>
-bool read(const Json& in, std::variant<Held...>& value) {
+bool read(const JsonValue& in, std::variant<Held...>& value) {
   std::string kind;
   if (!Reader{in}("kind", kind).complete()) return false;
   return ((kind == Held::kKind && read(in, value.template emplace<Held>(Held{}))) || ...);
@@ -174,22 +193,22 @@ bool read(const Json& in, std::variant<Held...>& value) {
 }  // namespace fields_detail
 
 template <class T>
-bool from_json(const Json& in, T& value) {
+bool from_json(const JsonValue& in, T& value) {
   return fields_detail::read(in, value);
 }
 
 template <class T>
 Reader& Reader::operator()(const char* key, T& value) {
   if constexpr (fields_detail::kOptional<T>) value.reset();
-  if (const Json* found = find(key, fields_detail::kOptional<T>))
-    ok_ = actors::from_json(*found, value);
+  if (const JsonValue* found = find(key, fields_detail::kOptional<T>))
+    ok_ = from_json(*found, value);
   return *this;
 }
 
 /// Reads the output of json_text(). Returns false if it is malformed. Then do not use `value`.
 template <class T>
 bool from_json_text(std::string_view text, T& value) {
-  return actors::from_json(ParsedJson{text}.tree(), value);
+  return from_json(ParsedJson{text}.tree(), value);
 }
 
 }  // namespace actors

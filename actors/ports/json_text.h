@@ -126,8 +126,10 @@ void append(std::string& out, const T& value) {
   writer.end();
 }
 
-template <class T>
-void append(std::string& out, const std::vector<T>& list) {
+template <class List>  // a vector, a set or an array
+  requires(!std::convertible_to<List, std::string_view> && !Described<List> &&
+           requires(List list) { list.begin(); })
+void append(std::string& out, const List& list) {
   out += '[';
   for (const auto& item : list) {
     if (out.back() != '[') out += ',';

@@ -19,7 +19,7 @@ Json plan_json() {
 template <class T>
 bool reads(const Json& json) {
   T value{};
-  return from_json(json, value);
+  return from_json_text(json.dump(), value);
 }
 
 Json changed(Json json, const char* key, Json value) {
@@ -104,7 +104,7 @@ bool runs(const Json& snapshot) {
 
 TEST_CASE("fields: what was written is read back") {
   HostPlan plan;
-  REQUIRE(from_json(plan_json(), plan));
+  REQUIRE(from_json_text(plan_json().dump(), plan));
   CHECK(plan.name == HostId{"wh1"});
   CHECK(plan.role == Role::warehouse);
   CHECK(to_json(plan) == plan_json());
@@ -144,6 +144,25 @@ TEST_CASE("fields: optional: left out when there is none; null is no value") {
   const Reason reason{.code = ReasonCode::started};
   CHECK_FALSE(to_json(reason).contains("clears_at"));
   CHECK_FALSE(reads<Reason>(changed(to_json(reason), "clears_at", nullptr)));
+}
+
+TEST_CASE("fields: a set has no item twice, and an array has exactly its size") {
+  std::set<HostId> hosts{HostId{"old"}};
+  REQUIRE(from_json_text(R"(["b","a"])", hosts));
+  CHECK(json_text(hosts) == R"(["a","b"])");
+  CHECK_FALSE(from_json_text(R"(["a","a"])", hosts));
+  std::array<Duration, 2> times{};
+  REQUIRE(from_json_text("[2,-1]", times));
+  CHECK(json_text(times) == "[2,-1]");
+  for (const char* wrong : {"[1]", "[1,2,3]", "[1,true]", R"({"1":2})", "[1,2]x"})
+    CHECK_FALSE(from_json_text(wrong, times));
+}
+
+TEST_CASE("fields: an unknown key is skipped, however deep its value is") {
+  const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
+  HostPlan plan;
+  REQUIRE(from_json_text("{\"x\":" + deep + "," + plan_json().dump().substr(1), plan));
+  CHECK(to_json(plan) == plan_json());
 }
 
 TEST_CASE("fields: variants: the kind picks the reader; a kind nobody knows is malformed") {

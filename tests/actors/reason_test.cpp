@@ -110,5 +110,5 @@ TEST_CASE("reason: JSON: a code nobody knows is malformed") {
   Json json = to_json(Reason{});
   json["code"] = "because";
   Reason reason;
-  CHECK_FALSE(from_json(json, reason));
+  CHECK_FALSE(from_json_text(json.dump(), reason));
 }

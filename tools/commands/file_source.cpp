@@ -61,11 +61,9 @@ class FileSource final : public JournalSource {
   }
 
   bool take_samples(const Json& line) {
-    std::string range;
-    if (!line.contains("stats") || !line.contains("samples") ||
-        !actors::from_json(line["stats"], range))
+    if (!line.contains("stats") || !line.contains("samples") || !line["stats"].is_string())
       return false;
-    std::vector<HostSample>& samples = samples_[range];
+    std::vector<HostSample>& samples = samples_[line["stats"].get<std::string>()];
     for (const Json& one : line["samples"]) {
       auto sample = sample_from(one);
       if (!sample) return false;
