@@ -20,6 +20,14 @@ using reactor::Result;
 
 namespace {
 
+/// A text for people, with the Reason that it comes from, if there is one.
+struct Why {
+  Why(std::convertible_to<std::string> auto plain) : text(std::move(plain)) {}
+  Why(const Reason& from) : text(to_text(from)), reason(from) {}
+  std::string text;
+  std::optional<Reason> reason;
+};
+
 class Explanation {
  public:
   Explanation(Instant now, const Director& director)
@@ -28,47 +36,47 @@ class Explanation {
   Json of(const Host& host) {
     why_awake_now(host);
     if (const Rejection* why = host.rejections.why_not_ready())
-      say("now", plain(to_text({.code = ReasonCode::host_not_ready, .detail = why->why})));
+      say("now", to_text({.code = ReasonCode::host_not_ready, .detail = why->why}));
     const Instant pays_at = drain_pays_at(pool_, host);
     if (pool_.settings.policy == "pack" && host.plan.may_sleep && host.linked && now_ < pays_at)
-      say("now", wait_of(now_, {.code = ReasonCode::drain_too_early, .clears_at = pays_at}));
+      say("now", Reason{.code = ReasonCode::drain_too_early, .clears_at = pays_at});
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
     for (const auto& [vm, part] : host.passing)
-      if (part.alone_since) say(part.name, plain("only an incomplete copy; see nemuri status"));
+      if (part.alone_since) say(part.name, "only an incomplete copy; see nemuri status");
     return whole(host.plan.name.text, name_of(host.actor.state()), host.actor.since());
   }
 
   Json of(const VmId& id, const Vm& vm) {
     const VmActor& actor = vm.actor;
     if (actor.state() == VmState::stranded) {
-      say("now", plain(to_text(pool_.migration_of(id)->reason())));
+      say("now", to_text(pool_.migration_of(id)->reason()));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
     if (const auto ends = ends_of(pool_, id))
-      say("now",
-          plain("somebody migrates it from " + ends->source.text + " to " + ends->target.text));
+      say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
     else if (const auto why = why_fixed(actor))
       say("now", *why);
-    if (vm.attachments.console_open) say("now", wait_of(now_, {.code = ReasonCode::console_open}));
-    if (vm.last_error) say("earlier", plain(*vm.last_error));
+    if (vm.attachments.console_open) say("now", Reason{.code = ReasonCode::console_open});
+    if (vm.last_error) say("earlier", *vm.last_error);
     if (vm.needs) say_labels(id, vm.needs->labels);
     for (const Host* host : pool_.in_order())
-      say(host->plan.name.text, host->plan.name == actor.host()     ? plain("runs here")
-                                : host->plan.name == actor.target() ? plain("it moves here")
+      say(host->plan.name.text, host->plan.name == actor.host()     ? "runs here"
+                                : host->plan.name == actor.target() ? "it moves here"
                                                                     : room_on(*host, id));
     return whole(vm.name, name_of(actor.state()), actor.since());
   }
 
   Result<Destination> destination(const VmId& id, const HostId& wanted) const {
     const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
+    if (director_.pool_state() == PoolState::paused)
+      return no("the pool is paused: " + to_text(*director_.why_held()));
     if (director_.pool_state() != PoolState::leading || pool_.settings.dry_run)
       return no("nemuri moves no VM now; nemuri status says why");
     const VmActor& actor = pool_.vms.at(id).actor;
     if (actor.state() != VmState::resting) {
       const auto why = why_fixed(actor);
-      return no(why ? as_name(pool_.name_of_vm(id)) +
-                          " cannot move now: " + (*why)["why"].get<std::string>()
+      return no(why ? as_name(pool_.name_of_vm(id)) + " cannot move now: " + why->text
                     : "it is not `resting`; try again later");
     }
     if (const auto stays = actor.fixed(now_); stays && stays->code == ReasonCode::stop_asked)
@@ -88,18 +96,15 @@ class Explanation {
     // The operator may just have repaired the host, so an earlier check does not count.
     const auto reason = why_not(pool_, host->second, id, Partners::stay);
     if (reason && reason->code == ReasonCode::target_rejected) return Destination{id, wanted};
-    if (const auto why = obstacle(host->second, id, Partners::stay)) {
-      return no(wanted.text + ": " + (*why)["why"].get<std::string>());
-    }
+    if (const auto why = obstacle(host->second, id, Partners::stay))
+      return no(wanted.text + ": " + why->text);
     return Destination{id, wanted};
   }
 
  private:
-  static Json plain(std::string why) { return {{"why", std::move(why)}}; }
-
-  void say(std::string about, Json why) {
-    why["about"] = std::move(about);
-    lines_.push_back(std::move(why));
+  void say(std::string about, const Why& why) {
+    lines_.push_back(why.reason ? wait_of(now_, *why.reason) : Json::object());
+    lines_.back().update({{"why", why.text}, {"about", std::move(about)}});
   }
 
   Json whole(const std::string& name, std::string_view state, Instant since) {
@@ -117,34 +122,32 @@ class Explanation {
       };
       const bool is_rule = label == kLeaveAlone || label == kNoPostcopy ||
                            std::ranges::any_of(pool_.rules.all(), has_it);
-      say("label", plain(in_quotes(label) +
-                         (is_rule ? " is a rule" : " counts only if conf.yaml names it")));
+      say("label",
+          in_quotes(label) + (is_rule ? " is a rule" : " counts only if conf.yaml names it"));
     }
   }
 
   void why_awake_now(const Host& host) {
-    if (const auto why = why_may_be_on(host)) return say("now", wait_of(now_, *why));
-    if (host.actor.state() == HostState::asleep) return say("now", plain("no VM needs it"));
+    if (const auto why = why_may_be_on(host)) return say("now", *why);
+    if (host.actor.state() == HostState::asleep) return say("now", "no VM needs it");
     if (host.actor.state() == HostState::silent)
-      return say("now", plain(host.record.in_maintenance()
-                                  ? "is in maintenance, and does not answer"
-                                  : "does not answer; check the host, its libvirt and its agent"));
+      return say("now", host.record.in_maintenance()
+                            ? "is in maintenance, and does not answer"
+                            : "does not answer; check the host, its libvirt and its agent");
     if (host.actor.state() == HostState::faulty && host.plan.verify == SuspendProof::watts)
-      return say(
-          "now",
-          plain("did not sleep or wake, or its watt meter is wrong; see nemuri status --meters"));
+      return say("now",
+                 "did not sleep or wake, or its watt meter is wrong; see nemuri status --meters");
     const auto& power = pool_.settings.power;
     if (const std::string why = why_awake(pool_, director_.pool_state(), host); !why.empty())
-      return say("now", plain(why + about_residents(host)));
-    if (const auto why = host.actor.left_awake(now_, host.plan, power))
-      return say("now", wait_of(now_, *why));
+      return say("now", why + about_residents(host));
+    if (const auto why = host.actor.left_awake(now_, host.plan, power)) return say("now", *why);
     if (now_ < host.rejections.awake_until(host.actor.since()))
-      return say("now", plain("stays awake for a while, so that you can repair it"));
+      return say("now", "stays awake for a while, so that you can repair it");
     if (host.reserve)
-      return say("now", plain("stays awake as a reserve (power.reserve_hosts, power.spare)"));
+      return say("now", "stays awake as a reserve (power.reserve_hosts, power.spare)");
     if (power.proof == Proof::required && !host.record.proven(now_, power))
-      return say("now", plain("may sleep after a test has shown that it wakes (power.proof)"));
-    say("now", plain("is empty, and goes to sleep soon"));
+      return say("now", "may sleep after a test has shown that it wakes (power.proof)");
+    say("now", "is empty, and goes to sleep soon");
   }
 
   std::string about_residents(const Host& host) const {
@@ -153,49 +156,42 @@ class Explanation {
     return "; they leave only if enough memory stays awake for power.spare:";
   }
 
-  std::optional<Json> why_fixed(const VmActor& vm) const {
-    if (const auto why = why_none_leaves(pool_, vm.host())) return plain(to_text(*why));
-    if (!vm.target().text.empty()) return plain("moves to " + vm.target().text);
-    if (const auto why = vm.waits(now_)) return wait_of(now_, *why);
-    if (const auto why = vm.fixed(now_)) return wait_of(now_, *why);
-    return std::nullopt;
+  std::optional<Why> why_fixed(const VmActor& vm) const {
+    if (const auto why = why_none_leaves(pool_, vm.host())) return to_text(*why);
+    if (!vm.target().text.empty()) return "moves to " + vm.target().text;
+    if (const auto why = vm.waits(now_)) return *why;
+    return vm.fixed(now_);
   }
 
-  Json why_stays(const VmId& vm) const {
+  Why why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
-    if (pool_.vms.at(vm).attachments.console_open)
-      return wait_of(now_, {.code = ReasonCode::console_open});
-    if (const Host* to = rooms_.place_in_use(vm))
-      return plain("has a place on " + to->plan.name.text);
+    if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
+    if (const Host* to = rooms_.place_in_use(vm)) return "has a place on " + to->plan.name.text;
     if (const Host* to = rooms_.place(vm, Partners::follow))
-      return plain("has a place only on an empty host: " + to->plan.name.text);
-    return plain("has no place on another host; for details: nemuri explain " +
-                 vm_word(pool_.name_of_vm(vm), vm));
+      return "has a place only on an empty host: " + to->plan.name.text;
+    return "has no place on another host; for details: nemuri explain " +
+           vm_word(pool_.name_of_vm(vm), vm);
   }
 
-  std::optional<Json> obstacle(const Host& host, const VmId& vm, Partners partners) const {
-    if (host.record.in_maintenance()) return plain("is in maintenance");
+  std::optional<Why> obstacle(const Host& host, const VmId& vm, Partners partners) const {
+    if (host.record.in_maintenance()) return "is in maintenance";
     if (host.shunned_until)
-      return wait_of(now_, {.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until});
-    if (!wait_for(host)) return plain("is " + std::string{name_of(host.actor.state())});
-    const auto why = why_not(pool_, host, vm, partners);
-    if (!why) return std::nullopt;
-    Json out = wait_of(now_, *why);
-    const auto text = out["why"].get<std::string>();
+      return Reason{.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until};
+    if (!wait_for(host)) return "is " + std::string{name_of(host.actor.state())};
+    std::optional<Why> why = why_not(pool_, host, vm, partners);
     const std::string about = host.plan.name.text + " ";  // the line already begins with the name
-    if (text.starts_with(about)) out["why"] = text.substr(about.size());
-    return out;
+    if (why && why->text.starts_with(about)) why->text.erase(0, about.size());
+    return why;
   }
 
-  Json room_on(const Host& host, const VmId& vm) const {
+  Why room_on(const Host& host, const VmId& vm) const {
     if (auto why = obstacle(host, vm, Partners::follow)) return *std::move(why);
     if (!rooms_.of(host).fits(rooms_.need(vm)))
-      return plain("has room now, but not when its VMs use as much as usual");
+      return "has room now, but not when its VMs use as much as usual";
     if (const auto rule = rule_against(pool_, vm, host, Partners::stay))
-      return plain("has room for it, but it does not move alone (" + *rule + ")");
+      return "has room for it, but it does not move alone (" + *rule + ")";
     const bool awake = host.actor.state() == HostState::awake;
-    return plain(awake ? "has room"
-                       : "has room, and is " + std::string{name_of(host.actor.state())});
+    return awake ? "has room" : "has room, and is " + std::string{name_of(host.actor.state())};
   }
 
   Instant now_;

@@ -83,6 +83,7 @@ class Live(unittest.TestCase):
         host = self.tail().wait(LIMIT, actor="vm", to="resting")["host"]
         here = ["--socket", os.path.join(self.state, "nemuri.sock")]
         subprocess.run([NEMURI, "pause", *here], check=True, capture_output=True)
+        self.assertIn("the pool is paused", next(self.ask({"op": "migrate", "name": "mail"}))["error"])
         with subprocess.Popen(["timeout", str(LIMIT), NEMURI, "maintenance", *here, host], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as waits:
             self.assertTrue(any("the pool is paused" in line for line in waits.stdout))
