@@ -113,8 +113,7 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
   return out;
 }
 
-std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const Host& host = *defined.last;
+static std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm) {
   if (host.record.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
            "` ends that";
@@ -126,7 +125,16 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
   const auto other = may_run_on(pool, vm);
   const bool is_woken = other == host.plan.name && host.actor.state() == HostState::asleep;
   if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
-  return why_not_boot(pool, host, vm);
+  return {};
+}
+
+std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined) {
+  const std::string why = why_hosts_forbid_start(pool, *defined.last, vm);
+  return why.empty() ? why_not_boot(pool, *defined.last, vm) : why;
+}
+
+bool may_try_start(const Pool& pool, const Host& host, const VmId& vm) {
+  return why_hosts_forbid_start(pool, host, vm).empty() && !doubt_of_definition(pool, host, vm);
 }
 
 // If saved memory also forbids the start, the text names both reasons, but gives only the advice

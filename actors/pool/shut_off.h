@@ -15,6 +15,9 @@ struct Defined {
 std::map<VmId, Defined> shut_off(const Pool& pool);
 /// For people: why `nemuri start` refuses the VM. Empty: it starts the VM on `defined.last`.
 std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined);
+/// True if at most saved memory forbids the start. That memory may be gone, because libvirt sends
+/// no event for its removal. nemuri checks it again before the start.
+bool may_try_start(const Pool& pool, const Host& host, const VmId& vm);
 /// The part of why_not_start() that is about old definitions and saved memory. Empty: the VM may
 /// boot on this host.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm);

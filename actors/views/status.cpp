@@ -4,7 +4,6 @@
 
 #include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
-#include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
@@ -197,46 +196,13 @@ void add_migrations_by_hand(const Pool& pool, Json& out) {
     }
 }
 
-Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const Host& host = *defined.last;
-  const std::string name = host.record.shut_off().at(vm);
-  Json out = Json::object();
-  out["id"] = vm.text();
-  out["name"] = name;
-  out["host"] = host.plan.name.text;
-  out["state"] = "shut_off";
-  if (const std::string why = why_not_start(pool, vm, defined); !why.empty())
+Json inactive_status(const Pool& pool, const InactiveVm& vm) {
+  Json out{{"id", vm.id.text()}, {"name", vm.name}, {"host", vm.host.text}};
+  out["state"] = vm.defined ? "shut_off" : "incomplete";
+  if (const std::string why = why_not_start(pool, vm); !why.empty())
     out["why_not"] = why;
   else
-    out["start"] = "nemuri start " + (defined.named ? vm_word(name, vm) : vm.text());
-  return out;
-}
-
-// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
-// gives no command to destroy the part, because a host that does not answer may have the rest.
-Json part_status(const Pool& pool, const Host& host, const VmId& vm, const Part& part) {
-  const char* what =
-      has_both_parts(pool, vm)
-          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
-          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
-            "see docs/failures.md";
-  return {{"id", vm.text()},
-          {"name", part.name.empty() ? vm.text() : part.name},
-          {"host", host.plan.name.text},
-          {"state", "incomplete"},
-          {"why_not", host.plan.name.text + what}};
-}
-
-Json not_running(const Pool& pool) {
-  Json out = Json::array();
-  const std::map<VmId, Defined> defined = shut_off(pool);
-  for (const auto& [vm, where] : defined)
-    out.push_back(shut_off_status(pool, vm, where));
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, part] : host.passing) {
-      if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(pool, host, vm, part));
-    }
+    out["start"] = "nemuri start " + (vm.defined->named ? vm_word(vm.name, vm.id) : vm.id.text());
   return out;
 }
 
@@ -252,10 +218,29 @@ Json alert_status(Instant now, const Alert& alert) {
 
 }  // namespace
 
-// A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
-bool is_called(const Json& entry, const std::string& word) {
-  const auto id = VmId::parse(word);
-  return id ? entry.value("id", "") == id->text() : entry.value("name", "") == word;
+std::vector<InactiveVm> inactive_vms(const Pool& pool) {
+  std::vector<InactiveVm> out;
+  const std::map<VmId, Defined> defined = shut_off(pool);
+  for (const auto& [vm, where] : defined)
+    out.push_back({vm, where.last->record.shut_off().at(vm), where.last->plan.name, where});
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, part] : host.passing) {
+      if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
+      if (part.alone_since || !ends_of(pool, vm))
+        out.push_back({vm, part.name.empty() ? vm.text() : part.name, id, std::nullopt});
+    }
+  return out;
+}
+
+// Gives no command to destroy an incomplete copy: a host that does not answer may have the rest.
+std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
+  if (vm.defined) return why_not_start(pool, vm.id, *vm.defined);
+  const char* what =
+      has_both_parts(pool, vm.id)
+          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
+          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
+            "see docs/failures.md";
+  return vm.host.text + what;
 }
 
 Json wait_of(Instant now, const Reason& reason) {
@@ -281,7 +266,8 @@ Json status_of(Instant now, const Director& director) {
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));
-  out["shut_off"] = not_running(pool);
+  for (const InactiveVm& vm : inactive_vms(pool))
+    out["shut_off"].push_back(inactive_status(pool, vm));
   for (const auto& [id, vm] : pool.vms)
     out["vms"].push_back(vm_status(now, pool, id, vm));
   for (const auto& [id, migration] : pool.migrations)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/director/director.h"
+#include "actors/pool/shut_off.h"
 
 namespace actors {
 
@@ -10,8 +11,15 @@ namespace actors {
 /// {"type":"status","pool":..,"hosts":[..],"vms":[..],"shut_off":[..],"migrations":[..]}
 Json status_of(reactor::Instant now, const Director& director);
 
-/// True if `word` is the name or UUID of this entry (a VM or a host) of the status.
-bool is_called(const Json& entry, const std::string& word);
+/// A VM that runs nowhere.
+struct InactiveVm {
+  VmId id;
+  std::string name;
+  HostId host;
+  std::optional<Defined> defined;  ///< none: `host` has only an incomplete copy
+};
+std::vector<InactiveVm> inactive_vms(const Pool& pool);
+std::string why_not_start(const Pool& pool, const InactiveVm& vm);
 
 /// Returns why something waits, as JSON: {"code":..,"why":..,"clears_in_ms":..}
 Json wait_of(reactor::Instant now, const Reason& reason);

@@ -129,6 +129,7 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
     world.define("a", "wh1");
     CHECK(world.run_until([&] { return world.count("a", ReasonCode::not_started) == 1; }, 20s));
     CHECK(world.place("a").empty());
+    CHECK_FALSE(may_try_start(world.pool(), world.pool().hosts.at({"s1"}), vm_id("a")));
   }
   SUBCASE("libvirt is starting it: `nemuri stop` says so") {
     const auto& starts = world.pool().hosts.at({"s1"}).to_start;
@@ -296,6 +297,7 @@ TEST_CASE("hands: old saved memory was removed, which libvirt does not report: s
   world.run(1s);
   REQUIRE(status(world)["shut_off"][0].value("why_not", std::string{}).find("may be old") !=
           std::string::npos);
+  CHECK(may_try_start(world.pool(), world.pool().hosts.at({"s1"}), vm_id("a")));
   world.give(input::StartAsked{vm_id("a"), {"s1"}});
   CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
 }

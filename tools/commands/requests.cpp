@@ -202,35 +202,28 @@ Requests::Answer Requests::stop(const Request& request) {
   return out;
 }
 
+// A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 Requests::Answer Requests::start(const Request& request) {
+  const actors::Pool& pool = controller_.director().pool();
   const std::string name = request.name.value_or("");
-  const Json status = actors::status_of(loop_.now(), controller_.director());
-  const auto is_named = [&](const Json& vm) { return actors::is_called(vm, name); };
-  const auto vm = std::ranges::find_if(status["shut_off"], is_named);
-  if (const auto other = std::ranges::find_if(status["vms"], is_named);
-      other != status["vms"].end())
-    return Error{Errc::refused, "a VM '" + name + "' runs or migrates on " +
-                                    other->value("host", "") + "; see nemuri explain " +
-                                    actors::shell_word(name)};
-  if (vm == status["shut_off"].end())
+  const auto uuid = actors::VmId::parse(name);
+  for (const auto& [id, vm] : pool.vms)
+    if (uuid ? id == *uuid : vm.name == name)
+      return Error{Errc::refused, "a VM '" + name + "' runs or migrates on " +
+                                      vm.actor.host().text + "; see nemuri explain " +
+                                      actors::shell_word(name)};
+  auto found = actors::inactive_vms(pool);
+  std::erase_if(found, [&](const auto& vm) { return uuid ? vm.id != *uuid : vm.name != name; });
+  if (found.empty())
     return Error{Errc::refused, "no VM '" + name + "' is shut off; see nemuri status"};
-  const auto is_namesake = [&](const Json& other) {
-    return is_named(other) && other["id"] != (*vm)["id"];
-  };
-  if (std::ranges::any_of(status["shut_off"], is_namesake))
+  const actors::InactiveVm& vm = found.front();
+  if (std::ranges::any_of(found, [&](const auto& other) { return other.id != vm.id; }))
     return Error{Errc::refused, "several VMs have the name '" + name + "'; give the UUID"};
-  const actors::VmId id = *actors::VmId::parse(vm->value("id", ""));
-  const HostId host{vm->value("host", "")};
-  const std::string why = vm->value("why_not", "");
-  // Do not refuse only because of a saved memory image: it may be gone, and libvirt sends no event
-  // for that. The director checks again before it starts the VM.
-  const auto& hosts = controller_.director().pool().hosts;
-  if (!why.empty() &&
-      why != actors::why_not_without_memory(controller_.director().pool(), hosts.at(host), id))
-    return Error{Errc::refused, actors::as_name(vm->value("name", "")) + " is defined on " +
-                                    host.text + ", but not started: " + why};
-  controller_.command(input::StartAsked{id, host});
-  return Json{{"type", "start"}, {"id", id.text()}, {"host", host.text}};
+  if (!vm.defined || !actors::may_try_start(pool, *vm.defined->last, vm.id))
+    return Error{Errc::refused, actors::as_name(vm.name) + " is defined on " + vm.host.text +
+                                    ", but not started: " + actors::why_not_start(pool, vm)};
+  controller_.command(input::StartAsked{vm.id, vm.host});
+  return Json{{"type", "start"}, {"id", vm.id.text()}, {"host", vm.host.text}};
 }
 
 Requests::Answer Requests::pause(const Request& request) {
