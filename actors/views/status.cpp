@@ -251,7 +251,8 @@ Json wait_of(Instant now, const Reason& reason) {
   return out;
 }
 
-Json status_of(Instant now, const Director& director) {
+Json status_of(Instant now, const Director& director, const std::vector<HostId>& hosts,
+               std::set<VmId> vms) {
   const Pool& pool = director.pool();
   Json out = Json::object();
   out["type"] = "status";
@@ -262,7 +263,21 @@ Json status_of(Instant now, const Director& director) {
   else if (director.why_held())
     out.update(wait_of(now, *director.why_held()));
   out["dry_run"] = pool.settings.dry_run;
-  for (const char* list : {"hosts", "vms", "shut_off", "migrations", "alerts"})
+  for (const char* list : {"hosts", "vms"})
+    out[list] = Json::array();
+  for (const HostId& id : std::set<HostId>{hosts.begin(), hosts.end()}) {
+    if (pool.hosts.contains(id)) out["hosts"].push_back(host_status(now, pool, pool.hosts.at(id)));
+    vms.insert(pool.residents(id).begin(), pool.residents(id).end());
+  }
+  for (const VmId& id : vms)
+    if (pool.vms.contains(id)) out["vms"].push_back(vm_status(now, pool, id, pool.vms.at(id)));
+  return out;
+}
+
+Json status_of(Instant now, const Director& director) {
+  const Pool& pool = director.pool();
+  Json out = status_of(now, director, {}, {});
+  for (const char* list : {"shut_off", "migrations", "alerts"})
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));

@@ -10,6 +10,9 @@ namespace actors {
 /// Returns the status of the pool. Times are ages in ms.
 /// {"type":"status","pool":..,"hosts":[..],"vms":[..],"shut_off":[..],"migrations":[..]}
 Json status_of(reactor::Instant now, const Director& director);
+/// Lists only these hosts with their VMs, and these VMs. Skips names that the pool does not have.
+Json status_of(reactor::Instant now, const Director& director, const std::vector<HostId>& hosts,
+               std::set<VmId> vms);
 
 /// A VM that runs nowhere.
 struct InactiveVm {

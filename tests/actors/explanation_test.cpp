@@ -86,3 +86,15 @@ TEST_CASE("explanation and status: a host's text is not UTF-8: both can be writt
   for (const Json& answer : {explanation.value(), status_of(world.now(), world.director())})
     CHECK(answer.dump().find(R"(disk \\xff)") != std::string::npos);
 }
+
+TEST_CASE("status of some hosts: lists their VMs and the VMs asked for, and nothing else") {
+  World world = quiet_world();
+  make_active(world);
+  const std::vector<HostId> hosts{{"wh1"}, {"nobody"}, {"wh1"}};
+  const Json some = status_of(world.now(), world.director(), hosts, {vm_id("nobody")});
+  CHECK(some["hosts"].size() == 1);
+  REQUIRE(some["vms"].size() == 1);
+  CHECK(some["vms"][0]["name"] == "b");
+  CHECK(status_of(world.now(), world.director(), hosts, {vm_id("a")})["vms"] ==
+        status_of(world.now(), world.director())["vms"]);
+}

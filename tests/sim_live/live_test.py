@@ -118,7 +118,7 @@ class Live(unittest.TestCase):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
-        keys = ["hosts", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
+        keys = ["hosts", "vms", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
         ops = ["status", "drill", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
                "sleep", "start", "want"]
         odd = [{"op": dice.choice(ops),

@@ -5,7 +5,6 @@
 #include <chrono>
 #include <cstdio>
 #include <ctime>
-#include <functional>
 #include <map>
 #include <memory>
 #include <nlohmann/json.hpp>
@@ -28,7 +27,7 @@ constexpr std::chrono::seconds kBetweenLooks{1};
 
 /// What a command still waits for.
 using Left = reactor::Result<std::vector<std::string>>;
-using LeftIn = std::function<Left(const Json& status, const std::vector<std::string>& hosts)>;
+using LeftIn = Left (*)(const Json& status, const std::vector<std::string>& hosts);
 
 /// Why the host waits, if the reason has this code. Otherwise empty.
 std::string reason_if(const Json& host, const char* code) {
@@ -83,24 +82,6 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
   return out;
 }
 
-// Polls the status until nothing is left to wait for. Prints the list whenever it changes.
-int wait_until_done(const char* command, const HostOptions& options, const LeftIn& left_in) {
-  std::string said;
-  while (true) {
-    const auto status = ask(command_socket(options.socket), {{"op", "status"}});
-    if (!status.ok()) return fail(command, status.error().detail);
-    const Left left = left_in(status.value(), options.hosts);
-    if (!left.ok()) return fail(command, left.error().detail);
-    if (left.value().empty()) return 0;
-    std::string text = fmt::format("{}", fmt::join(left.value(), "\n  "));
-    if (const std::string why = status.value().value("why", ""); !why.empty())
-      text += fmt::format("\n  the pool is {}: {}", status.value().value("state", ""), why);
-    if (std::exchange(said, text) != text) fmt::print("waits for:\n  {}\n", text);
-    std::fflush(stdout);
-    std::this_thread::sleep_for(kBetweenLooks);
-  }
-}
-
 /// Finds the VMs that stop running while they migrate away from some hosts.
 class Departures {
  public:
@@ -116,12 +97,46 @@ class Departures {
     for (const auto& [id, name] : std::exchange(leaving_, std::move(now)))
       ended_.push_back(name);
   }
+  /// The next status must include these VMs, even if they have arrived on another host.
+  std::vector<std::string> leaving() const {
+    std::vector<std::string> ids;
+    ids.reserve(leaving_.size());
+    for (const auto& [id, name] : leaving_)
+      ids.push_back(id);
+    return ids;
+  }
   const std::vector<std::string>& ended() const { return ended_; }
 
  private:
   std::map<std::string, std::string> leaving_;  ///< names by UUID
   std::vector<std::string> ended_;
 };
+
+/// Asks for the status of the command's hosts and their VMs, and of the VMs with these UUIDs.
+reactor::Result<Json> ask_status(const HostOptions& options, const std::vector<std::string>& vms) {
+  return ask(command_socket(options.socket),
+             {{"op", "status"}, {"hosts", options.hosts}, {"vms", vms}});
+}
+
+// Polls the status until nothing is left to wait for. Prints the list whenever it changes.
+int wait_until_done(const char* command, const HostOptions& options, LeftIn left_in,
+                    Departures& departures) {
+  std::string said;
+  while (true) {
+    const auto status = ask_status(options, departures.leaving());
+    if (!status.ok()) return fail(command, status.error().detail);
+    departures.note(status.value(), options.hosts);
+    const Left left = left_in(status.value(), options.hosts);
+    if (!left.ok()) return fail(command, left.error().detail);
+    if (left.value().empty()) return 0;
+    std::string text = fmt::format("{}", fmt::join(left.value(), "\n  "));
+    if (const std::string why = status.value().value("why", ""); !why.empty())
+      text += fmt::format("\n  the pool is {}: {}", status.value().value("state", ""), why);
+    if (std::exchange(said, text) != text) fmt::print("waits for:\n  {}\n", text);
+    std::fflush(stdout);
+    std::this_thread::sleep_for(kBetweenLooks);
+  }
+}
 
 void say_if_empty(const Json& host) {
   const std::string name = host.value("name", "");
@@ -154,12 +169,9 @@ int maintain(const HostOptions& options) {
                host.get<std::string>());
   if (options.end || options.no_wait) return 0;
   Departures departures;
-  const auto left = [&](const Json& status, const std::vector<std::string>& hosts) {
-    departures.note(status, hosts);
-    return left_on(status, hosts);
-  };
-  if (const int code = wait_until_done("maintenance", options, left); code != 0) return code;
-  const auto status = ask(command_socket(options.socket), {{"op", "status"}});
+  if (const int code = wait_until_done("maintenance", options, left_on, departures); code != 0)
+    return code;
+  const auto status = ask_status(options, {});
   if (!status.ok()) return fail("maintenance", status.error().detail);
   for (const Json& host : status.value()["hosts"])
     if (std::ranges::count(options.hosts, host.value("name", "")) > 0) say_if_empty(host);
@@ -174,7 +186,8 @@ int let_sleep(const HostOptions& options) {
   const auto answer =
       ask(command_socket(options.socket), {{"op", "sleep"}, {"hosts", options.hosts}});
   if (!answer.ok()) return fail("sleep", answer.error().detail);
-  return options.no_wait ? 0 : wait_until_done("sleep", options, awake_of);
+  Departures departures;
+  return options.no_wait ? 0 : wait_until_done("sleep", options, awake_of, departures);
 }
 
 int pause(const std::string& socket, bool on, std::int64_t ms) {

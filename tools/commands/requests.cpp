@@ -31,6 +31,7 @@ struct Requests::Request {
   std::optional<std::string> name;  ///< a VM or a host
   std::optional<HostId> to;
   std::optional<std::vector<HostId>> hosts;
+  std::optional<std::set<actors::VmId>> vms;
   std::optional<bool> all_empty;
   std::optional<bool> on;
   std::optional<Duration> time;    ///< none: until it is ended
@@ -39,7 +40,7 @@ struct Requests::Request {
   static void fields(auto& archive, auto& self) {
     archive("op", self.op)("name", self.name)("to", self.to)("hosts", self.hosts);
     archive("all_empty", self.all_empty)("on", self.on)("time_ms", self.time);
-    archive("xml", self.xml)("at_once", self.at_once);
+    archive("xml", self.xml)("at_once", self.at_once)("vms", self.vms);
   }
 };
 
@@ -87,6 +88,9 @@ std::string Requests::answer(const std::string& text, bool may_act) {
 Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (may_act) controller_.end_turn();
   const actors::Director& director = controller_.director();
+  if (request.op == "status" && request.hosts)
+    return actors::status_of(loop_.now(), director, *request.hosts,
+                             request.vms.value_or(std::set<actors::VmId>{}));
   if (request.op == "status") return actors::status_of(loop_.now(), director);
   if (request.op == "meters") return actors::meters_view(loop_.now(), books_);
   if (request.op == "explain")
