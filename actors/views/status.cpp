@@ -31,20 +31,15 @@ void add_io(Json& out, const Host& host, const ports::Io& io) {
 
 Json desk_status(const Host& host) {
   const Load promised = host.desk.promised();
-  Json out = Json::object();
-  out["tickets_out"] = host.desk.tickets_out();
-  out["tickets"] = host.terms.desk.tickets;
-  out["waiting"] = host.desk.waiting();
-  out["promised_mcores"] = promised.cpu.count;
-  out["promised_kib"] = promised.memory.count;
-  return out;
+  return {{"tickets_out", host.desk.tickets_out()},
+          {"tickets", host.terms.desk.tickets},
+          {"waiting", host.desk.waiting()},
+          {"promised_mcores", promised.cpu.count},
+          {"promised_kib", promised.memory.count}};
 }
 
 Json way_status(const WayRecord& way) {
-  Json out = Json::object();
-  out["name"] = way.name;
-  out["tried"] = way.tried;
-  out["woke"] = way.woke;
+  Json out{{"name", way.name}, {"tried", way.tried}, {"woke", way.woke}};
   if (way.tried > 0) out["reliability_pct"] = way.woke * 100 / way.tried;
   for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
     if (const auto took = way.took.percentile(pct)) out[key] = took->count();
@@ -54,8 +49,7 @@ Json way_status(const WayRecord& way) {
 // How reliably the host wakes (power.proof).
 Json power_status(Instant now, const Pool& pool, const Host& host) {
   const HostRecord& wakes = host.record;
-  Json out = Json::object();
-  out["may_sleep"] = host.plan.may_sleep;
+  Json out{{"may_sleep", host.plan.may_sleep}};
   if (const std::string duties = duties_of(host); !duties.empty()) out["duties"] = duties;
   out["proven"] = wakes.proven(now, pool.settings.power);
   if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
@@ -79,9 +73,7 @@ Json maintenance_status(Instant now, const HostRecord& record) {
 }
 
 Json host_status(Instant now, const Pool& pool, const Host& host) {
-  Json out = Json::object();
-  const HostId& id = host.plan.name;
-  out["name"] = id.text;
+  Json out{{"name", host.plan.name.text}};
   if (pool.settings.policy == "paper2011") out["role"] = name_of(host.plan.role);
   out["state"] = name_of(host.actor.state());
   out["for_ms"] = age(now, host.actor.since());
@@ -113,10 +105,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
 }
 
 Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
-  Json out = Json::object();
-  out["id"] = id.text();
-  out["name"] = vm.name;
-  out["host"] = vm.actor.host().text;
+  Json out{{"id", id.text()}, {"name", vm.name}, {"host", vm.actor.host().text}};
   if (const auto other = also_runs_on(pool, id)) out["also_on"] = other->text;
   out["state"] = name_of(vm.actor.state());
   out["for_ms"] = age(now, vm.actor.since());
@@ -148,10 +137,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
 
 Json migration_status(Instant now, const Pool& pool, const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
-  Json out = Json::object();
-  out["id"] = plan.id.text;
-  out["vm"] = pool.name_of_vm(plan.vm);
-  out["source"] = plan.source.text;
+  Json out{{"id", plan.id.text}, {"vm", pool.name_of_vm(plan.vm)}, {"source", plan.source.text}};
   out["target"] = plan.target.text;
   const auto vm = pool.vms.find(plan.vm);
   const bool found = vm != pool.vms.end() && vm->second.actor.motive() == Motive::found;
@@ -207,13 +193,11 @@ Json inactive_status(const Pool& pool, const InactiveVm& vm) {
 }
 
 Json alert_status(Instant now, const Alert& alert) {
-  Json out = Json::object();
-  out["alert"] = name_of(alert.kind);
-  out["name"] = alert.name;
-  out["host"] = alert.host;
-  out["for_ms"] = age(now, alert.since);
-  out["text"] = to_text(alert.reason);
-  return out;
+  return {{"alert", name_of(alert.kind)},
+          {"name", alert.name},
+          {"host", alert.host},
+          {"for_ms", age(now, alert.since)},
+          {"text", to_text(alert.reason)}};
 }
 
 }  // namespace
@@ -244,9 +228,7 @@ std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
 }
 
 Json wait_of(Instant now, const Reason& reason) {
-  Json out = Json::object();
-  out["code"] = name_of(reason.code);
-  out["why"] = to_text(reason);
+  Json out{{"code", name_of(reason.code)}, {"why", to_text(reason)}};
   if (reason.clears_at) out["clears_in_ms"] = age(*reason.clears_at, now);
   return out;
 }
