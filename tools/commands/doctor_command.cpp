@@ -47,12 +47,11 @@ reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& 
 void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
   const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
   if (!status.ok()) return;
-  for (const actors::Json& vm : status.value().value("vms", actors::Json::array())) {
-    if (!vm.contains("last_error")) continue;
-    const auto row =
-        std::ranges::find(rows, vm.value("id", ""), [](const Row& one) { return one.vm.text(); });
-    if (row != rows.end()) row->last_error = vm.value("last_error", "");
-  }
+  std::map<std::string, std::string> errors;  // by UUID
+  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
+    if (vm.contains("last_error")) errors[vm.value("id", "")] = vm.value("last_error", "");
+  for (Row& row : rows)
+    if (errors.contains(row.vm.text())) row.last_error = errors.at(row.vm.text());
 }
 
 PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {

@@ -61,12 +61,13 @@ Result<Unit> SocketClient::send_line(const std::string& line) {
 }
 
 Result<std::optional<std::string>> SocketClient::read_line() {
-  for (;;) {
-    if (const auto end = buffer_.find('\n'); end != std::string::npos) {
+  for (std::size_t searched = 0;;) {
+    if (const auto end = buffer_.find('\n', searched); end != std::string::npos) {
       std::string line = buffer_.substr(0, end);
       buffer_.erase(0, end + 1);
       return std::optional{std::move(line)};
     }
+    searched = buffer_.size();
     std::array<char, 65536> chunk{};
     const ssize_t got = ::read(socket_.get(), chunk.data(), chunk.size());
     if (got < 0 && errno == EINTR) continue;
