@@ -212,7 +212,7 @@ int EventLoop::remove_watch(int id) {
 int EventLoop::add_timeout(int every_ms, virEventTimeoutCallback call, Freed opaque) {
   const int id = next_id_++;
   timeouts_.emplace(id, Timeout{every_ms, call, opaque});
-  request({.what = Request::What::timeout, .id = id, .freed = {}});
+  update_timeout(id, every_ms);
   return id;
 }
 
@@ -220,6 +220,10 @@ int EventLoop::update_timeout(int id, int every_ms) {
   const auto found = timeouts_.find(id);
   if (found == timeouts_.end()) return -1;
   found->second.every_ms = every_ms;
+  if (every_ms == 0)
+    immediate_.insert(id);
+  else
+    immediate_.erase(id);
   request({.what = Request::What::timeout, .id = id, .freed = {}});
   return 0;
 }
@@ -229,6 +233,7 @@ int EventLoop::remove_timeout(int id) {
   if (found == timeouts_.end()) return -1;
   const Freed opaque = found->second.opaque;
   timeouts_.erase(found);
+  immediate_.erase(id);
   request({Request::What::timeout, id, true, -1, opaque});
   return 0;
 }
@@ -343,12 +348,9 @@ void EventLoop::due(int id) {
 
 void EventLoop::catch_up() {
   carry_out();
-  std::vector<int> at_once;
-  {
-    const std::lock_guard lock{mutex};
-    for (const auto& [id, timeout] : timeouts_)
-      if (timeout.every_ms == 0) at_once.push_back(id);
-  }
+  std::unique_lock lock{mutex};
+  const std::set<int> at_once = immediate_;
+  lock.unlock();
   for (const int id : at_once)
     due(id);
 }
@@ -382,10 +384,11 @@ void EventLoop::cut_handshakes(Owner owner) {
   std::error_code none;
   for (const auto& entry : std::filesystem::directory_iterator{"/proc/self/fd", none}) {
     const int fd = std::atoi(entry.path().filename().c_str());
+    if (std::ranges::count(found->second, peer_of(fd)) == 0) continue;
     const bool watched = std::ranges::any_of(watches_, [fd](const auto& watch) {
       return watch.second.fd == fd || watch.second.own == fd;
     });
-    if (!watched && std::ranges::count(found->second, peer_of(fd)) > 0) shutdown(fd, SHUT_RDWR);
+    if (!watched) shutdown(fd, SHUT_RDWR);
   }
 }
 

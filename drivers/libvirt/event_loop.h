@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -129,6 +130,7 @@ class EventLoop {
   // Under the mutex.
   std::map<int, Watch> watches_;
   std::map<int, Timeout> timeouts_;
+  std::set<int> immediate_;  ///< the timeouts with an interval of 0
   std::vector<Request> requests_;
   int next_id_ = 1;
   bool cutting_all_ = false;

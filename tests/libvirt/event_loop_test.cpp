@@ -180,7 +180,8 @@ TEST_CASE("event loop: catch_up: runs what is due at once before it returns") {
   Calls later;
   calls.removes_itself = true;
   timeout(0, calls);
-  const int id = timeout(3'600'000, later);
+  const int id = timeout(0, later);
+  virEventUpdateTimeout(id, 3'600'000);
   events.catch_up();
   CHECK(calls.count == 1);
   CHECK(later.count == 0);
