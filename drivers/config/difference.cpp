@@ -29,21 +29,27 @@ void compare(const Table& before, const Table& after, const std::string& label, 
   }
 }
 
-actors::HostPlan* find(Loaded& in, const actors::HostId& name) {
-  const auto found = std::ranges::find(in.settings.hosts, name, &actors::HostPlan::name);
-  return found == in.settings.hosts.end() ? nullptr : &*found;
+using HostIndex = std::map<actors::HostId, actors::HostPlan*>;
+
+HostIndex index_hosts(Loaded& in) {
+  HostIndex out;
+  for (actors::HostPlan& host : in.settings.hosts)
+    out.emplace(host.name, &host);
+  return out;
 }
 
-std::string order_of(const Loaded& in, Loaded& other) {
+std::string order_of(const Loaded& in, const HostIndex& other) {
   std::string out;
   for (const actors::HostPlan& host : in.settings.hosts)
-    if (find(other, host.name) != nullptr) out += (out.empty() ? "" : " ") + host.name.text;
+    if (other.contains(host.name)) out += (out.empty() ? "" : " ") + host.name.text;
   return out;
 }
 
 void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
+  const HostIndex old_hosts = index_hosts(before), new_hosts = index_hosts(after);
   for (actors::HostPlan& host : before.settings.hosts)
-    if (actors::HostPlan* same = find(after, host.name)) {
+    if (new_hosts.contains(host.name)) {
+      actors::HostPlan* same = new_hosts.at(host.name);
       if (host.may_sleep == same->may_sleep && host.sleeps_on_duty != same->sleeps_on_duty)
         out.push_back({"hosts." + host.name.text +
                        ".may_sleep: " + (same->sleeps_on_duty ? "added" : "removed")});
@@ -54,9 +60,9 @@ void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
       out.push_back({"hosts." + host.name.text + ": removed"});
     }
   for (const actors::HostPlan& host : after.settings.hosts)
-    if (find(before, host.name) == nullptr) out.push_back({"hosts." + host.name.text + ": added"});
-  const std::string old_order = order_of(before, after);
-  const std::string new_order = order_of(after, before);
+    if (!old_hosts.contains(host.name)) out.push_back({"hosts." + host.name.text + ": added"});
+  const std::string old_order = order_of(before, new_hosts);
+  const std::string new_order = order_of(after, old_hosts);
   if (old_order != new_order) out.push_back({"hosts: order " + old_order + " -> " + new_order});
 }
 

@@ -35,17 +35,14 @@ Table meter_table(MeterSettings& meter) {
           {"accuracy", Number{&meter.accuracy_pct, Measure::percent, 0, 100}}};
 }
 
-bool has_meter(const Loaded& in, const std::string& target) {
-  return std::ranges::count(in.drivers.energy.meters, target, &MeterSettings::target) > 0;
-}
-
-TextFault bad_meter(const MeterSettings& meter, const Loaded& in) {
+TextFault bad_meter(const MeterSettings& meter, const Loaded& in,
+                    const std::set<std::string>& metered) {
   const std::string& name = meter.target();
   const bool is_host = in.drivers.wake.hosts.contains({name});
   if (meter.host.empty() == meter.network_switch.empty()) return "needs either `host` or `switch`";
   if (is_host == meter.host.empty())
     return "'" + name + (is_host ? "' is a host, not a switch" : "' is no host; see `hosts:`");
-  if (has_meter(in, name)) return "'" + name + "' has a meter already; keep one";
+  if (metered.contains(name)) return "'" + name + "' has a meter already; keep one";
   if (meter.url.empty() == meter.command.empty()) return "needs either `url` or `command`";
   if (!meter.json.empty() && !meter.metric.empty()) return "has `json` and `metric`; keep one";
   if (meter.url.empty() && !(meter.json + meter.user).empty())
@@ -57,7 +54,8 @@ TextFault bad_meter(const MeterSettings& meter, const Loaded& in) {
   return {};
 }
 
-void read_meter(Reader& reader, const YAML::Node& node, Loaded& into) {
+void read_meter(Reader& reader, const YAML::Node& node, Loaded& into,
+                std::set<std::string>& metered) {
   if (!node.IsMap())
     return reader.fault(node.Mark(), kMeters,
                         "has an entry that is not a meter; expected `host:`, ...");
@@ -68,9 +66,10 @@ void read_meter(Reader& reader, const YAML::Node& node, Loaded& into) {
   const auto faulty = [&](const Setting& setting) {
     return reader.faulty(label + "." + setting.key);
   };
-  if (auto why = bad_meter(meter, into); why && std::ranges::none_of(table, faulty))
+  if (auto why = bad_meter(meter, into, metered); why && std::ranges::none_of(table, faulty))
     reader.fault(node.Mark(), label, *std::move(why));
   into.drivers.energy.meters.push_back(meter);
+  metered.insert(meter.target());
 }
 
 }  // namespace
@@ -79,11 +78,12 @@ void read_meters(Reader& reader, const YAML::Node& node, Loaded& into) {
   if (node && !node.IsSequence())
     return reader.fault(reader.place(kMeters), kMeters,
                         "is not a list; expected `- host: ...` for each meter");
+  std::set<std::string> metered;
   for (const YAML::Node& entry : node)
-    read_meter(reader, entry, into);
+    read_meter(reader, entry, into, metered);
   for (const actors::HostPlan& host : into.settings.hosts) {
     const std::string key = "hosts." + host.name.text + ".suspend.verify";
-    if (host.verify == actors::SuspendProof::watts && !has_meter(into, host.name.text))
+    if (host.verify == actors::SuspendProof::watts && !metered.contains(host.name.text))
       reader.fault(
           reader.place(key), key,
           "'watts' needs an entry for this host in `meters`; with a BMC, write `verify: s3`");

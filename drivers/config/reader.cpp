@@ -161,10 +161,10 @@ bool Reader::texts(const std::string& key, const YAML::Node& node, std::vector<s
 void Reader::read(const Names& slot, const std::string& key, const YAML::Node& node) {
   std::vector<std::string> names;
   if (!texts(key, node, names)) return;
+  std::set<std::string_view> seen;
   for (std::size_t i = 0; i < names.size(); ++i) {
     if (names[i].empty()) fault(node[i].Mark(), key, "has an empty name in it");
-    if (std::find(names.begin(), names.begin() + static_cast<std::ptrdiff_t>(i), names[i]) !=
-        names.begin() + static_cast<std::ptrdiff_t>(i))
+    if (!seen.insert(names[i]).second)
       fault(node[i].Mark(), key, "names '" + names[i] + "' twice; keep one");
   }
   *slot.value = std::move(names);

@@ -34,9 +34,11 @@ drivers::local::LineServer::Options command_options(const drivers::DriverSetting
 }
 
 bool changes_policy(const actors::Settings& before, const actors::Settings& after) {
+  std::map<actors::HostId, actors::Role> roles;
+  for (const actors::HostPlan& host : before.hosts)
+    roles.emplace(host.name, host.role);
   const auto has_other_role = [&](const actors::HostPlan& host) {
-    const auto old = std::ranges::find(before.hosts, host.name, &actors::HostPlan::name);
-    return old != before.hosts.end() && old->role != host.role;
+    return roles.contains(host.name) && roles.at(host.name) != host.role;
   };
   return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
