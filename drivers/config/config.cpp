@@ -17,7 +17,7 @@ namespace drivers::config {
 
 namespace {
 
-constexpr std::size_t kMostBytes = 1 << 20;
+constexpr std::size_t kMostBytes = 4 << 20;  // 5 000 hosts with a BMC and a meter each
 
 Faults whole_file(std::string message) {
   return {Fault{1, 1, "", std::move(message)}};
@@ -76,7 +76,7 @@ std::variant<YAML::Node, Faults> parsed(std::string_view text) {
 }  // namespace
 
 std::variant<Loaded, Faults> read(std::string_view text) {
-  if (text.size() > kMostBytes) return whole_file("is larger than 1 MiB; is it a conf.yaml?");
+  if (text.size() > kMostBytes) return whole_file("is larger than 4 MiB; is it a conf.yaml?");
   if (const auto fault = strange_character(text)) return Faults{*fault};
   const auto document = parsed(text);
   if (const auto* faults = std::get_if<Faults>(&document)) return *faults;

@@ -312,7 +312,7 @@ TEST_CASE("config: what is no readable file: a fault") {
 
 TEST_CASE("config: a tree of great depth and a file of great size: a fault, not a crash") {
   CHECK(std::holds_alternative<Faults>(read(std::string(100'000, '['))));
-  CHECK(std::holds_alternative<Faults>(read(std::string(2 << 20, 'x'))));
+  CHECK(std::holds_alternative<Faults>(read(std::string(5 << 20, 'x'))));
 }
 
 // Not one of these may crash or throw; whether they are right does not matter.
