@@ -51,11 +51,11 @@ forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, 
 forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/log.h' \
   '^./(tools/command_line/|drivers/log.cpp|tests/|build)'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(agent/|redis/|xml/|process/|log\.h)'
+  '"drivers/(agent/|redis/|xml/|process/|log\.h|libvirt_objects\.h)'
 for driver in redis libvirt local power energy web process config xml; do
   forbid drivers/$driver '#include "drivers/' \
     'drivers do not know one another (xml is pure, process runs commands)' \
-    "\"drivers/($driver/|settings\.h|log\.h|xml/|process/)"
+    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|xml/|process/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)

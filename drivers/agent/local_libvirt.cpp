@@ -8,7 +8,7 @@
 
 #include "drivers/agent/inspection.h"
 #include "drivers/agent/inventory.h"
-#include "drivers/agent/libvirt_objects.h"
+#include "drivers/libvirt_objects.h"
 #include "drivers/xml/capabilities_xml.h"
 
 namespace drivers::agent {
@@ -82,12 +82,14 @@ std::string resident(virDomainPtr domain) {
 // one at each start.
 std::string read_machine(virConnectPtr connection) {
   const auto capabilities =
-      xml::read_capabilities(take_text(virConnectGetCapabilities(connection)));
+      xml::read_capabilities(take_text(virConnectGetCapabilities(connection)).value_or(""));
   return capabilities ? capabilities->uuid : std::string{};
 }
 
 Definitions definitions_of(virDomainPtr domain) {
-  const auto read = [&](unsigned flags) { return take_text(virDomainGetXMLDesc(domain, flags)); };
+  const auto read = [&](unsigned flags) {
+    return take_text(virDomainGetXMLDesc(domain, flags)).value_or("");
+  };
   return {read(0), read(VIR_DOMAIN_XML_INACTIVE)};
 }
 
@@ -97,7 +99,7 @@ std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
   std::vector<std::string> out;
   for (int i = 0; i < count; ++i) {
     const Owned<virDomainSnapshot> one{array[i], virDomainSnapshotFree};
-    out.push_back(take_text(virDomainSnapshotGetXMLDesc(one.get(), 0)));
+    out.push_back(take_text(virDomainSnapshotGetXMLDesc(one.get(), 0)).value_or(""));
   }
   std::free(array);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
   return out;

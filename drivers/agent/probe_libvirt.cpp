@@ -2,8 +2,8 @@
 
 #include <memory>
 
-#include "drivers/agent/libvirt_objects.h"
 #include "drivers/agent/probes.h"
+#include "drivers/libvirt_objects.h"
 #include "drivers/xml/node_text.h"
 
 namespace drivers::agent {
@@ -33,7 +33,7 @@ Owned<virStorageVol> find_volume(virStoragePoolPtr pool, const std::string& name
 Probed probe_by_path(const AgentSettings& settings, virStoragePoolPtr pool, Resource volume) {
   const auto known = find_volume(pool, volume.id);
   if (!known) return not_found(VIR_ERR_NO_STORAGE_VOL);
-  volume.id = take_text(virStorageVolGetPath(known.get()));
+  volume.id = take_text(virStorageVolGetPath(known.get())).value_or("");
   return volume.id.starts_with('/') ? probe_file(settings, volume)
                                     : Probed{{.identity = volume.id}};
 }
@@ -51,7 +51,7 @@ Probed probe_volume(const AgentSettings& settings, virConnectPtr libvirt, const 
     return found(Condition::unavailable,
                  "its pool is not active; see virsh pool-start and pool-autostart");
   const std::string folder =
-      first_at(take_text(virStoragePoolGetXMLDesc(pool.get(), 0)),
+      first_at(take_text(virStoragePoolGetXMLDesc(pool.get(), 0)).value_or(""),
                "pool[@type='dir' or @type='fs' or @type='netfs']/target/path/text()");
   Resource file = volume;
   file.id = folder.empty() ? name : folder + '/' + name;
@@ -73,7 +73,7 @@ Probed probe_network(const AgentSettings& settings, virConnectPtr libvirt,
   if (virNetworkIsActive(network.get()) != 1)
     return found(Condition::unavailable, "it is not active; see virsh net-start and net-autostart");
   const std::string interface = first_at(
-      take_text(virNetworkGetXMLDesc(network.get(), 0)),
+      take_text(virNetworkGetXMLDesc(network.get(), 0)).value_or(""),
       "network[forward/@mode='bridge']/bridge/@name | "
       "network/forward[@mode and contains('bridge private vepa passthrough', @mode)]/*/@dev");
   if (interface.empty()) return found(Condition::local_network);

@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "drivers/agent/host_facts.h"
-#include "drivers/agent/libvirt_objects.h"
+#include "drivers/libvirt_objects.h"
 
 namespace drivers::agent {
 

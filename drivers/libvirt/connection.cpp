@@ -106,13 +106,6 @@ VmId id_of(virDomainPtr domain) {
   return VmId::parse(text.data()).value_or(VmId{});
 }
 
-std::optional<std::string> taken(char* text) {
-  if (text == nullptr) return std::nullopt;
-  std::string out{text};
-  std::free(text);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
-  return out;
-}
-
 Fault last_fault() {
   const virErrorPtr error = virGetLastError();
   if (error == nullptr || error->message == nullptr) return {0, "no reason given"};

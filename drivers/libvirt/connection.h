@@ -18,6 +18,7 @@
 #include "actors/ports/hypervisor.h"
 #include "drivers/libvirt/event_loop.h"
 #include "drivers/libvirt/scope.h"
+#include "drivers/libvirt_objects.h"
 
 namespace drivers::libvirt {
 
@@ -27,9 +28,6 @@ struct Fault {
   std::string text;
 };
 Fault last_fault();
-
-/// Copies a text that libvirt allocated, and frees the original. None: `text` is null.
-std::optional<std::string> taken(char* text);
 
 /// The UUID of the domain. Empty: libvirt cannot tell it.
 actors::VmId id_of(virDomainPtr domain);

@@ -116,7 +116,7 @@ std::optional<DomainLook> look(virDomainPtr domain) {
 
 /// The host's UUID in libvirt. Empty: there is none, or libvirt does not answer.
 std::string machine_of(const Conn& conn) {
-  const auto text = taken(virConnectGetCapabilities(conn.get()));
+  const auto text = take_text(virConnectGetCapabilities(conn.get()));
   const auto capabilities = text ? xml::read_capabilities(*text) : std::nullopt;
   return capabilities ? capabilities->uuid : std::string{};
 }
@@ -181,7 +181,7 @@ std::optional<xml::DomainFacts> read_facts(const Conn& conn, const VmId& vm,
                                            const std::string& host_cpu) {
   const Domain domain{conn, vm};
   if (domain.get() == nullptr) return std::nullopt;
-  const auto text = taken(virDomainGetXMLDesc(domain.get(), 0));
+  const auto text = take_text(virDomainGetXMLDesc(domain.get(), 0));
   return text ? xml::read_domain(*text, host_cpu) : std::nullopt;
 }
 
@@ -194,7 +194,8 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   const std::string tried = on("reading the definition of", vm);
   const Domain domain{conn, vm};
   constexpr unsigned kFlags = VIR_DOMAIN_XML_MIGRATABLE | VIR_DOMAIN_XML_SECURE;
-  auto text = taken(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), kFlags) : nullptr);
+  auto text =
+      take_text(domain.get() != nullptr ? virDomainGetXMLDesc(domain.get(), kFlags) : nullptr);
   if (text && text->size() > xml::kLongestDefinition)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
@@ -377,7 +378,7 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
       virDomainQemuMonitorCommand(domain.get(), question, &answer, 0) != 0)
     return failed(Errc::refused, on("asking QEMU for the state of", vm), last_fault(),
                   "taken for QEMU's own stop");
-  const auto text = taken(answer);
+  const auto text = take_text(answer);
   return text && text->find(R"("paused")") != std::string::npos;
 }
 

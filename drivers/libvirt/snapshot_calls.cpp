@@ -26,14 +26,14 @@ using SnapshotRef = std::unique_ptr<virDomainSnapshot, FreeSnapshot>;
 using CheckpointRef = std::unique_ptr<virDomainCheckpoint, FreeSnapshot>;
 
 std::optional<VmSnapshot> metadata_of(virDomainSnapshotPtr one) {
-  auto xml = taken(virDomainSnapshotGetXMLDesc(one, VIR_DOMAIN_SNAPSHOT_XML_SECURE));
+  auto xml = take_text(virDomainSnapshotGetXMLDesc(one, VIR_DOMAIN_SNAPSHOT_XML_SECURE));
   const int current = xml ? virDomainSnapshotIsCurrent(one, 0) : -1;
   if (current < 0) return std::nullopt;
   return {{SnapshotKind::snapshot, virDomainSnapshotGetName(one), *std::move(xml), current == 1}};
 }
 
 std::optional<VmSnapshot> metadata_of(virDomainCheckpointPtr one) {
-  auto xml = taken(virDomainCheckpointGetXMLDesc(one, VIR_DOMAIN_CHECKPOINT_XML_SECURE));
+  auto xml = take_text(virDomainCheckpointGetXMLDesc(one, VIR_DOMAIN_CHECKPOINT_XML_SECURE));
   if (!xml) return std::nullopt;
   return {{SnapshotKind::checkpoint, virDomainCheckpointGetName(one), *std::move(xml)}};
 }

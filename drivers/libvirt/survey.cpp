@@ -135,7 +135,7 @@ CpuVerdict compare(const Conn& conn, const GuestCpu& cpu) {
 }  // namespace
 
 Result<Survey> survey(const Conn& conn, const SurveyCall& call) {
-  const auto text = taken(virConnectGetCapabilities(conn.get()));
+  const auto text = take_text(virConnectGetCapabilities(conn.get()));
   const auto capabilities = text ? xml::read_capabilities(*text) : std::nullopt;
   if (!capabilities)
     return failed(Errc::unreachable, "reading the capabilities", last_fault(),

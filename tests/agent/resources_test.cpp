@@ -11,7 +11,7 @@
 #include "actors/migration/preflight.h"
 #include "drivers/agent/files.h"
 #include "drivers/agent/inspection.h"
-#include "drivers/agent/libvirt_objects.h"
+#include "drivers/libvirt_objects.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/fd.h"
 #include "tests/temp_folder.h"
@@ -74,7 +74,7 @@ struct WrittenHost {
 
   TempFolder folder;
   Prober prober{settings()};
-  Owned<virConnect> libvirt{nullptr, virConnectClose};
+  drivers::Owned<virConnect> libvirt{nullptr, virConnectClose};
 };
 
 std::string sample(Text name) {
@@ -236,8 +236,8 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: a volume counts as the file in its po
   CHECK(attachments(sample("volume")).backends == std::vector<std::string>{"/srv/shared", "br0"});
   h2.mount("ext4 /dev/sdb rw");
   expect(sample("volume"), "no: volume images/vm.qcow2 is not on shared storage on h2");
-  const Owned<virStoragePool> pool{virStoragePoolLookupByName(h2.libvirt.get(), "images"),
-                                   virStoragePoolFree};
+  const drivers::Owned<virStoragePool> pool{virStoragePoolLookupByName(h2.libvirt.get(), "images"),
+                                            virStoragePoolFree};
   virStoragePoolDestroy(pool.get());
   expect(sample("volume"),
          "no: volume images/vm.qcow2 does not work on h2: \"its pool is not active");

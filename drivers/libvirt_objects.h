@@ -3,18 +3,20 @@
 
 #include <cstdlib>
 #include <memory>
+#include <optional>
 #include <string>
 
-namespace drivers::agent {
+namespace drivers {
 
 /// An object with its function to free it, such as virDomainFree().
 template <class T>
 using Owned = std::unique_ptr<T, int (*)(T*)>;
 
-/// Copies and frees a text. Empty: the call has failed.
-inline std::string take_text(char* text) {
+/// Copies and frees a text. None: the call has failed.
+inline std::optional<std::string> take_text(char* text) {
   const std::unique_ptr<char, void (*)(void*)> owned{text, std::free};
-  return owned ? owned.get() : "";
+  if (!owned) return std::nullopt;
+  return owned.get();
 }
 
-}  // namespace drivers::agent
+}  // namespace drivers
