@@ -84,8 +84,9 @@ void StreamReader::set_hosts(const std::vector<HostId>& hosts) {
   }
   std::ranges::stable_sort(sources, {}, &Source::host);
   for (Source& source : sources) {
-    const auto before = std::ranges::find(sources_, source.key, &Source::key);
-    if (before != sources_.end()) source.at = before->at;
+    for (auto before = std::ranges::lower_bound(sources_, source.host, {}, &Source::host);
+         before != sources_.end() && before->host == source.host; ++before)
+      if (before->key == source.key) source.at = before->at;
   }
   sources_ = std::move(sources);
   if (reading_) begin();
