@@ -4,7 +4,6 @@
 
 #include "actors/pool/doubt.h"
 #include "actors/pool/passing.h"
-#include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
@@ -32,20 +31,15 @@ void add_io(Json& out, const Host& host, const ports::Io& io) {
 
 Json desk_status(const Host& host) {
   const Load promised = host.desk.promised();
-  Json out = Json::object();
-  out["tickets_out"] = host.desk.tickets_out();
-  out["tickets"] = host.terms.desk.tickets;
-  out["waiting"] = host.desk.waiting();
-  out["reserved_mcores"] = promised.cpu.count;
-  out["reserved_kib"] = promised.memory.count;
-  return out;
+  return {{"tickets_out", host.desk.tickets_out()},
+          {"tickets", host.terms.desk.tickets},
+          {"waiting", host.desk.waiting()},
+          {"reserved_mcores", promised.cpu.count},
+          {"reserved_kib", promised.memory.count}};
 }
 
 Json way_status(const WayRecord& way) {
-  Json out = Json::object();
-  out["name"] = way.name;
-  out["tried"] = way.tried;
-  out["woke"] = way.woke;
+  Json out{{"name", way.name}, {"tried", way.tried}, {"woke", way.woke}};
   if (way.tried > 0) out["reliability_pct"] = way.woke * 100 / way.tried;
   for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
     if (const auto took = way.took.percentile(pct)) out[key] = took->count();
@@ -55,8 +49,7 @@ Json way_status(const WayRecord& way) {
 // How reliably the host wakes (power.proof).
 Json power_status(Instant now, const Pool& pool, const Host& host) {
   const HostRecord& wakes = host.record;
-  Json out = Json::object();
-  out["may_sleep"] = host.plan.may_sleep;
+  Json out{{"may_sleep", host.plan.may_sleep}};
   if (const std::string duties = duties_of(host); !duties.empty()) out["duties"] = duties;
   out["wake_tested"] = wakes.proven(now, pool.settings.power);
   if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
@@ -80,9 +73,7 @@ Json maintenance_status(Instant now, const HostRecord& record) {
 }
 
 Json host_status(Instant now, const Pool& pool, const Host& host) {
-  Json out = Json::object();
-  const HostId& id = host.plan.name;
-  out["name"] = id.text;
+  Json out{{"name", host.plan.name.text}};
   if (pool.settings.policy == "paper2011") out["role"] = name_of(host.plan.role);
   out["state"] = name_of(host.actor.state());
   out["for_ms"] = age(now, host.actor.since());
@@ -114,10 +105,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
 }
 
 Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
-  Json out = Json::object();
-  out["id"] = id.text();
-  out["name"] = vm.name;
-  out["host"] = vm.actor.host().text;
+  Json out{{"id", id.text()}, {"name", vm.name}, {"host", vm.actor.host().text}};
   if (const auto other = also_runs_on(pool, id)) out["also_on"] = other->text;
   out["state"] = name_of(vm.actor.state());
   out["for_ms"] = age(now, vm.actor.since());
@@ -149,10 +137,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
 
 Json migration_status(Instant now, const Pool& pool, const Migration& migration) {
   const MigrationPlan& plan = migration.plan();
-  Json out = Json::object();
-  out["id"] = plan.id.text;
-  out["vm"] = pool.name_of_vm(plan.vm);
-  out["source"] = plan.source.text;
+  Json out{{"id", plan.id.text}, {"vm", pool.name_of_vm(plan.vm)}, {"source", plan.source.text}};
   out["target"] = plan.target.text;
   const auto vm = pool.vms.find(plan.vm);
   const bool found = vm != pool.vms.end() && vm->second.actor.motive() == Motive::found;
@@ -197,76 +182,59 @@ void add_migrations_by_hand(const Pool& pool, Json& out) {
     }
 }
 
-Json shut_off_status(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const Host& host = *defined.last;
-  const std::string name = host.record.shut_off().at(vm);
-  Json out = Json::object();
-  out["id"] = vm.text();
-  out["name"] = name;
-  out["host"] = host.plan.name.text;
-  out["state"] = "shut_off";
-  if (const std::string why = why_not_start(pool, vm, defined); !why.empty())
+Json inactive_status(const Pool& pool, const InactiveVm& vm) {
+  Json out{{"id", vm.id.text()}, {"name", vm.name}, {"host", vm.host.text}};
+  out["state"] = vm.defined ? "shut_off" : "incomplete";
+  if (const std::string why = why_not_start(pool, vm); !why.empty())
     out["why_not"] = why;
   else
-    out["start"] = "nemuri start " + (defined.named ? vm_word(name, vm) : vm.text());
-  return out;
-}
-
-// A VM of which a host has only a part. libvirt lists it neither as running nor as shut off. This
-// gives no command to destroy the part, because a host that does not answer may have the rest.
-Json part_status(const Pool& pool, const Host& host, const VmId& vm, const Part& part) {
-  const char* what =
-      has_both_parts(pool, vm)
-          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
-          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
-            "see docs/failures.md";
-  return {{"id", vm.text()},
-          {"name", part.name.empty() ? vm.text() : part.name},
-          {"host", host.plan.name.text},
-          {"state", "incomplete"},
-          {"why_not", host.plan.name.text + what}};
-}
-
-Json not_running(const Pool& pool) {
-  Json out = Json::array();
-  const std::map<VmId, Defined> defined = shut_off(pool);
-  for (const auto& [vm, where] : defined)
-    out.push_back(shut_off_status(pool, vm, where));
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, part] : host.passing) {
-      if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      if (part.alone_since || !ends_of(pool, vm)) out.push_back(part_status(pool, host, vm, part));
-    }
+    out["start"] = "nemuri start " + (vm.defined->named ? vm_word(vm.name, vm.id) : vm.id.text());
   return out;
 }
 
 Json alert_status(Instant now, const Alert& alert) {
-  Json out = Json::object();
-  out["alert"] = name_of(alert.kind);
-  out["name"] = alert.name;
-  out["host"] = alert.host;
-  out["for_ms"] = age(now, alert.since);
-  out["text"] = to_text(alert.reason);
-  return out;
+  return {{"alert", name_of(alert.kind)},
+          {"name", alert.name},
+          {"host", alert.host},
+          {"for_ms", age(now, alert.since)},
+          {"text", to_text(alert.reason)}};
 }
 
 }  // namespace
 
-// A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
-bool is_called(const Json& entry, const std::string& word) {
-  const auto id = VmId::parse(word);
-  return id ? entry.value("id", "") == id->text() : entry.value("name", "") == word;
+std::vector<InactiveVm> inactive_vms(const Pool& pool) {
+  std::vector<InactiveVm> out;
+  const std::map<VmId, Defined> defined = shut_off(pool);
+  for (const auto& [vm, where] : defined)
+    out.push_back({vm, where.last->record.shut_off().at(vm), where.last->plan.name, where});
+  for (const auto& [id, host] : pool.hosts)
+    for (const auto& [vm, part] : host.passing) {
+      if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
+      if (part.alone_since || !ends_of(pool, vm))
+        out.push_back({vm, part.name.empty() ? vm.text() : part.name, id, std::nullopt});
+    }
+  return out;
+}
+
+// Gives no command to destroy an incomplete copy: a host that does not answer may have the rest.
+std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
+  if (vm.defined) return why_not_start(pool, vm.id, *vm.defined);
+  const char* what =
+      has_both_parts(pool, vm.id)
+          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
+          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
+            "see docs/failures.md";
+  return vm.host.text + what;
 }
 
 Json wait_of(Instant now, const Reason& reason) {
-  Json out = Json::object();
-  out["code"] = name_of(reason.code);
-  out["why"] = to_text(reason);
+  Json out{{"code", name_of(reason.code)}, {"why", to_text(reason)}};
   if (reason.clears_at) out["clears_in_ms"] = age(*reason.clears_at, now);
   return out;
 }
 
-Json status_of(Instant now, const Director& director) {
+Json status_of(Instant now, const Director& director, const std::vector<HostId>& hosts,
+               std::set<VmId> vms) {
   const Pool& pool = director.pool();
   Json out = Json::object();
   out["type"] = "status";
@@ -277,11 +245,26 @@ Json status_of(Instant now, const Director& director) {
   else if (director.why_held())
     out.update(wait_of(now, *director.why_held()));
   out["dry_run"] = pool.settings.dry_run;
-  for (const char* list : {"hosts", "vms", "shut_off", "migrations", "alerts"})
+  for (const char* list : {"hosts", "vms"})
+    out[list] = Json::array();
+  for (const HostId& id : std::set<HostId>{hosts.begin(), hosts.end()}) {
+    if (pool.hosts.contains(id)) out["hosts"].push_back(host_status(now, pool, pool.hosts.at(id)));
+    vms.insert(pool.residents(id).begin(), pool.residents(id).end());
+  }
+  for (const VmId& id : vms)
+    if (pool.vms.contains(id)) out["vms"].push_back(vm_status(now, pool, id, pool.vms.at(id)));
+  return out;
+}
+
+Json status_of(Instant now, const Director& director) {
+  const Pool& pool = director.pool();
+  Json out = status_of(now, director, {}, {});
+  for (const char* list : {"shut_off", "migrations", "alerts"})
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));
-  out["shut_off"] = not_running(pool);
+  for (const InactiveVm& vm : inactive_vms(pool))
+    out["shut_off"].push_back(inactive_status(pool, vm));
   for (const auto& [id, vm] : pool.vms)
     out["vms"].push_back(vm_status(now, pool, id, vm));
   for (const auto& [id, migration] : pool.migrations)

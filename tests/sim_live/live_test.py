@@ -83,6 +83,7 @@ class Live(unittest.TestCase):
         host = self.tail().wait(LIMIT, actor="vm", to="resting")["host"]
         here = ["--socket", os.path.join(self.state, "nemuri.sock")]
         subprocess.run([NEMURI, "pool", "pause", *here], check=True, capture_output=True)
+        self.assertIn("the pool is paused", next(self.ask({"op": "migrate", "name": "mail"}))["error"])
         with subprocess.Popen(["timeout", str(LIMIT), NEMURI, "maintenance", *here, host], text=True,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as waits:
             self.assertTrue(any("the pool is paused" in line for line in waits.stdout))
@@ -117,7 +118,7 @@ class Live(unittest.TestCase):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
-        keys = ["hosts", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
+        keys = ["hosts", "vms", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
         ops = ["status", "drill", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
                "sleep", "start", "want"]
         odd = [{"op": dice.choice(ops),
