@@ -137,7 +137,7 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS ports vm host migration pool energy policy director controller)
+set(ROOMS ports inventory messages vm host migration pool energy policy director controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
 nemuri_library(views actors/views actors)

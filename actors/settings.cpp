@@ -44,4 +44,9 @@ std::string libvirt_uri(const Settings& settings, const HostPlan& plan,
   return uri;
 }
 
+std::string way_name(const HostPlan& plan, std::int64_t way) {
+  const bool named = way >= 0 && way < std::ssize(plan.wake_ways);
+  return named ? plan.wake_ways[static_cast<std::size_t>(way)] : "its wake";
+}
+
 }  // namespace actors

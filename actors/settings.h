@@ -46,6 +46,9 @@ struct HostPlan {
   }
 };
 
+/// The name of one way to wake the host, such as "ipmi". "its wake" if it has none.
+std::string way_name(const HostPlan& plan, std::int64_t way);
+
 /// What to do with a VM that was lost in its migration.
 enum class OnLost {
   leave,   ///< touch nothing; an operator decides
@@ -139,7 +142,7 @@ struct FlappingSettings {
   }
 };
 
-/// When people are alerted (actors/director/alerts.h).
+/// When people are alerted (actors/messages/alerts.h).
 struct AlertSettings {
   Duration every{900'000};      ///< an alert is repeated until it ends
   Duration held_after{10'000};  ///< no alert if the pool cannot act for less than this

@@ -29,16 +29,18 @@ room() {  # room NAME [ROOM...]
 }
 forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/ports/'
 forbid actors '#include "actors/[a-z0-9_]+/' 'settings and reasons know no room' '^actors/[a-z]+/|"actors/ports/'
+room inventory
+room messages inventory
 room vm
-room host
-room migration
-room pool vm host migration
-room policy vm host migration pool
-room director vm host migration pool policy
-room energy vm host migration pool
-room controller vm host migration pool policy director energy
-room views vm host migration pool policy director energy controller
-
+room host messages
+room migration inventory
+below='inventory messages vm host migration'
+room pool $below
+room policy $below pool
+room director $below pool policy
+room energy $below pool
+room controller $below pool policy director energy
+room views $below pool policy director energy controller
 # What an actor says is put on record where it is told, so nobody else tells it.
 forbid actors/director '(actor|vm|desk|migration)\.on\(' 'by Vms::tell(), Hosts::tell(), Migrations::tell()' \
   '^actors/director/(vms|hosts|migrations)\.cpp:'

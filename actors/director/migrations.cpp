@@ -4,7 +4,7 @@
 #include <tuple>
 #include <utility>
 
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 #include "actors/migration/operator_commands.h"
 #include "reactor/invariant.h"
 

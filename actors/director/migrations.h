@@ -2,9 +2,9 @@
 // When a migration ends, this class tells the VM and both hosts.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/surveys.h"
 #include "actors/director/vms.h"
+#include "actors/messages/input.h"
 #include "actors/pool/passing.h"
 
 namespace actors {

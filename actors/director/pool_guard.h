@@ -3,8 +3,8 @@
 // until it has seen all hosts.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/stage.h"
+#include "actors/messages/input.h"
 
 namespace actors {
 

@@ -2,8 +2,8 @@
 // reserve, and the records of wakes. The result for a host is the event `Needed`.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/pool_guard.h"
+#include "actors/messages/input.h"
 #include "actors/policy/drills.h"
 #include "actors/policy/reserve.h"
 

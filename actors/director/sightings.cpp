@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 #include "actors/migration/operator_commands.h"
 
 namespace actors {

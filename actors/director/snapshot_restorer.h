@@ -4,8 +4,8 @@
 // and which controller began it, does not matter.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/stage.h"
+#include "actors/messages/input.h"
 
 namespace actors {
 

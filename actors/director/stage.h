@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/director/change.h"
-#include "actors/director/effect.h"
+#include "actors/messages/change.h"
+#include "actors/messages/effect.h"
 #include "actors/pool/agenda.h"
 
 namespace actors {

@@ -6,8 +6,8 @@
 // answer for at most kPreflightWait.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/vms.h"
+#include "actors/messages/input.h"
 
 namespace actors {
 

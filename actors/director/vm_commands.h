@@ -4,8 +4,8 @@
 // memory, and moves other VMs away if necessary.
 #pragma once
 
-#include "actors/director/input.h"
 #include "actors/director/vms.h"
+#include "actors/messages/input.h"
 
 namespace actors {
 

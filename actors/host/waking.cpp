@@ -16,11 +16,6 @@ std::int64_t ways_of(const HostPlan& plan) {
 
 }  // namespace
 
-std::string way_name(const HostPlan& plan, std::int64_t way) {
-  const bool named = way >= 0 && way < std::ssize(plan.wake_ways);
-  return named ? plan.wake_ways[static_cast<std::size_t>(way)] : "its wake";
-}
-
 Wake Waking::begin(Instant now) {
   last_ = {};
   sent_at_ = turn_since_ = now;

@@ -4,7 +4,7 @@
 // A request is repeated every ten seconds: a packet may be lost, and some BMCs drop an On
 // while the host is still on its way down. The next way is tried after `power.wake_each`, or at
 // once if the request failed. When the last way's time is over, the first way follows again. The
-// host's actor decides when the wake has succeeded or takes too long (actors/host/host_actor.h).
+// host's actor decides when the wake has succeeded or takes too long (actors/host/power_machine.h).
 // Pure. Source: design.md §7; Intel's AMT guide (10 s between two requests).
 #pragma once
 
@@ -17,9 +17,6 @@ struct Wake {
   std::int64_t attempt = 0;  ///< number of the request in this wake, from 0
   friend bool operator==(const Wake&, const Wake&) = default;
 };
-
-/// The name of one way to wake the host, such as "ipmi". "its wake" if it has none.
-std::string way_name(const HostPlan& plan, std::int64_t way);
 
 class Waking {
  public:

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 
 namespace actors {
 

@@ -1,6 +1,6 @@
 #include "actors/migration/migration.h"
 
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 
 namespace actors {
 

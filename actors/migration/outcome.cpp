@@ -1,5 +1,5 @@
 // Finds out whether a migration has ended, and how. This is the same in all phases.
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 #include "actors/migration/migration.h"
 
 namespace actors {

@@ -1,5 +1,5 @@
 // What a migration does in each phase.
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 #include "actors/migration/migration.h"
 
 namespace actors {

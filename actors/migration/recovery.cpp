@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/backoff.h"
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 
 namespace actors {
 

@@ -8,11 +8,11 @@
 #include <set>
 
 #include "actors/host/admission_desk.h"
-#include "actors/host/host_actor.h"
 #include "actors/host/host_load.h"
-#include "actors/host/host_record.h"
+#include "actors/host/power_machine.h"
 #include "actors/host/rejections.h"
 #include "actors/host/sample_guard.h"
+#include "actors/messages/host_record.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
 #include "actors/pool/rule_groups.h"
@@ -128,7 +128,7 @@ struct PendingRestore {
 
 struct Host {
   HostPlan plan;
-  HostActor actor;
+  PowerMachine actor;
   SampleGuard guard;
   HostLoad load;
   Terms terms;

@@ -112,7 +112,7 @@ class Stream {
   /// Lists the VMs that have saved snapshots.
   virtual void list_snapshots(Done<std::vector<VmId>> done) = 0;
 
-  /// Saves the host's record (actors/host/host_record.h) for the next controller.
+  /// Saves the host's record (actors/messages/host_record.h) for the next controller.
   virtual void keep_record(const HostId& host, const std::string& record,
                            Done<reactor::Unit> done) = 0;
   /// Reads the record that keep_record() saved. Errors also: refused (none is saved).

@@ -1,4 +1,4 @@
-#include "actors/director/alerts.h"
+#include "actors/messages/alerts.h"
 
 #include <doctest/doctest.h>
 

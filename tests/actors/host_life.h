@@ -5,7 +5,7 @@
 
 #include <chrono>
 
-#include "actors/host/host_actor.h"
+#include "actors/host/power_machine.h"
 
 using namespace actors;
 using namespace std::chrono_literals;
@@ -22,7 +22,7 @@ inline const OrderAnswered kGoodbye{ReplyKind::going_down, RefusalKind::none, {}
 
 /// A host actor, its settings and the time it lives in.
 struct HostLife {
-  HostActor actor{};
+  PowerMachine actor{};
   HostPlan plan{};
   PowerSettings settings{};
   Instant now{1h};

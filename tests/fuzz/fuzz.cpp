@@ -11,7 +11,7 @@
 #include <sstream>
 
 #include "actors/controller/replay.h"
-#include "actors/host/host_record.h"
+#include "actors/messages/host_record.h"
 #include "drivers/config/config.h"
 #include "drivers/local/line_client.h"
 #include "drivers/power/ipmi_way.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/migration/both_ends.h"
+#include "actors/inventory/both_ends.h"
 #include "actors/pool/shut_off.h"
 
 namespace experiments {

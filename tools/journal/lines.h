@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/director/input.h"
+#include "actors/messages/input.h"
 
 namespace journal {
 

@@ -1,10 +1,10 @@
-#include "actors/director/alerts.h"
+#include "actors/messages/alerts.h"
 
 #include <algorithm>
 #include <array>
 #include <utility>
 
-#include "actors/host/host_actor.h"
+#include "actors/host/power_machine.h"
 #include "actors/ports/json_text.h"
 #include "actors/vm/vm_actor.h"
 

@@ -1,4 +1,4 @@
-#include "actors/host/host_record.h"
+#include "actors/messages/host_record.h"
 
 #include <algorithm>
 #include <array>

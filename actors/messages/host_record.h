@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/host/waking.h"
 #include "actors/ports/facts.h"
+#include "actors/settings.h"
 
 namespace actors {
 

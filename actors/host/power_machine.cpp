@@ -1,4 +1,4 @@
-#include "actors/host/host_actor.h"
+#include "actors/host/power_machine.h"
 
 #include <algorithm>
 #include <utility>
@@ -22,7 +22,7 @@ constexpr Duration kAfterInUse{10'000};     // pause before the next order to a 
 constexpr Duration kBetweenPowerReads{1'000};
 constexpr Duration kBetweenSilentReads{10'000};
 
-// The state diagram, design.md §7. tests/actors/host_actor_test.cpp has a case for every pair.
+// The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
 constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
     {silent, silent},      // it may be asleep, so a wake is tried
     {silent, awake},       // agent and libvirt answer
@@ -68,7 +68,7 @@ Overloaded(T...) -> Overloaded<T...>;  // clang 14 needs this line
 
 }  // namespace
 
-struct HostActor::Turn {
+struct PowerMachine::Turn {
   Instant now;
   const HostPlan& plan;
   const PowerSettings& settings;
@@ -81,8 +81,8 @@ struct HostActor::Turn {
   }
 };
 
-HostOutcome HostActor::on(Instant now, const HostPlan& plan, const PowerSettings& settings,
-                          const HostEvent& event) {
+HostOutcome PowerMachine::on(Instant now, const HostPlan& plan, const PowerSettings& settings,
+                             const HostEvent& event) {
   Turn turn{now, plan, settings, event};
   if (since_ == Instant{}) since_ = now;
   note(turn);
@@ -102,7 +102,7 @@ HostOutcome HostActor::on(Instant now, const HostPlan& plan, const PowerSettings
 }
 
 // Remembers events that describe a state, so that none is lost when the actor's state changes.
-void HostActor::note(const Turn& turn) {
+void PowerMachine::note(const Turn& turn) {
   const auto* answer = turn.get<OrderAnswered>();
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
@@ -129,7 +129,7 @@ void HostActor::note(const Turn& turn) {
              turn.event);
 }
 
-void HostActor::used(const Turn& turn, const UsedByHand& person) {
+void PowerMachine::used(const Turn& turn, const UsedByHand& person) {
   const Instant until = person.until.value_or(turn.now + turn.settings.after_hand);
   wanted_ = wanted_ || (person.wake && (state_ == suspending || state_ == asleep));
   if (until > std::max(turn.now, used_until()))
@@ -140,7 +140,7 @@ void HostActor::used(const Turn& turn, const UsedByHand& person) {
 }
 
 // No `default:`: a new state does not compile (-Werror=switch) until it is handled here.
-HostActor::Next HostActor::step(Turn& turn) {
+PowerMachine::Next PowerMachine::step(Turn& turn) {
   switch (state_) {
     case silent: return on_silent(turn);
     case awake: return on_awake(turn);
@@ -152,13 +152,13 @@ HostActor::Next HostActor::step(Turn& turn) {
   INVARIANT(false);
 }
 
-bool HostActor::heard(const Turn& turn) const {
+bool PowerMachine::heard(const Turn& turn) const {
   return linked_ && sampled_ && turn.now - *sampled_ < turn.settings.silent_after;
 }
 
 // While a host is silent, no VM moves from or to it, and it gets no order to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
-HostActor::Next HostActor::on_silent(Turn& turn) {
+PowerMachine::Next PowerMachine::on_silent(Turn& turn) {
   if (heard(turn))
     return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};
   if (turn.get<SaidDown>()) return Step{asleep, {.code = said_down}};
@@ -174,7 +174,7 @@ HostActor::Next HostActor::on_silent(Turn& turn) {
 
 // A silent host may be asleep, and a wake does no harm if it is not. Each way is tried once while
 // the host stays silent.
-HostActor::Next HostActor::wake_unseen(Turn& turn) {
+PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
   if (turn.plan.wake_ways.empty()) return {};
   const bool first = waking_.turn_since() < since_;
   const auto next =
@@ -183,7 +183,7 @@ HostActor::Next HostActor::wake_unseen(Turn& turn) {
   return first ? Next{Step{silent, {.code = host_unseen}}} : Next{};
 }
 
-HostActor::Next HostActor::on_awake(Turn& turn) {
+PowerMachine::Next PowerMachine::on_awake(Turn& turn) {
   if (Next gone = missing(turn)) return gone;
   if (!turn.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
   auto why = idle(turn.now, turn.plan, turn.settings);
@@ -195,32 +195,32 @@ HostActor::Next HostActor::on_awake(Turn& turn) {
 
 // True while the host stays awake because somebody has used it. `nemuri power test` overrides this,
 // because it is the newer request.
-bool HostActor::in_hands(Instant now) const {
+bool PowerMachine::in_hands(Instant now) const {
   return hand_ && now < *hand_->clears_at && !drill_;
 }
 
-std::optional<Reason> HostActor::left_awake(Instant now, const HostPlan& plan,
-                                            const PowerSettings& settings) const {
+std::optional<Reason> PowerMachine::left_awake(Instant now, const HostPlan& plan,
+                                               const PowerSettings& settings) const {
   if (!in_hands(now) || !unneeded(now, plan, settings)) return std::nullopt;
   Reason out = *hand_;
   out.values = {(*out.clears_at - now).count()};
   return out;
 }
 
-std::optional<Reason> HostActor::idle(Instant now, const HostPlan& plan,
-                                      const PowerSettings& settings) const {
+std::optional<Reason> PowerMachine::idle(Instant now, const HostPlan& plan,
+                                         const PowerSettings& settings) const {
   return in_hands(now) ? std::nullopt : unneeded(now, plan, settings);
 }
 
-std::optional<Reason> HostActor::unneeded(Instant now, const HostPlan& plan,
-                                          const PowerSettings& settings) const {
+std::optional<Reason> PowerMachine::unneeded(Instant now, const HostPlan& plan,
+                                             const PowerSettings& settings) const {
   if (state_ != awake || now < unneeded_at(plan, settings)) return {};
   const Duration empty = now - std::max(empty_since_, since_);
   if (drill_) return Reason{.code = host_drilled, .values = {settings.drill_sleep.count()}};
   return Reason{.code = host_empty, .values = {empty.count(), settings.idle_before_sleep.count()}};
 }
 
-HostActor::Next HostActor::missing(const Turn& turn) const {
+PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
   const Duration limit = turn.settings.silent_after;
   const Duration silence = turn.now - std::max(sampled_.value_or(since_), since_);
   const Duration unlinked = turn.now - std::max(unlinked_at_.value_or(since_), since_);
@@ -234,7 +234,7 @@ HostActor::Next HostActor::missing(const Turn& turn) const {
 
 // If a VM needs the host now, the host is woken as soon as it sleeps. After the deadline we cannot
 // tell whether it sleeps. So nemuri cancels the order, and finds out after the pause in `faulty`.
-HostActor::Next HostActor::on_suspending(Turn& turn) {
+PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
   if (const auto* lost = turn.get<OrderLost>())
     return Step{awake, {.code = order_lost, .detail = lost->detail}};
   if (const auto* answer = turn.get<OrderAnswered>()) return answered(turn, *answer);
@@ -249,7 +249,7 @@ HostActor::Next HostActor::on_suspending(Turn& turn) {
   return proven(turn);
 }
 
-HostActor::Next HostActor::answered(Turn& turn, const OrderAnswered& answer) {
+PowerMachine::Next PowerMachine::answered(Turn& turn, const OrderAnswered& answer) {
   if (answer.refusal == ports::RefusalKind::too_late) return {};
   switch (answer.kind) {
     case ReplyKind::accepted:
@@ -277,7 +277,7 @@ HostActor::Next HostActor::answered(Turn& turn, const OrderAnswered& answer) {
 }
 
 // Asleep means: the agent said goodbye, the host is silent, and `suspend.verify` is satisfied.
-HostActor::Next HostActor::proven(Turn& turn) {
+PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
   if (const auto* said = turn.get<PowerSaid>())
     return said->power && sleeps(*said->power, turn.plan.verify) ? fell_asleep(turn) : Next{};
@@ -290,13 +290,13 @@ HostActor::Next HostActor::proven(Turn& turn) {
   return {};
 }
 
-HostActor::Next HostActor::fell_asleep(const Turn& turn) {
+PowerMachine::Next PowerMachine::fell_asleep(const Turn& turn) {
   refused_ = false;
   failures_ = 0;
   return Step{asleep, {.code = proven_asleep, .values = {(turn.now - since_).count()}}};
 }
 
-HostActor::Next HostActor::on_asleep(Turn& turn) {
+PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
   const Duration slept = turn.now - since_;
   if (heard(turn)) {
     if (!woke_by_clock(slept, turn.settings)) used(turn, {"somebody woke it"});
@@ -312,7 +312,7 @@ HostActor::Next HostActor::on_asleep(Turn& turn) {
 
 // Only the agent's hello proves that a host is awake, not a BMC. After the deadline the host is
 // faulty, and VMs use another host.
-HostActor::Next HostActor::on_waking(Turn& turn) {
+PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (heard(turn)) {
     failures_ = 0;
     return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};
@@ -325,7 +325,7 @@ HostActor::Next HostActor::on_waking(Turn& turn) {
   return {};
 }
 
-HostActor::Next HostActor::on_faulty(Turn& turn) {
+PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
   if (turn.now < until_) return {};
   Reason reason{.code = backoff_over, .values = {failures_}};
   if (heard(turn)) return Step{awake, std::move(reason)};
@@ -334,7 +334,8 @@ HostActor::Next HostActor::on_faulty(Turn& turn) {
   return Step{silent, std::move(reason)};
 }
 
-std::optional<Instant> HostActor::due(const HostPlan& plan, const PowerSettings& settings) const {
+std::optional<Instant> PowerMachine::due(const HostPlan& plan,
+                                         const PowerSettings& settings) const {
   switch (state_) {
     case silent: return std::max(asked_power_.value_or(since_), since_) + kBetweenSilentReads;
     case asleep: return drill_ ? std::optional{since_ + settings.drill_sleep} : std::nullopt;
@@ -348,37 +349,37 @@ std::optional<Instant> HostActor::due(const HostPlan& plan, const PowerSettings&
   INVARIANT(false);
 }
 
-Instant HostActor::missing_at(const PowerSettings& settings) const {
+Instant PowerMachine::missing_at(const PowerSettings& settings) const {
   const Instant sampled = std::max(sampled_.value_or(since_), since_);
   const Instant unlinked = std::max(unlinked_at_.value_or(since_), since_);
   return (linked_ ? sampled : std::min(sampled, unlinked)) + settings.silent_after;
 }
 
-Instant HostActor::unneeded_at(const HostPlan& plan, const PowerSettings& settings) const {
+Instant PowerMachine::unneeded_at(const HostPlan& plan, const PowerSettings& settings) const {
   if (vms_ > 0 || !plan.may_sleep || reserve_) return Instant::max();
   const Instant idle = std::max(empty_since_, since_) + settings.idle_before_sleep;
   return std::max({idle, not_before_, since_ + settings.awake_least});
 }
 
-Instant HostActor::idle_at(const HostPlan& plan, const PowerSettings& settings) const {
+Instant PowerMachine::idle_at(const HostPlan& plan, const PowerSettings& settings) const {
   return std::max(unneeded_at(plan, settings), hand_ && !drill_ ? *hand_->clears_at : Instant{});
 }
 
-Instant HostActor::proof_at(const PowerSettings& settings) const {
+Instant PowerMachine::proof_at(const PowerSettings& settings) const {
   if (!goodbye_at_) return Instant::max();
   const Instant quiet = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
   return std::max(quiet + settings.silent_after,
                   asked_power_ ? *asked_power_ + kBetweenPowerReads : quiet);
 }
 
-HostActor::Step HostActor::begin_wake(Turn& turn, Reason reason) {
+PowerMachine::Step PowerMachine::begin_wake(Turn& turn, Reason reason) {
   until_ = turn.now + turn.settings.wake_deadline;
   reason.clears_at = until_;
   turn.out.effects.emplace_back(waking_.begin(turn.now));
   return {waking, std::move(reason)};
 }
 
-HostActor::Step HostActor::fail(const Turn& turn, ReasonCode code, std::string detail) {
+PowerMachine::Step PowerMachine::fail(const Turn& turn, ReasonCode code, std::string detail) {
   until_ =
       turn.now + doubled(turn.settings.backoff_first, failures_, turn.settings.backoff_longest);
   failures_ = std::min(failures_ + 1, kMostFailures);

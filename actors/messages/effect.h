@@ -2,8 +2,8 @@
 // journal (design.md §5). All other effects, and the abort of a migration, start at once.
 #pragma once
 
-#include "actors/director/alerts.h"
-#include "actors/host/host_record.h"
+#include "actors/messages/alerts.h"
+#include "actors/messages/host_record.h"
 #include "actors/ports/hypervisor.h"
 #include "actors/ports/orders.h"
 #include "actors/ports/stream.h"

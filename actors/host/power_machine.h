@@ -79,7 +79,7 @@ struct HostOutcome {
   friend bool operator==(const HostOutcome&, const HostOutcome&) = default;
 };
 
-class HostActor {
+class PowerMachine {
  public:
   HostOutcome on(reactor::Instant now, const HostPlan& plan, const PowerSettings& settings,
                  const HostEvent& event);

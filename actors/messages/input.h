@@ -4,7 +4,7 @@
 // stream `stats:H`, and the journal stores only their range. Source: design.md §5 "journal".
 #pragma once
 
-#include "actors/host/host_record.h"
+#include "actors/messages/host_record.h"
 #include "actors/ports/host_wake.h"
 #include "actors/ports/orders.h"
 #include "actors/ports/stream.h"

@@ -4,7 +4,7 @@
 // it. docs/alerts.md says when each alert begins and ends.
 #pragma once
 
-#include "actors/director/change.h"
+#include "actors/messages/change.h"
 #include "actors/settings.h"
 
 namespace actors {
