@@ -7,9 +7,9 @@
 
 #include <memory>
 
-#include "actors/director/kept_moves.h"
+#include "actors/director/discovery.h"
+#include "actors/director/hosts.h"
 #include "actors/director/moves.h"
-#include "actors/director/samples.h"
 #include "actors/director/snapshot_restorer.h"
 #include "actors/director/vm_commands.h"
 
@@ -40,81 +40,12 @@ class Director {
 
   static void fields(auto& archive, auto& self);
 
-  // Gives each input to the part that handles it.
-  void take(const input::Stats& event) { samples_.take(event); }
-  void take(const input::Deleted& event) { samples_.take(event); }
-  void take(const input::Hello& event);
-  void take(const input::AgentReply& event) {
-    if (event.reply.probe) return checks_.take(event.reply.host, *event.reply.probe);
-    event.reply.vm ? migrations_.take(event) : hosts_.take(event);
-  }
-  void take(const input::OrderDone& event) {
-    event.vm ? migrations_.take(event) : hosts_.take(event);
-  }
-  void take(const input::WakeDone& event) { hosts_.take(event); }
-  void take(const input::PowerDone& event) { hosts_.take(event); }
-  void take(const input::SnapshotsSaved& event) { restorer_.take(event); }
-  void take(const input::SnapshotsRestored& event) { restorer_.take(event); }
-  void take(const input::DrillAsked& event) { readiness_.take(event); }
-  void take(const input::MaintenanceAsked& event) {
-    readiness_.take(event);
-    if (!event.on) hosts_.used(event.host, {"its maintenance has just ended"});
-  }
-  void take(const input::HostWanted& event) {
-    hosts_.used(event.host, {.how = "nemuri wake", .wake = true});
-  }
-  void take(const input::HostReleased& event) { hosts_.release(event.host); }
-  void take(const input::PauseAsked& event) { guard_.take(event); }
-  void take(const input::MoveAsked& event) { moves_.take(event); }
-  void take(const input::CreateAsked& event) { commands_.take(event); }
-  void take(const input::StartAsked& event) { commands_.take(event); }
-  void take(const input::StopAsked& event) { commands_.take(event); }
-  void take(const input::Linked& event) {
-    if (!links_.accept(event)) return;
-    readiness_.take(event);
-    sightings_.take(event);
-  }
-  void take(const input::Unlinked& event) { sightings_.take(event); }
-  void take(const input::News& event) {
-    hosts_.take(event);
-    sightings_.take(event);
-  }
-  void take(const input::LookDone& event) {
-    commands_.take(event);
-    readiness_.take(event);
-    sightings_.take(event);
-  }
-  void take(const input::Surveyed& event) { surveys_.take(event); }
-  void take(const input::Counted& event) { migrations_.take(event); }
-  void take(const input::Searched& event) { migrations_.take(event); }
-  void take(const input::DefinitionDone& event) { migrations_.take(event); }
-  void take(const input::MigrateDone& event) { migrations_.take(event); }
-  void take(const input::ResumeDone& event) { migrations_.take(event); }
-  void take(const input::ActDone& event) {
-    migrations_.take(event);
-    commands_.take(event);
-  }
-  void take(const input::Leading& event);
-  void take(const input::Blind& event) { guard_.take(event); }
-  void take(const input::NewSettings& event);
-  void take(const input::AlertDone& event);
-  void take(const input::Ticked&) { ticked_ = true; }
-
-  // These add and remove hosts, so that the pool matches conf.yaml.
-  void ensure_hosts(const input::HostRecords& records);
-  void meet(Host& host, const input::HostRecords& records);
-  void warn_of_vms_left();
-  void drop_unplanned();
-  void forget(Host& host);
-
-  // The steps of a turn, in this order.
-  void settle();
-  void tick();
-  void feed_hosts();
-  void tick(Host& host);
-  void note_due(Host& host);
-  void tell_people();
-  void keep_record(Host& host);
+  void route(const auto& input);
+  void route(const input::NewSettings& input);
+  void route(const input::AlertDone& input);
+  void route(const input::Ticked&) { ticked_ = true; }
+  void reconcile();
+  void reconcile(Host& host);
 
   // Each part uses only the parts above it.
   Stage stage_;
@@ -122,15 +53,11 @@ class Director {
   Vms vms_{stage_};
   VmCommands commands_{stage_, vms_};
   Surveys surveys_{stage_, vms_};
-  Links links_{stage_, surveys_};
-  Readiness readiness_{stage_, guard_};
-  Hosts hosts_{stage_, guard_, readiness_, links_};
-  Samples samples_{stage_, vms_, links_, hosts_};
   Migrations migrations_{stage_, vms_, surveys_};
-  Sightings sightings_{stage_, guard_, vms_, surveys_, migrations_};
-  KeptMoves kept_moves_{stage_, guard_, sightings_};
+  Hosts hosts_{stage_, guard_, vms_, surveys_, migrations_};
+  Discovery discovery_{stage_, guard_, vms_, surveys_, migrations_};
   TargetChecks checks_{stage_, vms_};
-  Moves moves_{stage_, vms_, surveys_, checks_, migrations_, readiness_};
+  Moves moves_{stage_, vms_, checks_, migrations_};
   SnapshotRestorer restorer_{stage_};
   Alerts alerts_;
   bool alert_failing_ = false;

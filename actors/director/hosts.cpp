@@ -1,9 +1,6 @@
 #include "actors/director/hosts.h"
 
-#include <algorithm>
-#include <utility>
-
-#include "reactor/invariant.h"
+#include "actors/pool/doubt.h"
 
 namespace actors {
 
@@ -11,14 +8,7 @@ using enum ReasonCode;
 
 namespace {
 
-/// True for a sample of this boot, taken after the last hello and not delivered late.
-bool fresh(reactor::Instant now, const Host& host, const PowerSettings& settings) {
-  const auto sampled = host.load.sampled_at();
-  if (!sampled || !host.hello || host.hello->state == ports::AgentState::down) return false;
-  if (host.hello->boot != host.load.boot()) return false;
-  if (host.load.revision() < host.hello->hello.count()) return false;
-  return now - *sampled < settings.silent_after;
-}
+constexpr Duration kReadAgain{1'000};
 
 /// Describes what a person did to cause this news. Empty: it is no sign of a person.
 std::string work_of_people(ports::News news) {
@@ -33,172 +23,285 @@ std::string work_of_people(ports::News news) {
   }
 }
 
-// In maintenance, the host counts as one that cannot be woken: its operator may have switched it
-// off.
-HostPlan without_ways(const Host& host) {
-  HostPlan plan = host.plan;
-  plan.wake_ways.clear();
-  return plan;
-}
-
 }  // namespace
 
-void Hosts::tell(Host& host, const HostEvent& event) {
-  const bool heard = host.actor.heard_once();
-  const reactor::Instant since = host.actor.since();
-  const auto on = [&](const HostPlan& plan) {
-    return host.actor.on(stage_.now, plan, pool_.settings.power, event);
+// Migrations must hear of a closed connection, because they miss the host's events from then on.
+void Hosts::tell(const HostId& id, const std::function<void(HostActor&)>& call) {
+  Host* host = pool_.find(id);
+  if (!host) return;
+  HostActor& actor = host->actor;
+  const bool was_connected = actor.connected();
+  index(*host, false);
+  call(actor);
+  index(*host, true);
+  stage_.touch_use(*host);
+  if (actor.connected() || (actor.info() && actor.info()->state == ports::AgentState::down))
+    guard_.met(id);
+  if (was_connected && !actor.connected()) migrations_.unlinked(*host);
+}
+
+// An operator's command would wait for ever for a test that cannot begin. And a host that sleeps in
+// its test is not woken during a maintenance, so it would block all other tests.
+void Hosts::reconcile(Host& host) {
+  HostActor& actor = host.actor;
+  const bool may_cancel = actor.in_maintenance()
+                              ? actor.wake_test() != WakeTest::none
+                              : actor.wake_test() == WakeTest::asked && host.watched().empty();
+  if (const auto why = may_cancel ? why_awake(pool_, guard_.state(), host) : ""; !why.empty())
+    actor.cancel_wake_test(turn(), why);
+  const auto usable = [&] {
+    return std::tuple{actor.state(), actor.in_maintenance(), actor.quarantined_until()};
   };
-  const HostOutcome outcome = host.record.in_maintenance() ? on(without_ways(host)) : on(host.plan);
-  if (outcome.change) put_on_record(host, *outcome.change);
-  if (outcome.change || heard != host.actor.heard_once()) guard_.hosts_changed();
-  if (outcome.change || !outcome.effects.empty()) stage_.touch_use(host);
-  for (const HostEffect& effect : outcome.effects)
-    act(host, effect);
-  readiness_.note_use(host);
-  readiness_.note_duties(host);
-  if (!outcome.change) return;
-  if (outcome.change->reason.code == used_by_hand) host.said_idle = used_by_hand;
-  readiness_.changed(host, *outcome.change, since);
-  if (outcome.change->reason.code == suspend_in_use) links_.list_again(host);
-}
-
-// If nemuri has refused the connection, the tail gives that reason instead of blaming libvirt.
-void Hosts::put_on_record(const Host& host, const HostChanged& change) {
-  const bool refused = change.reason.code == no_libvirt && host.refused;
-  const std::string& id = host.plan.name.text;
-  stage_.say({ActorKind::host,
-              id,
-              id,
-              std::string{name_of(change.from)},
-              std::string{name_of(change.to)},
-              refused ? *host.refused : change.reason,
-              {},
-              {}});
-}
-
-void Hosts::act(Host& host, const HostEffect& effect) {
-  const HostId& id = host.plan.name;
-  if (const auto* wake = std::get_if<Wake>(&effect)) {
-    stage_.ask(effect::WakeHost{id, wake->way, wake->attempt});
-  } else if (const auto* order = std::get_if<TellAgent>(&effect)) {
-    give(host, order->kind);
-  } else {
-    stage_.ask(effect::ReadPower{id});
+  const auto before = usable();
+  const Demand demand{Pool::needed_by(host), std::ssize(host.use.residents),
+                      !guard_.why_blind(),   guard_.may_act(),
+                      host.reserve,          !in_wake_test_};
+  stage_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
+  if (usable() != before) stage_.touch_use(host);
+  if (actor.must_save(stage_.now)) actor.save(turn(), pool_.inventory.saved(host.name()));
+  guard_.count(host);
+  if (actor.wake_test() == WakeTest::running) {
+    in_wake_test_ = host.name();
+  } else if (in_wake_test_ == host.name()) {
+    in_wake_test_.reset();
+    stage_.touch_all();
   }
 }
 
-void Hosts::give(Host& host, ports::OrderKind kind) {
-  const PowerSettings& power = pool_.settings.power;
-  const Duration ttl = std::min(Duration{10'000}, power.suspend_deadline);
-  ports::Order order{kind, host.boot(), stage_.epoch_for(host), ttl, host.suspend_order, {}};
-  if (kind == ports::OrderKind::suspend) {
-    INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());
-    host.suspend_order.reset();
-    order.of.reset();
-    if (power.after_hand > Duration{}) order.after_hand = power.after_hand;
-    if (power.dead_man > Duration{}) order.wake_after = power.dead_man;
+void Hosts::note_changed_copies() {
+  for (const HostId& id : pool_.inventory.take_changed())
+    tell(id, [](HostActor& host) { host.save_soon(); });
+}
+
+// A removed host stays awake while VMs need it, and the policy ignores it. New rules may allow what
+// a host has rejected.
+void Hosts::configure(const input::HostRecords& records) {
+  for (const HostPlan& config : pool_.settings.hosts)
+    pool_.hosts.try_emplace(config.name);
+  pool_.order_hosts();
+  for (auto& [id, host] : pool_.hosts) {
+    const bool added = host.name().text.empty();
+    HostPlan config = host.order ? pool_.settings.hosts[*host.order] : host.actor.config();
+    if (!host.order) config.may_sleep = false;
+    tell(id, [&](HostActor& actor) { actor.configure(turn(), config); });
+    host.actor.set_rejections(turn(), {}, host_tried_again);
+    host.reserve = false;
+    if (!host.order && !host.copies->all.empty())
+      host.actor.report(turn(), {removed_in_use, {std::ssize(host.copies->all)}});
+    if (!added) continue;
+    host.desk = AdmissionDesk{id};
+    guard_.wait_for(id);
+    if (!guard_.why_blind() || records.contains(id)) meet(id, records);
   }
-  stage_.ask(effect::GiveOrder{host.plan.name, std::move(order)});
+  rebuild_index();
+  for (const auto& [id, vm] : pool_.vms)
+    surveys_.judge(id);
 }
 
-void Hosts::feed(Host& host) {
-  if (host.shunned_until && stage_.now >= *host.shunned_until) host.shunned_until.reset();
-  if (host.shunned_until) stage_.agenda.look_again(host, *host.shunned_until);
-  if (host.record.in_maintenance() && host.actor.state() == HostState::faulty)
-    tell(host, Released{});  // a failed wake is not repeated during the repair
-  tell(host, Linked{host.linked});
-  if (fresh(stage_.now, host, pool_.settings.power)) tell(host, Sampled{host.load.sampled_at()});
-  const bool down = host.hello && host.hello->state == ports::AgentState::down;
-  if (down && host.use.residents.empty()) tell(host, SaidDown{});
-  tell(host, readiness_.needs_of(host));
-  say_why_awake(host);
+std::vector<HostId> Hosts::drop_removed() {
+  std::vector<HostId> dropped;
+  for (const HostId& id : removed_) {
+    Host& host = pool_.hosts.at(id);
+    if (Pool::needed_by(host) > 0 || host.desk.waiting() > 0) continue;
+    host.actor.disconnect(turn());
+    guard_.met(id);
+    guard_.count(host, true);
+    if (in_wake_test_ == id) in_wake_test_.reset();
+    pool_.inventory.forget(id);
+    pool_.hosts.erase(dropped.emplace_back(id));
+  }
+  if (dropped.empty()) return dropped;
+  stage_.queue.rebuild(pool_);
+  rebuild_index();
+  return dropped;
 }
 
-// Reports why a host stays awake although nothing needs it. Each reason is reported once.
-void Hosts::say_why_awake(Host& host) {
-  const Settings& settings = pool_.settings;
-  std::optional<Reason> why;
-  if (host.known && guard_.may_act())
-    why = host.actor.left_awake(stage_.now, host.plan, settings.power);
-  if (!why && settings.dry_run && host.known && guard_.may_act() && !host.record.in_maintenance())
-    why = host.actor.idle(stage_.now, host.plan, settings.power);
-  if (why && why->code != used_by_hand) why->code = dry_run_sleep;
-  const auto code = why ? std::optional{why->code} : std::nullopt;
-  if (std::exchange(host.said_idle, code) == code || !why) return;
-  stage_.say_of(host, *std::move(why));
+void Hosts::rebuild_index() {
+  identities_.clear();
+  removed_.clear();
+  for (auto& [id, host] : pool_.hosts) {
+    index(host, true);
+    guard_.count(host);
+    if (!host.order) removed_.insert(id);
+  }
 }
 
-// During a migration, nemuri or libvirt may have caused the news. But neither saves a VM or shuts
+void Hosts::index(const Host& host, bool indexed) {
+  const HostRecord& record = host.actor.record();
+  for (const std::string& identity : {record.machine(), record.boot().value_or(BootId{}).text}) {
+    if (!indexed) identities_.erase({identity, host.name()});
+    if (indexed && !identity.empty()) identities_.emplace(identity, host.name());
+  }
+}
+
+void Hosts::take(const input::Leading& event) {
+  for (const auto& [id, host] : pool_.hosts)
+    meet(id, event.records);
+}
+
+// If `records` lacks the host, our record is the newest, and Redis may have lost its copy.
+void Hosts::meet(const HostId& id, const input::HostRecords& records) {
+  tell(id, [&](HostActor& host) {
+    if (!guard_.why_blind()) host.read_info(turn());
+    if (!records.contains(id)) return host.save_soon();
+    host.load(turn(), records.at(id).record);
+    pool_.inventory.load(id, records.at(id).copies);
+  });
+}
+
+// A host that was cut off sends its stored samples, oldest first. Its VMs must not act on their
+// average before the newest one has arrived.
+void Hosts::take(const input::Stats& event) {
+  Host* host = pool_.find(event.host);
+  if (!host) return;
+  bool taken = false;
+  for (const ports::HostSample& sample : event.samples)
+    taken |= host->actor.take(turn(), sample, host->load);
+  stage_.touch(*host);
+  if (taken && stage_.now - *host->load.sampled_at() < pool_.settings.power.silent_after)
+    vms_.measure_vms(*host);
+}
+
+Host* Hosts::twin_of(const Host& host, const std::string& identity, const auto& counts) {
+  for (auto next = identities_.lower_bound({identity, {}});
+       next != identities_.end() && next->first == identity; ++next)
+    if (Host* other = pool_.find(next->second); other != &host && counts(*other)) return other;
+  return nullptr;
+}
+
+// Two agents with the same boot id run on the same machine. An agent with a wrong --host may have
+// written this info. The host's own agent may replace it, so we read a rejected info again soon.
+void Hosts::take(const input::Hello& event) {
+  Host* host = pool_.find(event.host);
+  if (!host) return;
+  stage_.touch(*host);
+  if (!event.hello) return host->actor.read_info_at(stage_.now + kReadAgain);
+  const ports::HostHello& info = *event.hello;
+  const Duration soon = std::max(kReadAgain * 5, pause_after(info));
+  const Host* twin = twin_of(*host, info.boot.text, [&](const Host& other) {
+    const HostRecord& record = other.actor.record();
+    const bool in_use =
+        !other.actor.connection().uri.empty() || (other.order && !record.machine().empty());
+    return in_use && record.boot() == info.boot;
+  });
+  if (twin) return reject_twin(*host, *twin, soon, false);
+  const auto& known = host->actor.info();
+  if (host->actor.is_foreign(info, stage_.now, stage_.leads_since, !host->use.residents.empty()))
+    return reject(
+        *host,
+        {.code = other_machine, .detail = known ? pool_.libvirt_uri(*host) : "its earlier address"},
+        soon);
+  const bool same = known && known->facts == info.facts && known->memory == info.memory;
+  tell(event.host, [&](HostActor& actor) { actor.take(turn(), info); });
+  same ? surveys_.judge_listed(*host) : surveys_.judge_around(*host);
+}
+
+// With two names for one machine, every VM there would seem to run twice. A machine belongs to its
+// name until this name leads elsewhere or leaves conf.yaml, also after a restart.
+void Hosts::take(const input::Linked& event) {
+  constexpr Duration kForeignAgain{10'000}, kTwinAgain{60'000};
+  const Host* host = pool_.find(event.host);
+  if (!host || host->actor.connection().uri.empty()) return;
+  if (host->actor.info() && is_other_machine(*host->actor.info(), event.machine)) {
+    Reason why{.code = other_machine, .detail = host->actor.connection().uri};
+    for (const auto& [id, other] : pool_.hosts)
+      if (const auto& info = other.actor.info();
+          info && info->facts && info->facts->machine == event.machine)
+        why = {.code = same_machine, .about = id.text};
+    return reject(*host, why, kForeignAgain);
+  }
+  const bool is_new = host->actor.record().machine() != event.machine;
+  const Host* twin = twin_of(*host, event.machine, [&](const Host& other) {
+    const Connection& connection = other.actor.connection();
+    const bool reached = !connection.verified_uri.empty() && !connection.rejected;
+    return other.actor.record().machine() == event.machine && (reached || (is_new && other.order));
+  });
+  if (twin) return reject_twin(*host, *twin, kTwinAgain, true);
+  tell(event.host, [&](HostActor& actor) { actor.accept_connection(turn(), event.machine); });
+}
+
+void Hosts::reject(const Host& host, const Reason& why, Duration pause) {
+  tell(host.name(), [&](HostActor& actor) { actor.reject_connection(turn(), why, pause); });
+}
+
+// If `twin` is no longer in conf.yaml, the host was renamed. It then inherits all from `twin`.
+void Hosts::reject_twin(const Host& host, const Host& twin, Duration pause, bool by_machine) {
+  if (twin.order || twin.use.moves > 0) {
+    tell(host.name(), [&](HostActor& actor) { actor.forget_identity(by_machine); });
+    tell(twin.name(), [&](HostActor& actor) { actor.distrust_info(turn()); });
+    return reject(host, {.code = same_machine, .about = twin.name().text}, pause);
+  }
+  pool_.inventory.rename(twin.name(), host.name());
+  tell(host.name(), [&](HostActor& actor) {
+    actor.disconnect(turn());
+    actor.read_info_at(stage_.now + kReadAgain);
+    actor.load(turn(), twin.actor.record());
+    actor.save_soon();
+  });
+  tell(twin.name(), [&](HostActor& actor) {
+    actor.disconnect(turn());
+    actor.forget_identity(true);
+  });
+  guard_.met(twin.name());
+}
+
+// During a migration, nemuri or libvirt may have caused the event. But neither saves a VM or shuts
 // it down.
 void Hosts::take(const input::News& event) {
-  std::string what = work_of_people(event.news.news);
-  const bool surely =
-      event.news.news == ports::News::saved || event.news.news == ports::News::shut_down;
-  if (!what.empty() && (surely || !pool_.migration_of(event.news.vm)))
-    used(event.news.host, {std::move(what)});
+  const auto& [id, vm, what] = event.news;
+  const std::string work = work_of_people(what);
+  const bool surely = what == ports::News::saved || what == ports::News::shut_down;
+  if (!work.empty() && (surely || !pool_.migration_of(vm)))
+    tell(id, [&](HostActor& host) { host.use(turn(), {work}); });
 }
 
-void Hosts::used(const HostId& id, UsedByHand how) {
-  Host* host = pool_.find(id);
-  if (!host) return;
-  readiness_.cancel_drill(*host);
-  tell(*host, std::move(how));
+void Hosts::take(const input::DrillAsked& event) {
+  for (const HostId& id : event.hosts)
+    tell(id, [&](HostActor& host) {
+      const std::string why = why_awake(pool_, guard_.state(), pool_.hosts.at(id));
+      why.empty() ? host.ask_wake_test()
+                  : host.report(turn(), {.code = drill_impossible, .detail = why});
+    });
 }
 
-void Hosts::release(const HostId& id) {
-  Host* host = pool_.find(id);
-  if (!host) return;
-  tell(*host, Released{});
-  host->record.use(stage_.now);
-  stage_.keep_record(id);
-  stage_.touch_use(*host);
+void Hosts::take(const input::Deleted& event) {
+  tell(event.host,
+       [&](HostActor& host) { host.report(turn(), {entries_deleted, {}, {}, event.why}); });
 }
 
-void Hosts::recall_use(const HostId& id) {
-  const Host* host = pool_.find(id);
-  if (host && host->record.used_until() > stage_.now)
-    used(id, {.how = "before this controller started", .until = host->record.used_until()});
+void Hosts::take(const input::Unlinked& event) {
+  tell(event.host, [](HostActor& host) { host.connection_lost(); });
 }
 
 void Hosts::take(const input::AgentReply& event) {
-  const ports::Reply& reply = event.reply;
-  Host* host = pool_.find(reply.host);
-  if (!host) return;
-  const bool first_word = !host->suspend_order && reply.kind == ports::ReplyKind::accepted &&
-                          host->actor.state() == HostState::suspending;
-  if (first_word) host->suspend_order = reply.order;
-  if (host->suspend_order != reply.order) return;
-  if (reply.kind == ports::ReplyKind::going_down) {
-    if (host->hello) host->hello->state = ports::AgentState::down;
-    if (host->hello) host->hello->vms.clear();  // the agent has just checked that there are none
-    links_.went_down(*host);
-  }
-  stage_.touch_use(*host);
-  tell(*host, OrderAnswered{reply.kind, reply.refusal, reply.detail});
+  if (event.reply.probe || event.reply.vm) return;
+  tell(event.reply.host, [&](HostActor& host) { host.take(turn(), event.reply); });
 }
 
 void Hosts::take(const input::OrderDone& event) {
-  Host* host = pool_.find(event.host);
-  if (!host || event.order != ports::OrderKind::suspend) return;
-  stage_.touch(*host);
-  if (!event.id) return tell(*host, OrderLost{event.detail});
-  host->suspend_order = event.id;
+  if (event.order != ports::OrderKind::suspend) return;
+  tell(event.host, [&](HostActor& host) { host.suspend_sent(turn(), event.id, event.detail); });
 }
 
-// The tail reports a failed request. Only the agent's hello shows success.
 void Hosts::take(const input::WakeDone& event) {
-  Host* host = pool_.find(event.host);
-  if (!host || !event.failure) return;
-  stage_.say_of(*host, {.code = wake_failed,
-                        .about = way_name(host->plan, host->actor.last_wake().way()),
-                        .detail = event.failure->detail});
-  tell(*host, WakeFailed{event.attempt});
+  if (const auto& no = event.failure)
+    tell(event.host, [&](HostActor& host) { host.wake_failed(turn(), event.attempt, no->detail); });
 }
 
 void Hosts::take(const input::PowerDone& event) {
-  Host* host = pool_.find(event.host);
-  if (host && (event.power || !pool_.settings.dry_run)) tell(*host, PowerSaid{event.power});
+  tell(event.host, [&](HostActor& host) { host.power_read(turn(), event.power); });
+}
+
+void Hosts::take(const input::MaintenanceAsked& event) {
+  tell(event.host, [&](HostActor& host) { host.maintain(turn(), event.on, event.until); });
+}
+
+void Hosts::take(const input::HostWanted& event) {
+  tell(event.host, [&](HostActor& host) { host.use(turn(), {"nemuri wake", true}); });
+}
+
+void Hosts::take(const input::HostReleased& event) {
+  tell(event.host, [&](HostActor& host) { host.release(turn()); });
 }
 
 }  // namespace actors

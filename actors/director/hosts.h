@@ -1,46 +1,69 @@
-// Delivers all events to host actors. This class records each change, sends the orders and wake
-// requests that an actor wants, and tells the other parts about the host's new state.
+// Routes inputs to the host actors. It also handles what no single actor can know: two names for
+// one machine, whose turn it is for a wake test, and which hosts conf.yaml lists.
 #pragma once
 
-#include "actors/director/links.h"
-#include "actors/director/readiness.h"
+#include "actors/director/migrations.h"
+#include "actors/director/pool_guard.h"
 
 namespace actors {
 
 class Hosts {
  public:
-  Hosts(Stage& stage, PoolGuard& guard, Readiness& readiness, Links& links)
-      : stage_(stage), pool_(stage.pool), guard_(guard), readiness_(readiness), links_(links) {}
+  Hosts(Stage& stage, PoolGuard& guard, Vms& vms, Surveys& surveys, Migrations& migrations)
+      : stage_(stage),
+        pool_(stage.pool),
+        guard_(guard),
+        vms_(vms),
+        surveys_(surveys),
+        migrations_(migrations) {}
 
-  void tell(Host& host, const HostEvent& event);
-  /// Tells the actor what nemuri knows about the host, and who needs it.
-  void feed(Host& host);
+  /// Applies the pool's settings. `records`: what the store has about the hosts that are added.
+  void configure(const input::HostRecords& records);
+  /// Drops the hosts that conf.yaml no longer lists and no VM needs. Returns their names.
+  std::vector<HostId> drop_removed();
+  /// Queues the hosts whose shut-off VMs must be saved.
+  void note_changed_copies();
+  void reconcile(Host& host);
 
-  /// If somebody else starts, stops or defines a VM, records that a person uses the host.
+  void take(const input::Leading& event);
+  void take(const input::Stats& event);
+  void take(const input::Deleted& event);
+  void take(const input::Hello& event);
+  void take(const input::Linked& event);
+  void take(const input::Unlinked& event);
   void take(const input::News& event);
-  /// Records that a person uses the host. It then stays awake for power.after_hand.
-  void used(const HostId& id, UsedByHand how);
-  /// Records that no person uses the host any more.
-  void release(const HostId& id);
-  /// Keeps the host awake if its saved record says that a person still uses it.
-  void recall_use(const HostId& id);
-  // Results of the actor's orders and wakes.
   void take(const input::AgentReply& event);
   void take(const input::OrderDone& event);
   void take(const input::WakeDone& event);
   void take(const input::PowerDone& event);
+  void take(const input::DrillAsked& event);
+  void take(const input::MaintenanceAsked& event);
+  void take(const input::HostWanted& event);
+  void take(const input::HostReleased& event);
+
+  void rebuild_index();
+  static void fields(auto& archive, auto& self) { archive("in_wake_test", self.in_wake_test_); }
 
  private:
-  void put_on_record(const Host& host, const HostChanged& change);
-  void act(Host& host, const HostEffect& effect);
-  void give(Host& host, ports::OrderKind kind);
-  void say_why_awake(Host& host);
+  HostTurn turn() { return stage_.host_turn(); }
+  /// Does nothing if the pool has no such host.
+  void tell(const HostId& id, const std::function<void(HostActor&)>& call);
+  void meet(const HostId& id, const input::HostRecords& records);
+  void index(const Host& host, bool indexed);
+  Host* twin_of(const Host& host, const std::string& identity, const auto& counts);
+  void reject(const Host& host, const Reason& why, Duration pause);
+  void reject_twin(const Host& host, const Host& twin, Duration pause, bool by_machine);
 
   Stage& stage_;
   Pool& pool_;
   PoolGuard& guard_;
-  Readiness& readiness_;
-  Links& links_;
+  Vms& vms_;
+  Surveys& surveys_;
+  Migrations& migrations_;
+  /// One host at a time, so that a common fault (a dead switch, a wrong password) costs one host.
+  std::optional<HostId> in_wake_test_;
+  std::set<std::pair<std::string, HostId>> identities_;  ///< derived: recorded boots and machines
+  std::set<HostId> removed_;                             ///< derived
 };
 
 }  // namespace actors

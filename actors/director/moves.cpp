@@ -38,11 +38,11 @@ void Moves::take(const input::MoveAsked& event) {
   const VmActor& vm = pool_.vms.at(event.vm).actor;
   if (vm.state() != VmState::resting) return;
   const Reason refused{.code = host_unusable, .about = event.to.text};
-  vms_.put_on_record(event.vm, vm, {vm.state(), vm.state(), refused});
+  stage_.report(event.vm, vm.host(), refused);
 }
 
 void Moves::set_terms() {
-  for (Host* host : stage_.agenda.hosts()) {
+  for (Host* host : stage_.queue.hosts()) {
     const StayTerms before = host->terms.stay;
     host->terms = policy_->terms(pool_, *host);
     if (host->terms.stay == before) continue;
@@ -53,20 +53,20 @@ void Moves::set_terms() {
 }
 
 void Moves::plan() {
-  const auto& touched = stage_.agenda.hosts();
+  const std::vector<Host*> touched = stage_.queue.hosts();
   const std::vector<const Host*> hosts{touched.begin(), touched.end()};
   told_.clear();
   clear_out(hosts);
   const bool drains = stage_.now >= drain_at_;
-  const Scope scope{hosts, stage_.agenda.any_room_changed(), drains};
-  stage_.agenda.planned();
+  const Scope scope{hosts, planned_ != stage_.room_changes, drains};
+  planned_ = stage_.room_changes;
   const std::vector<Proposal> proposals = policy_->plan(stage_.now, pool_, scope);
   const std::int64_t left = std::ranges::count_if(proposals, drains_a_host);
   if (drains) drain_at_ = stage_.now + std::clamp(left * kSettlesEach, kDrainsEvery, kSettlesMost);
   if (drains) check_rules();
   follow_all(proposals);
-  for (const Host* host : hosts)
-    forget_said(pool_.hosts.at(host->plan.name));
+  for (Host* host : touched)
+    if (host->said) forget_said(*host);
 }
 
 // Moves VMs away for maintenance, for a VM that must start, or for a rule. Runs before the policy
@@ -86,7 +86,7 @@ void Moves::check_rules() {
   const auto before = std::exchange(unused_rules_, unused_rules(pool_));
   for (const std::string& names : unused_rules_)
     if (std::ranges::count(before, names) == 0)
-      stage_.say_pool("running", "running", {.code = rule_without_vm, .detail = names});
+      stage_.report_pool({.code = rule_without_vm, .detail = names});
 }
 
 void Moves::follow_all(const std::vector<Proposal>& proposals) {
@@ -97,8 +97,7 @@ void Moves::follow_all(const std::vector<Proposal>& proposals) {
 void Moves::refuse_unknown(const std::string& name) {
   if (!bad_proposal_.empty()) return;  // a faulty policy could fill the tail
   bad_proposal_ = name;
-  stage_.say_pool("running", "running",
-                  {.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
+  stage_.report_pool({.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }
 
 // The desk and the VM's actor may still refuse the move.
@@ -115,7 +114,8 @@ void Moves::follow(const Move& move) {
   if (!why && !asked) why = to->desk.refusal(to->terms.desk, pool_.need_of(move.vm));
   if (why && asked) return vms_.tell(move.vm, Refused{*why});
   if (why) return follow(Say{vm->second.actor.host(), *why});
-  if (to->terms.spare && Pool::needed_by(*to) == 0) readiness_.demanded();
+  if (to->terms.spare && Pool::needed_by(*to) == 0)
+    reserve_.demanded(stage_.now, pool_.settings.power);
   vms_.tell_desk(move.to, Asked{move.vm, pool_.need_of(move.vm), move.motive, move.why});
   if (pool_.settings.dry_run) only_say(move.vm);
 }
@@ -130,7 +130,7 @@ void Moves::follow(const Say& say) {
   if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
   Host& host = pool_.hosts.at(say.host);
   if (!told_.insert(say.host).second) return;
-  if (!host.said || host.said->code != say.why.code) stage_.say_of(host, say.why);
+  if (!host.said || host.said->code != say.why.code) host.actor.report(stage_.host_turn(), say.why);
   host.said = say.why;
 }
 
@@ -140,31 +140,56 @@ void Moves::forget_said(Host& host) const {
   if (!wrong && !told_.contains(host.plan.name)) host.said.reset();
 }
 
-// Starts the waiting migrations whose hosts are ready, those with the strongest motive first.
-void Moves::start_ready() {
-  for (const Motive motive :
-       {Motive::asked, Motive::overload, Motive::idle, Motive::evacuation, Motive::drain}) {
-    const std::set<VmId> waiting = pool_.waiting();
-    for (const VmId& vm : waiting) {
-      const auto found = pool_.vms.find(vm);
-      if (found == pool_.vms.end() || found->second.actor.motive() != motive) continue;
-      if (auto why = why_none_leaves(pool_, found->second.actor.host()))
-        vms_.tell(vm, Refused{*std::move(why)});
-      else if (ready(found->second.actor))
-        start_or_refuse(vm);
-    }
+void Moves::choose_reserve() {
+  constexpr Duration kEvery{1'000};
+  const PowerSettings& power = pool_.settings.power;
+  const bool changed = std::exchange(reserved_, stage_.room_changes) != stage_.room_changes;
+  if ((power.reserve == 0 && power.spare == 0) || (!changed && stage_.now < reserve_at_)) return;
+  reserve_at_ = stage_.now + kEvery;
+  const std::set<const Host*> chosen = reserve_.choose(stage_.now, pool_);
+  for (auto& [id, host] : pool_.hosts)
+    if (const bool now = chosen.contains(&host); std::exchange(host.reserve, now) != now)
+      stage_.touch(host);
+}
+
+// The strongest motive comes first, then the VM that has waited longest.
+void Moves::start_ready(bool tick) {
+  if (pool_.waiting().empty()) return;
+  std::set<std::tuple<Motive, reactor::Instant, VmId>> line;
+  const auto add = [&](const std::set<VmId>& vms) {
+    for (const VmId& id : vms)
+      if (const VmActor& vm = pool_.vms.at(id).actor; vm.state() == VmState::waiting)
+        line.emplace(vm.motive(), vm.since(), id);
+  };
+  if (tick) add(pool_.waiting());
+  for (const Host* host : stage_.queue.hosts())
+    add(host->use.coming);
+  for (const auto& [motive, since, id] : line) {
+    const VmActor& vm = pool_.vms.at(id).actor;
+    if (vm.state() != VmState::waiting) continue;
+    const Host& target = pool_.hosts.at(vm.target());
+    if (auto why = why_none_leaves(pool_, vm.host()))
+      vms_.tell(id, Refused{*std::move(why)});
+    else if (target.actor.answers() && target.capabilities.answered(stage_.now) &&
+             pool_.connected(vm.host()) &&
+             take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
+      start_or_refuse(id);
   }
 }
 
-// Checks `linked` too, because a host counts as awake for some seconds after its libvirt has
-// stopped answering. A migration would then miss events.
-bool Moves::ready(const VmActor& vm) const {
-  const auto answers = [&](const HostId& id) {
-    const Host* host = pool_.find(id);
-    return host && host->linked && host->actor.state() == HostState::awake;
-  };
-  return vm.state() == VmState::waiting && answers(vm.host()) && answers(vm.target()) &&
-         surveys_.answered(vm.target());
+bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
+  if (vm.slot() == Slot::held || !first_in_line) return vm.slot() == Slot::held;
+  const bool waits = !has_free_slot(pool_, vm), waited = vm.slot() == Slot::awaited;
+  if (waits && waited) return false;
+  vms_.tell(id, Scheduled{waits ? std::optional{Reason{no_slot}} : std::nullopt});
+  if (waits || waited) vms_.tell_desk(vm.target(), Deferred{id, waits});
+  return vm.slot() == Slot::held;
+}
+
+void Moves::empty_queue() {
+  if (pool_.slots(Slot::awaited) == 0) return;
+  for (const VmId& id : std::set{pool_.waiting()})
+    if (pool_.vms.at(id).actor.slot() == Slot::awaited) vms_.tell(id, Refused{{queue_emptied}});
 }
 
 // Checks again that the VM may move: much may have changed since the target admitted it.

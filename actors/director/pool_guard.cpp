@@ -13,26 +13,12 @@ namespace {
 
 constexpr std::int64_t kLeastSilent = 2;  // a single silent host never stops the pool
 
-struct Reporting {
-  std::int64_t silent = 0, all = 0;
-};
-
-// Hosts that sleep, never reported, or are in maintenance do not count as silent. A host that was
-// awake by its last report, but sent nothing since our start, counts after `start_patience`.
-bool should_speak(const Host& host, bool had_time) {
-  if (host.record.in_maintenance()) return false;
-  const bool up = host.hello && host.hello->state == ports::AgentState::up;
-  return host.actor.heard_once() || (up && had_time);
-}
-
-Reporting heard_in(const Pool& pool, bool had_time) {
-  Reporting out;
-  for (const auto& [id, host] : pool.hosts) {
-    const bool missed = host.actor.state() == HostState::silent && should_speak(host, had_time);
-    out.silent += missed ? 1 : 0;
-    out.all += missed || host.actor.state() == HostState::awake ? 1 : 0;
-  }
-  return out;
+Presence presence_of(const HostActor& host) {
+  if (host.state() == HostState::awake) return Presence::awake;
+  if (host.state() != HostState::silent || host.in_maintenance()) return Presence::excused;
+  if (host.power().heard_once()) return Presence::missing;
+  const bool up = host.info() && host.info()->state == ports::AgentState::up;
+  return up ? Presence::expected : Presence::excused;
 }
 
 }  // namespace
@@ -63,7 +49,7 @@ void PoolGuard::end_pause() {
 }
 
 void PoolGuard::say(PoolState from, Reason reason) {
-  stage_.say_pool(from, state(), std::move(reason));
+  stage_.report_pool(std::move(reason), name_of(state())).from = name_of(from);
 }
 
 void PoolGuard::take(const input::Leading& event) {
@@ -78,7 +64,6 @@ void PoolGuard::take(const input::Leading& event) {
   }
   if (!led_since_) led_since_ = stage_.now;
   stage_.leads_since = stage_.now;
-  recount_ = true;
   say(from, {.code = leading_pool, .values = {event.epoch}});
   if (const auto why = why_held()) say(state(), *why);
   stage_.touch_all();
@@ -92,9 +77,11 @@ void PoolGuard::take(const input::Blind& event) {
   stage_.touch_all();
 }
 
-void PoolGuard::said_hello(const HostId& host) {
-  const Host* known = stage_.pool.find(host);
-  if (known && !known->actor.heard_once()) recount_ = true;
+void PoolGuard::count(Host& host, bool removed) {
+  const Presence now = removed ? Presence::excused : presence_of(host.actor);
+  if (now == host.presence) return;
+  --hosts_[std::exchange(host.presence, now)];
+  ++hosts_[now];
 }
 
 // An earlier controller may have started a migration that only one host shows. So wait for all
@@ -104,29 +91,28 @@ void PoolGuard::wait_for_hosts() {
   const bool waited = stage_.now - *led_since_ >= stage_.pool.settings.start_patience;
   if (!waited && !met_all()) return;
   surveyed_ = true;
-  recount_ = true;
   if (waited) weigh_silence();
   stage_.touch_all();
 }
 
-bool PoolGuard::seen_all() const {
-  return surveyed_ ||
-         std::ranges::all_of(stage_.pool.hosts, [](const auto& entry) { return entry.second.met; });
-}
-
+// False while a VM leaves a host for a target that is not known yet.
 bool PoolGuard::met_all() const {
-  return std::ranges::all_of(stage_.pool.hosts, [&](const auto& entry) {
-    return entry.second.met && !leaves_for_nowhere(stage_.pool, entry.second);
-  });
+  if (!unmet_.empty()) return false;
+  for (const auto& [id, host] : stage_.pool.hosts)
+    for (const VmId& watched : host.watched()) {
+      const VmEntry& vm = stage_.pool.inventory.at(watched);
+      if (vm.on(id).leaves() && !vm.on(id).is_superseded() && !ends_of(vm)) return false;
+    }
+  return true;
 }
 
-// Counts only when a host changed its state. After the pool was blind, hosts first get
-// `host.silent_after` to report.
+// After the pool was blind, hosts first get `host.unreachable_after` to report.
 void PoolGuard::weigh_silence() {
   const Settings& settings = stage_.pool.settings;
   const bool early = stage_.now - stage_.leads_since < settings.power.silent_after;
-  if (blind_ || early || !std::exchange(recount_, false)) return;
-  const auto [silent, all] = heard_in(stage_.pool, surveyed_);
+  if (blind_ || early) return;
+  const auto silent = hosts_[Presence::missing] + (surveyed_ ? hosts_[Presence::expected] : 0);
+  const auto all = silent + hosts_[Presence::awake];
   const std::int64_t limit = settings.guard.silent_share_pct;
   const bool hold = silent >= kLeastSilent && silent * 100 > limit * all;
   if (hold == held_.has_value()) return;

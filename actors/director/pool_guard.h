@@ -16,7 +16,9 @@ class PoolGuard {
   bool surveyed() const { return surveyed_; }
   /// All hosts have shown their VMs, or had enough time for it. Before that, a VM that is not seen
   /// may still run somewhere.
-  bool seen_all() const;
+  bool seen_all() const { return surveyed_ || unmet_.empty(); }
+  /// True if the host has listed its VMs at least once, or its agent said that it sleeps.
+  bool has_met(const HostId& host) const { return !unmet_.contains(host); }
   bool may_act() const { return state() == PoolState::leading && surveyed_; }
   const std::optional<std::string>& why_blind() const { return blind_; }
   /// Why the pool is held or paused; none: it is neither.
@@ -27,10 +29,10 @@ class PoolGuard {
   void take(const input::Leading& event);
   void take(const input::Blind& event);
   void take(const input::PauseAsked& event);
-  /// Hosts changed: count the silent ones again.
-  void hosts_changed() { recount_ = true; }
-  /// Call this after reading a hello. Recounts the silent hosts if this host sent no sample yet.
-  void said_hello(const HostId& host);
+  void wait_for(const HostId& host) { unmet_.insert(host); }
+  void met(const HostId& host) { unmet_.erase(host); }
+  /// Call this when a host may have changed, and before it is `removed`.
+  void count(Host& host, bool removed = false);
 
   // Call the next three in each turn.
   /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
@@ -43,6 +45,7 @@ class PoolGuard {
   static void fields(auto& archive, auto& self) {
     archive("blind", self.blind_)("surveyed", self.surveyed_)("led_since", self.led_since_);
     archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
+    archive("unmet", self.unmet_);
   }
 
  private:
@@ -56,7 +59,8 @@ class PoolGuard {
   std::optional<Reason> held_;
   bool paused_ = false;
   std::optional<reactor::Instant> paused_until_;  ///< none: until an operator ends it
-  bool recount_ = true;                           ///< count silent hosts again; not in snapshots
+  std::set<HostId> unmet_;
+  std::map<Presence, std::int64_t> hosts_;  ///< derived
 };
 
 }  // namespace actors

@@ -16,6 +16,11 @@ void SnapshotRestorer::take(const input::SnapshotsSaved& event) {
   if (!pool_.settings.dry_run) pool_.restores[event.vm].due = stage_.now;
 }
 
+void SnapshotRestorer::take(const input::Leading& event) {
+  for (const VmId& vm : event.snapshots)
+    take(input::SnapshotsSaved{vm});
+}
+
 void SnapshotRestorer::tick() {
   for (auto& [vm, restore] : pool_.restores) {
     if (pool_.settings.dry_run || !restore.due || stage_.now < *restore.due) continue;
@@ -23,7 +28,7 @@ void SnapshotRestorer::tick() {
       restore.due.reset();
       stage_.ask(effect::RestoreSnapshots{host->plan.name, vm});
     } else if (!pool_.vms.contains(vm)) {
-      restore.due = stage_.now + kRestorePause;  // shut_off() is too slow for every tick
+      restore.due = stage_.now + kRestorePause;  // may_run_on() reads all hosts
     }
   }
 }
@@ -31,13 +36,12 @@ void SnapshotRestorer::tick() {
 // A VM that is shut off gets its snapshots only where `nemuri start` would start it. An operator
 // may remove any other definition, and the snapshots with it.
 const Host* SnapshotRestorer::only_host_of(const VmId& vm) const {
-  const bool may_migrate = pool_.kept.contains(vm) && !is_over(pool_.kept.at(vm).move.stage);
-  if (may_migrate || pool_.migration_of(vm) || passes(pool_, vm)) return nullptr;
-  if (pool_.vms.contains(vm)) return pool_.find(pool_.vms.at(vm).actor.host());
-  const auto defined = shut_off(pool_);
-  const auto found = defined.find(vm);
-  if (found == defined.end() || may_run_on(pool_, vm)) return nullptr;
-  return why_not_start(pool_, vm, found->second).empty() ? found->second.last : nullptr;
+  const VmEntry& entry = pool_.inventory.at(vm);
+  if (entry.is_inherited() || entry.is_followed() || !is_settled(entry)) return nullptr;
+  if (entry.runs()) return pool_.find(entry.home);
+  const Host* last = pool_.find(last_host_of(entry).value_or(HostId{}));
+  return last && !may_run_on(pool_, vm) && why_not_start(pool_, vm, {last}).empty() ? last
+                                                                                    : nullptr;
 }
 
 void SnapshotRestorer::take(const input::SnapshotsRestored& event) {
@@ -56,19 +60,8 @@ void SnapshotRestorer::take(const input::SnapshotsRestored& event) {
 }
 
 void SnapshotRestorer::report(const input::SnapshotsRestored& event, ReasonCode code) {
-  const auto vm = pool_.vms.find(event.vm);
-  const std::string state{
-      name_of(vm == pool_.vms.end() ? VmState::gone : vm->second.actor.state())};
-  const Reason why{
-      .code = code, .about = event.host.text, .detail = event.failure ? event.failure->detail : ""};
-  stage_.say({ActorKind::vm,
-              event.vm.text(),
-              pool_.name_of_vm(event.vm),
-              state,
-              state,
-              why,
-              {},
-              event.host.text});
+  stage_.report(event.vm, event.host,
+                {code, {}, event.host.text, event.failure ? event.failure->detail : ""});
 }
 
 }  // namespace actors

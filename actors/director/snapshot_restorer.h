@@ -13,6 +13,7 @@ class SnapshotRestorer {
  public:
   explicit SnapshotRestorer(Stage& stage) : stage_(stage), pool_(stage.pool) {}
 
+  void take(const input::Leading& event);
   void take(const input::SnapshotsSaved& event);
   void take(const input::SnapshotsRestored& event);
   /// Starts the restores that are due.

@@ -2,19 +2,13 @@
 
 namespace actors {
 
-void Stage::begin(reactor::Instant at) {
-  now = at;
-  out = {};
-  agenda.begin(at);
-}
-
 void Stage::touch_use(const HostId& host) {
   if (Host* known = pool.find(host)) touch_use(*known);
 }
 
 void Stage::touch_use(Host& host) {
   touch(host);
-  agenda.room_changed();
+  ++room_changes;
 }
 
 void Stage::touch_all() {
@@ -23,31 +17,27 @@ void Stage::touch_all() {
 }
 
 void Stage::may_run(const VmId& vm, Host& host) {
-  host.passing.try_emplace(vm);
+  pool.inventory.expect(vm, host.name());
   touch_use(host);
 }
 
 void Stage::ask(Effect effect) {
-  out.effects.push_back(std::move(effect));
+  out.ask(std::move(effect));
 }
 
-void Stage::say(Change change) {
-  out.changes.push_back(std::move(change));
+Change& Stage::report(const VmId& vm, const HostId& host, Reason reason, std::string name) {
+  const auto known = pool.vms.find(vm);
+  const std::string state{
+      name_of(known == pool.vms.end() ? VmState::gone : known->second.actor.state())};
+  if (name.empty()) name = pool.name_of_vm(vm);
+  return out.changes.emplace_back(Change{
+      ActorKind::vm, vm.text(), std::move(name), state, state, std::move(reason), {}, host.text});
 }
 
-void Stage::say_of(const Host& host, Reason reason) {
-  const std::string& id = host.plan.name.text;
-  const std::string state{name_of(host.actor.state())};
-  say({ActorKind::host, id, id, state, state, std::move(reason), {}, {}});
-}
-
-void Stage::say_pool(PoolState from, PoolState to, Reason reason) {
-  say_pool(std::string{name_of(from)}, std::string{name_of(to)}, std::move(reason));
-}
-
-void Stage::say_pool(std::string from, std::string to, Reason reason) {
-  const std::string& id = pool.settings.pool;
-  say({ActorKind::pool, id, id, std::move(from), std::move(to), std::move(reason), {}, {}});
+Change& Stage::report_pool(Reason reason, std::string_view state) {
+  const std::string &id = pool.settings.pool, same{state};
+  return out.changes.emplace_back(
+      Change{ActorKind::pool, id, id, same, same, std::move(reason), {}, {}});
 }
 
 }  // namespace actors

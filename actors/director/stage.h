@@ -1,22 +1,12 @@
-// Shared by all parts of the director during a turn: the pool, the time, the agenda, and the
+// Shared by all parts of the director during a turn: the pool, the time, the work queue, and the
 // changes and effects so far.
 #pragma once
 
-#include <algorithm>
-#include <set>
-#include <utility>
-#include <vector>
-
-#include "actors/messages/change.h"
 #include "actors/messages/effect.h"
-#include "actors/pool/agenda.h"
+#include "actors/messages/input.h"
+#include "actors/pool/work_queue.h"
 
 namespace actors {
-
-struct Turn {
-  std::vector<Change> changes;
-  std::vector<Effect> effects;
-};
 
 struct Stage {
   Stage() = default;
@@ -26,39 +16,31 @@ struct Stage {
   std::int64_t epoch = 0;          ///< the epoch of this controller
   reactor::Instant leads_since{};  ///< when this controller last began to lead
 
-  // The state of the current turn.
+  std::int64_t room_changes = 0;  ///< grows whenever a host may have more or less room for VMs
+  WorkQueue queue;
+
+  // The current turn.
   reactor::Instant now{};
-  Agenda agenda;
   Turn out;
-  std::set<HostId> changed_records;
 
-  void begin(reactor::Instant at);
-  /// Returns the epoch for orders to this host. The agent refuses an epoch below the one it
-  /// reports. Ours can be lower after Redis has lost its data. A false report affects no other
-  /// host.
-  std::int64_t epoch_for(const Host& host) const {
-    return std::max(epoch, host.hello ? host.hello->epoch : 0);
-  }
+  HostTurn host_turn() { return {now, pool.settings, epoch, out}; }
 
-  // These put a changed host on the agenda. Use touch_use() if its room for VMs may have changed.
-  void touch(Host& host) { agenda.touch(host); }
+  // These queue a changed host. Use touch_use() if its room for VMs may have changed.
+  void touch(Host& host) { queue.add(host); }
   void touch_use(const HostId& host);
   void touch_use(Host& host);
   void touch_all();
-  /// Records that the VM may run on this host. The host stays awake until a look has checked this.
+  /// Records that the VM may run on this host. The host stays awake until it has answered.
   void may_run(const VmId& vm, Host& host);
 
-  void say(Change change);
-  /// Reports news about a host that does not change its state.
-  void say_of(const Host& host, Reason reason);
-  void say_pool(std::string from, std::string to, Reason reason);
-  void say_pool(PoolState from, PoolState to, Reason reason);
+  // These add a line without a change of state to the tail, and return it.
+  Change& report(const VmId& vm, const HostId& host, Reason reason, std::string name = {});
+  Change& report_pool(Reason reason, std::string_view state = "running");
   void ask(Effect effect);
-  /// Writes the host's record to Redis at the end of the turn.
-  void keep_record(const HostId& host) { changed_records.insert(host); }
 
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("epoch", self.epoch)("leads_since", self.leads_since);
+    archive("room_changes", self.room_changes);
   }
 };
 

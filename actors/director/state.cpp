@@ -10,7 +10,9 @@ void Director::fields(auto& archive, auto& self) {
   PoolGuard::fields(archive, self.guard_);
   TargetChecks::fields(archive, self.checks_);
   Moves::fields(archive, self.moves_);
-  Readiness::fields(archive, self.readiness_);
+  Hosts::fields(archive, self.hosts_);
+  Surveys::fields(archive, self.surveys_);
+  Discovery::fields(archive, self.discovery_);
   archive("alerts", self.alerts_)("alert_failing", self.alert_failing_);
 }
 
@@ -31,9 +33,8 @@ reactor::Result<std::unique_ptr<Director>> Director::restore(std::string_view sn
   if (!in.complete() || !director->moves_.use_policy() || !stage.pool.consistent())
     return reactor::Error{reactor::Errc::malformed, "the snapshot does not parse"};
   stage.pool.rebuild_index();
-  stage.touch_all();
-  for (const auto& [id, vm] : stage.pool.vms)
-    director->vms_.look_when_free(vm.actor);
+  stage.queue.rebuild(stage.pool);
+  director->hosts_.rebuild_index();
   return director;
 }
 

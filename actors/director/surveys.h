@@ -19,26 +19,30 @@ class Surveys {
   void ask(Host& host, const std::vector<ports::DomainLook>& domains);
   /// Reads the VM's definition on this host again, for example after a start or an edit.
   void ask(const HostId& id, const VmId& vm);
-  /// Sends a survey that had to wait, and repeats the survey if a saved or transient domain is
-  /// there, or a VM's definition is still unread. Call it for each host on the agenda.
-  void ask_again(Host& host);
+  /// Sends the survey that is due. Call it for each host in the work queue.
+  void refresh(Host& host);
   void take(const input::Surveyed& event);
-  /// True if the host has answered the survey, or the wait for its answer has timed out.
-  bool answered(const HostId& host) const;
 
-  // Checks again whether VMs can move, and tells their actors.
+  // These check again whether VMs can move, and tell their actors.
   void judge(const VmId& id);
-  void judge_residents(const HostId& host);
-  void judge_all();
+  /// The VMs that run on this host, or that only this host may be able to take.
+  void judge_around(const Host& host);
+  /// The VMs about which the host's agent reports something new.
+  void judge_listed(const Host& host);
+
+  static void fields(auto& archive, auto& self) { archive("unplaceable", self.unplaceable_); }
 
  private:
   void send(Host& host);
   void learn(Host& host, const ports::Survey& survey);
   void learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus);
+  std::optional<Reason> why_unmovable(const VmId& id, Vm& vm);
+  std::optional<std::string> find_alternative(const VmId& id, Vm& vm);
 
   Stage& stage_;
   Pool& pool_;
   Vms& vms_;
+  std::set<VmId> unplaceable_;  ///< each other host has its own reason against them
 };
 
 }  // namespace actors

@@ -11,10 +11,6 @@ namespace {
 
 constexpr Duration kProbeAgain{500};
 
-bool can_be_probed(const Host& host) {
-  return host.linked && host.actor.state() == HostState::awake;
-}
-
 }  // namespace
 
 std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
@@ -33,19 +29,24 @@ std::optional<ports::MigrationMode> TargetChecks::check(const VmId& vm) {
   }
   record(check, std::nullopt);
   if (!verdict->no_postcopy) return pool_.mode_of(vm);
-  say(vm, {.code = by_precopy, .detail = verdict->no_postcopy->what});
+  stage_.report(vm, check.source, {.code = by_precopy, .detail = verdict->no_postcopy->what});
   return ports::MigrationMode::precopy;
 }
 
 TargetChecks::Check& TargetChecks::find_or_begin(const VmId& vm, const HostId& target) {
-  const HostId& source = pool_.vms.at(vm).actor.host();
-  const auto found = std::ranges::find_if(earlier_, [&](const Check& one) {
-    return one.vm == vm && one.source == source && one.target == target;
-  });
-  if (found == earlier_.end()) return running_.emplace_back(Check{vm, source, target, stage_.now});
-  running_.push_back(std::move(*found));
-  earlier_.erase(found);
-  return running_.back();
+  const Check first{vm, pool_.vms.at(vm).actor.host(), target, stage_.now};
+  Check& check = checks_.try_emplace(first.key(), first).first->second;
+  check.wanted = true;
+  return check;
+}
+
+void TargetChecks::end_tick() {
+  for (auto next = checks_.begin(); next != checks_.end();) {
+    const auto check = next++;
+    if (std::exchange(check->second.wanted, false)) continue;
+    open_probes_.erase(check->second.probe);
+    checks_.erase(check);
+  }
 }
 
 // Each verdict is given once. After it, the check begins again.
@@ -54,7 +55,7 @@ std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
     check.at_source = check.at_target = std::nullopt;
     send(check, check.source, {.id = {}, .vm = check.vm});
   }
-  if (!check.probe.empty() || !check.at_source) return std::nullopt;
+  if (!check.probe.text.empty() || !check.at_source) return std::nullopt;
   auto move = pool_.move_to(pool_.hosts.at(check.target), check.vm);
   if (!move) return std::nullopt;
   move->source.probe = &*check.at_source;
@@ -70,24 +71,31 @@ std::optional<TargetChecks::Verdict> TargetChecks::advance(Check& check) {
 
 // A new controller also reads the last answers to its predecessor. So the id contains the epoch.
 void TargetChecks::send(Check& check, const HostId& host, ports::Probe probe) {
-  const Host& to = pool_.hosts.at(host);
-  check.probe = probe.id = std::to_string(stage_.epoch) + '-' + std::to_string(++probes_);
+  const HostActor& to = pool_.hosts.at(host).actor;
+  open_probes_.erase(check.probe);
+  check.probe.text = probe.id = std::to_string(stage_.epoch) + '-' + std::to_string(++probes_);
+  open_probes_[check.probe] = check.key();
   check.restart_at = stage_.now + ports::kProbeTimeout;
-  stage_.ask(effect::Probe{{host, probe_order(to.boot(), stage_.epoch_for(to), std::move(probe))}});
+  stage_.ask(
+      effect::Probe{{host, probe_order(to.boot(), to.epoch_for(stage_.epoch), std::move(probe))}});
 }
 
-void TargetChecks::take(const HostId& host, const ports::ProbeResult& result) {
-  const auto check = std::ranges::find(earlier_, result.id, &Check::probe);
-  if (result.id.empty() || check == earlier_.end()) return;
-  if (host != (check->at_source ? check->target : check->source)) return;
-  (check->at_source ? check->at_target : check->at_source) = result;
-  check->probe.clear();
+void TargetChecks::take(const input::AgentReply& event) {
+  const auto& result = event.reply.probe;
+  const auto open = result ? open_probes_.find({result->id}) : open_probes_.end();
+  if (open == open_probes_.end()) return;
+  Check& check = checks_[open->second];
+  if (event.reply.host != (check.at_source ? check.target : check.source)) return;
+  (check.at_source ? check.at_target : check.at_source) = result;
+  open_probes_.erase(std::exchange(check.probe, {}));
+  if (Host* target = pool_.find(check.target)) stage_.touch(*target);
 }
 
 void TargetChecks::fail(Check& check, const Finding& no) {
   pool_.vms.at(check.vm).last_error = no.what;
   if (may_pass_soon(check, no)) {
-    if (++check.failures == 1) say(check.vm, {.code = check_repeated, .detail = no.what});
+    if (++check.failures == 1)
+      stage_.report(check.vm, check.source, {.code = check_repeated, .detail = no.what});
     check.at_source = check.at_target = std::nullopt;
     check.restart_at = stage_.now + kProbeAgain;
     return;
@@ -119,21 +127,12 @@ void TargetChecks::record(const Check& check, const std::optional<Finding>& no) 
   set(host, std::move(next), no ? host_tried_again : host_ready);
 }
 
-// The tail's lines begin and end the alert `not_ready`.
 void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
-  const bool was_ready = !host.rejections.why_not_ready();
-  host.rejections = std::move(next);
+  host.actor.set_rejections(stage_.host_turn(), std::move(next), if_ready);
   stage_.touch_use(host);
-  const Rejection* why = host.rejections.why_not_ready();
-  if (why && was_ready) stage_.say_of(host, {.code = host_not_ready, .detail = why->why});
-  if (!why && !was_ready) stage_.say_of(host, {.code = if_ready});
 }
 
-void TargetChecks::reset(Host& host) {
-  set(host, {}, host_tried_again);
-}
-
-// Checks one VM at a time. While a check is due, the host stays on the agenda.
+// Checks one VM at a time. While a check is due, the host stays in the work queue.
 void TargetChecks::recheck(Host& host) {
   if (host.rejections.all().empty()) return;
   const Rejection first = std::ranges::min(host.rejections.all(), {}, &Rejection::due);
@@ -144,22 +143,18 @@ void TargetChecks::recheck(Host& host) {
     next.remove(first.vm);
     return set(host, std::move(next), host_tried_again);
   }
-  stage_.agenda.look_again(host, stage_.now < first.due() ? first.due() : first.expires());
+  stage_.queue.set_deadline(host, stage_.now < first.due() ? first.due() : first.expires());
   const bool rests = vm->second.actor.target().text.empty();
-  if (stage_.now < first.due() || !can_be_probed(host)) return;
+  if (stage_.now < first.due() || !host.actor.answers()) return;
   stage_.touch(host);
-  if (!rests || !can_be_probed(*source)) return;
+  if (!rests || !source->actor.answers()) return;
   Check& check = find_or_begin(first.vm, host.plan.name);
   const auto verdict = advance(check);
   if (!verdict) return;
   if (check.at_target) return record(check, verdict->no);
-  host.rejections.add(
-      {first.vm, first.why, first.backend, first.since, stage_.now});  // no news about this host
-}
-
-void TargetChecks::say(const VmId& vm, Reason why) {
-  const VmActor& actor = pool_.vms.at(vm).actor;
-  vms_.put_on_record(vm, actor, {actor.state(), actor.state(), std::move(why)});
+  Rejections next = host.rejections;  // the check said nothing about this host
+  next.add({first.vm, first.why, first.backend, first.since, stage_.now});
+  set(host, std::move(next), host_tried_again);
 }
 
 }  // namespace actors

@@ -13,35 +13,36 @@ class TargetChecks {
  public:
   TargetChecks(Stage& stage, Vms& vms) : stage_(stage), pool_(stage.pool), vms_(vms) {}
 
-  /// Call this in each turn for a waiting VM whose hosts answer. Returns a mode in the turn in
+  /// Call this in each tick for a waiting VM whose hosts answer. Returns a mode in the turn in
   /// which the check passes: the migration must then begin. If the check fails, the VM's actor is
   /// told.
   std::optional<ports::MigrationMode> check(const VmId& vm);
-  /// Checks the host's rejections again when they are due. Call it for each host on the agenda.
+  /// Checks the host's rejections again when they are due. Call it for each host in the work queue.
   void recheck(Host& host);
-  /// Forgets the host's rejections, because the rules may have changed.
-  void reset(Host& host);
-  void take(const HostId& host, const ports::ProbeResult& result);
-  /// Drops the checks that nobody has asked for in this turn, so that no old answer counts later.
-  void end_turn() { earlier_ = std::exchange(running_, {}); }
+  void take(const input::AgentReply& event);
+  /// Drops the checks that nobody has asked for since the last tick, so that no old answer counts.
+  void end_tick();
 
   static void fields(auto& archive, auto& self) {
-    archive("checks", self.earlier_)("probes", self.probes_);
+    archive("checks", self.checks_)("open_probes", self.open_probes_)("probes", self.probes_);
   }
 
  private:
+  using Key = Id<struct CheckTag>;
   struct Check {
     VmId vm;
     HostId source, target;
     reactor::Instant began{};
     reactor::Instant restart_at{};  ///< without both answers by then, the source is asked again
     std::int64_t failures = 0;
-    std::string probe{};  ///< the id of the probe that is on its way; empty: there is none
+    bool wanted = true;
+    Key probe{};  ///< the id of the probe that is on its way; empty: there is none
     std::optional<ports::ProbeResult> at_source{}, at_target{};
+    Key key() const { return {vm.text() + ' ' + source.text + ' ' + target.text}; }
     static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("source", self.source)("target", self.target)("began", self.began);
       archive("restart_at", self.restart_at)("failures", self.failures)("probe", self.probe);
-      archive("at_source", self.at_source)("at_target", self.at_target);
+      archive("at_source", self.at_source)("at_target", self.at_target)("wanted", self.wanted);
     }
   };
   /// The end of a check. If the target was not asked, the source has caused the `no`.
@@ -56,12 +57,12 @@ class TargetChecks {
   bool may_pass_soon(const Check& check, const preflight::Finding& no) const;
   void record(const Check& check, const std::optional<preflight::Finding>& no);
   void set(Host& host, Rejections next, ReasonCode if_ready);
-  void say(const VmId& vm, Reason why);
 
   Stage& stage_;
   Pool& pool_;
   Vms& vms_;
-  std::vector<Check> earlier_, running_;  ///< asked for in the last turn; in this turn
+  std::map<Key, Check> checks_;
+  std::map<Key, Key> open_probes_;  ///< the check for each probe
   std::int64_t probes_ = 0;
 };
 

@@ -32,38 +32,6 @@ bool any_leaves(const Pool& pool, const Host& host) {
 
 }  // namespace
 
-std::string why_not_stop(const Pool& pool, const VmId& vm) {
-  const HostId& here = pool.vms.at(vm).actor.host();
-  if (const auto other = also_runs_on(pool, vm))
-    return "it runs on " + here.text + " and on " + other->text +
-           "; decide which copy is wrong, and type `virsh destroy` on its host";
-  if (pool.migration_of(vm) || ends_of(pool, vm))
-    return "the VM migrates, or its migration broke; see nemuri explain " +
-           vm_word(pool.name_of_vm(vm), vm);
-  const auto host = pool.hosts.find(here);
-  const bool answers = host != pool.hosts.end() && host->second.linked;
-  return answers ? "" : "its host " + here.text + " does not answer";
-}
-
-std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name) {
-  for (const auto& [id, host] : pool.hosts) {
-    std::map<VmId, std::string> there = host.record.shut_off();
-    for (const auto& [its_name, other] : host.use.names)
-      there.emplace(other, its_name);
-    for (const auto& [other, start] : host.to_start)
-      there.emplace(other, start.name);
-    for (const auto& [other, part] : host.passing)
-      if (part.state != ports::DomainState::absent) there.emplace(other, part.name);
-    for (const auto& [other, its_name] : there)
-      if (other == vm || its_name == name)
-        return (its_name == name ? as_name(name) : "a VM with this UUID") + " exists already on " +
-               id.text;
-  }
-  const auto silent = silent_host_of(pool, name);
-  return silent ? "a VM with this name ran on " + silent->text + ", which does not answer any more"
-                : "";
-}
-
 void VmCommands::take(const input::StopAsked& event) {
   for (auto& [id, host] : pool_.hosts)
     if (host.to_start.contains(event.vm) && host.to_start.at(event.vm).step < StartStep::ordered)
@@ -155,7 +123,7 @@ void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const
   if (!pool_.hosts.at(other).linked)
     start.step = StartStep::wanted;
   else if (stage_.now < start.until)
-    stage_.agenda.look_again(host, start.until);
+    stage_.queue.set_deadline(host, start.until);
   else
     refuse(host, vm,
            "it may run on " + other.text +
@@ -218,7 +186,7 @@ void VmCommands::look_if_started(Host& host, const VmId& vm, const Start& start)
   } else if (stage_.now >= start.until) {
     refuse(host, vm, "libvirt has not started it in time, and still may");
   } else {
-    stage_.agenda.look_again(host, start.until);
+    stage_.queue.set_deadline(host, start.until);
   }
 }
 
@@ -229,19 +197,9 @@ void VmCommands::refuse(Host& host, const VmId& vm, std::string why) {
 }
 
 void VmCommands::say(const Host& host, const VmId& vm, Reason reason) {
-  const auto known = pool_.vms.find(vm);
-  const auto start = host.to_start.find(vm);
-  const std::string state{
-      name_of(known == pool_.vms.end() ? VmState::gone : known->second.actor.state())};
-  reason.about = host.plan.name.text;
-  stage_.say({ActorKind::vm,
-              vm.text(),
-              start == host.to_start.end() ? pool_.name_of_vm(vm) : start->second.name,
-              state,
-              state,
-              std::move(reason),
-              {},
-              host.plan.name.text});
+  reason.about = host.name().text;
+  const bool starts = host.to_start.contains(vm);
+  stage_.report(vm, host.name(), std::move(reason), starts ? host.to_start.at(vm).name : "");
 }
 
 }  // namespace actors

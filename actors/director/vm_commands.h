@@ -39,9 +39,4 @@ class VmCommands {
   Vms& vms_;
 };
 
-/// Why this VM of the pool must not be stopped now. Empty: it may.
-std::string why_not_stop(const Pool& pool, const VmId& vm);
-/// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.
-std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
-
 }  // namespace actors

@@ -6,105 +6,49 @@
 
 namespace actors {
 
-namespace {
-
-/// Estimates the host's load as the sum of its VMs' averages. Used while its own average is
-/// unknown: a VM has just left, or the host has just woken. None: a VM was not measured for long
-/// enough.
-std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
-  Mcores sum;
-  for (const VmId& vm : host.use.residents) {
-    const auto average = host.load.average(vm, pool.settings);
-    if (!average && host.desk.state_of(vm) != RequestState::settling) return std::nullopt;
-    sum = sum + average.value_or(Mcores{});
-  }
-  return sum;
-}
-
-Newcomer newcomer(const Pool& pool, const Host& host, const VmId& vm) {
-  const bool measured = host.load.average(vm, pool.settings).has_value();
-  if (!host.load.average(pool.settings)) return {vm, {}, measured};
-  const HostLoad::Share share = host.load.share(vm, pool.settings);
-  return {vm, share.cpu, share.full};
-}
-
-// Collects what the desk must know about its host. A host that is not awake has no CPU load.
-Measured measure(const Pool& pool, const Host& host) {
-  const HostState state = host.actor.state();
-  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.passing),
-               .awake = state == HostState::awake,
-               .usable = host.order && state != HostState::silent && state != HostState::faulty,
-               .refuses = why_in_doubt(pool, host.plan.name)};
-  auto load = out.awake ? host.load.average(pool.settings) : std::optional{Mcores{}};
-  if (!load) load = load_by_vms(pool, host);
-  if (load && host.hello) out.used = Load{*load, pool.memory_of(host)};
-  for (const VmId& vm : host.desk.newcomers())
-    out.newcomers.push_back(newcomer(pool, host, vm));
-  return out;
-}
-
-}  // namespace
-
 void Vms::tell(const VmId& id, const VmEvent& event) {
   const auto found = pool_.vms.find(id);
   if (found == pool_.vms.end()) return;
   VmActor& vm = found->second.actor;
   if (vm.state() == VmState::gone) return;  // a desk may still answer it
-  const VmState from = vm.state();
-  const HostId host = vm.host(), target = vm.target();
-  const Place place = found->second.place;
-  const auto change = vm.on(stage_.now, pool_.settings, event);
-  if (pool_.index(id)) moved(place, vm);
-  if (change) put_on_record(id, vm, *change);
-  if (vm.state() != from || vm.target() != target) left_state(id, from, target);
+  const HostId desk = vm.target();
+  changed(id, found->second, desk, vm.on(stage_.now, pool_.settings, event));
+}
+
+// A VM that libvirt lists, but the samples lack, never moves. People have to know why.
+void Vms::measure_vms(const Host& host) {
+  constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
+  for (const VmId& id : std::vector(host.use.listening.begin(), host.use.listening.end())) {
+    Vm& vm = pool_.vms.at(id);
+    vm.unnamed = host.load.names(id) ? 0 : vm.unnamed + 1;
+    if (vm.unnamed == kMostUnnamed)
+      stage_.report(id, host.name(), {ReasonCode::not_in_samples, {}, host.name().text});
+    const HostId desk = vm.actor.target();
+    const Measure load{host.load.average(id, pool_.settings), vm.vcpus};
+    if (const auto change = vm.actor.on(stage_.now, pool_.settings, load))
+      changed(id, vm, desk, change);
+  }
+}
+
+// `desk`: the VM's target before the event. A host's load is measured again after a VM has left.
+void Vms::changed(const VmId& id, const Vm& known, const HostId& desk,
+                  const std::optional<VmChanged>& change) {
+  const VmActor& vm = known.actor;
+  const VmState from = known.place.state;
+  const HostId host = known.place.host;
+  if (pool_.index(id)) {
+    for (const HostId& each : {host, desk, vm.host(), vm.target()})
+      stage_.touch_use(each);
+    if (vm.free_at() > stage_.now) stage_.queue.add_at(pool_.hosts.at(vm.host()), vm.free_at());
+  }
+  if (change) stage_.report(id, vm.host(), change->reason).from = name_of(change->from);
+  if (vm.state() != from || vm.target() != desk) left_state(id, from, desk);
   const bool gone = vm.state() == VmState::gone;
-  if (vm.host() != host || gone) changed_place(id, host);
-  const bool arrived = vm.host() != host && vm.state() != VmState::moving;
-  if (arrived) note_unseen_end(id, host);
-  // Marks other definitions as old when a migration begins, too. Then a search for a lost VM knows
-  // that an unmarked definition is new.
-  const bool begins = std::holds_alternative<MigrationBegan>(event);
-  if (arrived || begins || (gone && !found->second.migrated_away)) note_run(id);
-  if (!gone) return;
-  if (pool_.find(vm.host())) stage_.keep_record(vm.host());
-  pool_.forget(id);
-}
-
-// The VM runs here now, so its definitions and saved memory on other hosts are outdated.
-void Vms::note_run(const VmId& id) {
-  const HostId& here = pool_.vms.at(id).actor.host();
-  for (auto& [name, host] : pool_.hosts)
-    if (name != here && host.record.ran_elsewhere(id)) stage_.keep_record(name);
-}
-
-void Vms::note_unseen_end(const VmId& id, const HostId& on) {
-  Host* host = pool_.find(on);
-  if (!host || host->linked) return;
-  host->record.left_unseen(id);
-  stage_.keep_record(on);
-}
-
-void Vms::put_on_record(const VmId& id, const VmActor& vm, const VmChanged& change) {
-  stage_.say({ActorKind::vm,
-              id.text(),
-              pool_.name_of_vm(id),
-              std::string{name_of(change.from)},
-              std::string{name_of(change.to)},
-              change.reason,
-              {},
-              vm.host().text});
-}
-
-// Puts the VM's old and new hosts on the agenda. Its current host comes on the agenda again when
-// the VM is free to move.
-void Vms::moved(const Place& from, const VmActor& vm) {
-  for (const HostId& host : {from.host, from.target, vm.host(), vm.target()})
-    stage_.touch_use(host);
-  if (vm.free_at() > stage_.now) look_when_free(vm);
-}
-
-void Vms::look_when_free(const VmActor& vm) {
-  if (Host* host = pool_.find(vm.host())) stage_.agenda.touch_at(vm.free_at(), *host);
+  if (Host* left = gone || vm.host() != host ? pool_.find(host) : nullptr) {
+    restart_window(*left);
+    withdraw(host, id);
+  }
+  if (gone) pool_.forget(id);
 }
 
 // Tells the desk if the VM no longer comes. If a VM is about to leave an overloaded host, the
@@ -123,14 +67,6 @@ void Vms::left_state(const VmId& id, VmState from, const HostId& desk) {
 void Vms::withdraw(const HostId& desk, const VmId& vm) {
   const Host* host = pool_.find(desk);
   if (host && host->desk.state_of(vm)) tell_desk(desk, Withdrawn{vm});
-}
-
-// Measures the host's load again after a VM has left it. The VM's reservation there ends, too.
-void Vms::changed_place(const VmId& vm, const HostId& from) {
-  Host* left = pool_.find(from);
-  if (!left) return;
-  restart_window(*left);
-  withdraw(from, vm);
 }
 
 void Vms::restart_window(Host& host) {
@@ -169,12 +105,10 @@ void Vms::tick() {
     tell(vm, reactor::Tick{});
 }
 
-// A desk's answer can put another host on the agenda. This loop then visits that host too, if its
-// name sorts later.
 void Vms::measure_desks() {
-  stage_.agenda.begin_looks();
-  for (Host* host : stage_.agenda.hosts())
-    tell_desk(*host, measure(pool_, *host));
+  stage_.queue.begin_planning();
+  for (Host* host : stage_.queue.hosts())
+    tell_desk(*host, pool_.measure(*host));
 }
 
 }  // namespace actors

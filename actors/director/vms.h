@@ -15,20 +15,16 @@ class Vms {
 
   /// Sends a tick to each flapping VM, so that it can report the end of its flapping.
   void tick();
-  /// Updates the desks of the hosts on the agenda.
+  /// Updates the desks of the hosts in the work queue.
   void measure_desks();
-  void look_when_free(const VmActor& vm);
-
-  /// Records the change for the tail and the journal.
-  void put_on_record(const VmId& id, const VmActor& vm, const VmChanged& change);
+  /// Gives their average load to the host's VMs that need it.
+  void measure_vms(const Host& host);
 
  private:
-  void moved(const Place& from, const VmActor& vm);
+  void changed(const VmId& id, const Vm& known, const HostId& desk,
+               const std::optional<VmChanged>& change);
   void left_state(const VmId& id, VmState from, const HostId& desk);
   void withdraw(const HostId& desk, const VmId& vm);
-  void changed_place(const VmId& vm, const HostId& from);
-  void note_run(const VmId& id);
-  void note_unseen_end(const VmId& id, const HostId& on);
   void restart_window(Host& host);
   void tell_desk(Host& host, const DeskEvent& event);
   void answer(const HostId& desk, const RequestChanged& change);

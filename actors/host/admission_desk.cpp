@@ -61,6 +61,12 @@ void AdmissionDesk::take(const Withdrawn& event, Turn& turn) {
   if (request && request->state != moving) change(*request, closed, why(withdrawn), turn);
 }
 
+void AdmissionDesk::take(const Deferred& event, Turn& turn) {
+  if (Request* request = find(event.vm))
+    request->expires_at =
+        event.waits ? reactor::Instant::max() : turn.now + turn.limits.ticket_expiry;
+}
+
 void AdmissionDesk::take(const Starting& event, Turn& turn) {
   Request* request = find(event.vm);
   const RequestState state = request ? request->state : closed;

@@ -52,6 +52,10 @@ struct FoundComing {  ///< the VM already migrates to this host; nobody asked th
 struct Withdrawn {  ///< the VM does not come, or has left again
   VmId vm;
 };
+struct Deferred {  ///< a ticket does not expire while its VM waits for a migration slot
+  VmId vm;
+  bool waits = true;
+};
 struct Starting {  ///< sent before the migration starts; if refused, it must not start
   VmId vm;
 };
@@ -59,7 +63,7 @@ struct Ended {
   VmId vm;
   bool arrived = false;  ///< true: the VM now runs on this host
 };
-using DeskEvent = std::variant<Measured, Asked, FoundComing, Withdrawn, Starting, Ended>;
+using DeskEvent = std::variant<Measured, Asked, FoundComing, Withdrawn, Deferred, Starting, Ended>;
 
 /// A request holds a ticket while it is `granted` or `moving`. It holds a reservation in these two
 /// states and while it is `settling`.
@@ -131,6 +135,7 @@ class AdmissionDesk {
   void take(const Asked& event, Turn& turn);
   void take(const FoundComing& event, Turn& turn);
   void take(const Withdrawn& event, Turn& turn);
+  void take(const Deferred& event, Turn& turn);
   void take(const Starting& event, Turn& turn);
   void take(const Ended& event, Turn& turn);
   static void change(Request& request, RequestState to, Reason reason, Turn& turn);

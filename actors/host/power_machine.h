@@ -1,4 +1,4 @@
-// Decides when one host sleeps and wakes, and what happens if a suspend or a wake fails.
+// The power state of a host actor: when it sleeps and wakes, and what happens if that fails.
 //
 // Pure: on() takes an event and the time and gives back a change and effects. Source: design.md §7.
 #pragma once

@@ -156,7 +156,7 @@ struct KeepRecord {
   static constexpr auto kKind = "keep_record"sv;
   static constexpr bool kConsequences = false;
   HostId host;
-  HostRecord record;
+  SavedHost record;
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("record", self.record);
   }
@@ -214,5 +214,12 @@ using Effect =
                  effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
                  effect::KeepRecord, effect::SavePause, effect::GiveOrder, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots>;
+
+/// The result of a turn.
+struct Turn {
+  std::vector<Change> changes;
+  std::vector<Effect> effects;
+  void ask(Effect effect) { effects.push_back(std::move(effect)); }
+};
 
 }  // namespace actors

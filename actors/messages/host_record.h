@@ -1,5 +1,5 @@
-// What nemuri remembers of a host across its own restarts: how well each way of waking works, which
-// VMs are shut off there, which machine it is, and whether it is in maintenance.
+// What nemuri remembers of a host across its own restarts: how well each way of waking works,
+// which machine it is, and whether it is in maintenance.
 //
 // A wake begins with the first request. It ends when the agent says hello, or when nemuri gives up.
 // Redis keeps the record (actors/ports/stream.h). Pure.
@@ -10,28 +10,10 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/facts.h"
+#include "actors/inventory/inventory.h"
 #include "actors/settings.h"
 
 namespace actors {
-
-/// Values of HostRecord::last_end() for a VM that was saved, or ended, while nemuri did not watch.
-/// kEndedUnseen also marks a VM that shut down on the target of its migration.
-constexpr std::int64_t kSavedUnseen = 1, kEndedUnseen = 0;
-/// Value of HostRecord::last_end() if the VM has run on another host since.
-constexpr std::int64_t kOldDefinition = -2;
-
-/// Saved memory of a VM that is shut off.
-enum class SavedMemory {
-  fresh,     ///< libvirt keeps it, and the next start continues from it
-  in_file,   ///< somebody saved the VM to a file, so a start would lose this memory
-  outdated,  ///< libvirt keeps it and would load it, but the VM may have run since then
-  old_file,  ///< as in_file, but the VM ran again since then: a start loses nothing
-};
-constexpr auto names(SavedMemory) {
-  using namespace std::string_view_literals;
-  return std::array{"fresh"sv, "in_file"sv, "outdated"sv, "old_file"sv};
-}
 
 /// Keeps the last 32 durations.
 class RecentTimes {
@@ -64,32 +46,6 @@ class HostRecord {
             Duration by_way, bool resumed);
   /// Records a failed wake. The ways up to `way` count as tried.
   void failed(const HostPlan& plan, std::int64_t way);
-
-  /// Updates the record from a look at one domain.
-  void looked(const ports::DomainLook& domain);
-  /// Updates the record from the list of all domains. True if the record must be saved, because
-  /// its VMs, their saved memory or the places where they ran last have changed.
-  bool listed(const std::vector<ports::DomainLook>& domains);
-  bool is_shut_off(const VmId& vm) const { return shut_off_ && shut_off_->contains(vm); }
-  /// VMs that are defined there and do not run, with their names.
-  const std::map<VmId, std::string>& shut_off() const;
-  /// About how many VMs the record names. It may still name some that are no longer defined there.
-  std::int64_t length() const;
-
-  /// A number for comparing the hosts on which a VM is shut off. The VM probably ran last on the
-  /// host with the highest number. -1: nothing is recorded.
-  std::int64_t last_end(const VmId& vm) const;
-  /// True if the VM has run on another host since it ran here. An earlier version saved -3 for
-  /// this.
-  bool is_old(const VmId& vm) const { return last_end(vm) <= kOldDefinition; }
-  void ended(const VmId& vm, std::int64_t number);
-  /// The VM runs on another host, or ended there. True if the record changed.
-  bool ran_elsewhere(const VmId& vm);
-  /// Records that the VM now runs on another host, and that we did not see how it ended here. We
-  /// assume that this host has outdated saved memory of the VM, until libvirt shows otherwise.
-  void left_unseen(const VmId& vm);
-  /// The kind of saved memory that the VM has on this host. None: we know of no saved memory.
-  std::optional<SavedMemory> saved_memory(const VmId& vm) const;
 
   /// The host stays awake until this time, because a person uses it.
   void use(reactor::Instant until) { used_until_ = until; }
@@ -134,28 +90,17 @@ class HostRecord {
   /// in coarse steps (15 s, 30 s, 1 min, 2 min), so that small differences do not matter. A host
   /// without wakes counts as one of the best.
   std::int64_t grade() const;
-  /// Returns the record as text for Redis, with times counted from 1970. `ahead`: the wall clock
-  /// minus the loop's clock.
-  std::string kept(Duration ahead) const;
-  /// Parses the result of kept(). None: the text is malformed.
-  static std::optional<HostRecord> read(std::string_view text, Duration ahead);
-
+  /// Converts its times to another clock.
+  void shift(Duration by);
   static void fields(auto& archive, auto& self) {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
     archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.ways_);
-    archive("shut_off", self.shut_off_)("maintenance", self.maintenance_);
-    archive("used_until", self.used_until_)("ends", self.ends_)("machine", self.machine_);
-    archive("maintenance_until", self.maintenance_until_)("saved", self.saved_)("boot", self.boot_);
+    archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
+    archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
     archive("may_be_on", self.may_be_on_)("duties", self.duties_);
   }
 
  private:
-  using Names = std::map<VmId, std::string>;
-  using Ends = std::map<VmId, std::int64_t>;
-
-  void shift(Duration by);
-  void note_memory(const VmId& vm, ports::Ending ending, std::optional<bool> has_memory);
-  void forget(const VmId& vm);
   void count(bool good);
   void had_turns(const HostPlan& plan, std::int64_t way);
   WayRecord& of(const HostPlan& plan, std::int64_t way);
@@ -166,13 +111,27 @@ class HostRecord {
   RecentTimes took_;
   std::vector<WayRecord> ways_;
   // These fields are none if they are not set, or if an older version saved the record.
-  std::optional<Names> shut_off_;
   std::optional<bool> maintenance_, may_be_on_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
-  std::optional<Ends> ends_;
-  std::optional<std::map<VmId, SavedMemory>> saved_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;
+};
+
+/// All that the store has about a host.
+struct SavedHost {
+  HostRecord record;
+  SavedCopies copies{};
+
+  /// Returns the record as text for Redis, with times counted from 1970. `ahead`: the wall clock
+  /// minus the loop's clock.
+  std::string kept(Duration ahead) const;
+  /// Parses the result of kept(). None: the text is malformed.
+  static std::optional<SavedHost> read(std::string_view text, Duration ahead);
+
+  static void fields(auto& archive, auto& self) {
+    HostRecord::fields(archive, self.record);
+    SavedCopies::fields(archive, self.copies);
+  }
 };
 
 }  // namespace actors

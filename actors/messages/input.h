@@ -287,7 +287,7 @@ struct PowerDone {
   }
 };
 
-using HostRecords = std::map<HostId, HostRecord>;
+using HostRecords = std::map<HostId, SavedHost>;
 
 /// This controller leads, and this is the content of the store. A director gets `records` and
 /// `pause` only once. After an interruption its own are the newest, and it saves them again.

@@ -25,4 +25,24 @@ std::optional<Reason> MoveBudget::spent(Instant now, const Pool& pool) {
   return out;
 }
 
+// A host can keep its migrations from ending, as source or as target. So it gets at most about 3/4
+// of the slots. Two hosts get about half, so that one cannot use up the share of the other.
+bool has_free_slot(const Pool& pool, const VmActor& vm) {
+  constexpr std::int64_t kLeast = 8;
+  const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kLeast);
+  const auto free = pool.settings.migration.max_parallel.value_or(usual) - pool.slots(Slot::held);
+  const auto has_share = [&](const HostId& host, const HostId& peer) {
+    const Occupancy& use = pool.hosts.at(host).use;
+    std::int64_t of_host = 0, of_both = 0;
+    for (const std::set<VmId>* vms : {&use.leaving, &use.coming})
+      for (const VmId& id : *vms)
+        if (const VmActor& other = pool.vms.at(id).actor; other.slot() == Slot::held) {
+          ++of_host;
+          if (other.host() == peer || other.target() == peer) ++of_both;
+        }
+    return std::max(of_host / 3, of_both - 1) < free;
+  };
+  return free > 0 && has_share(vm.host(), vm.target()) && has_share(vm.target(), vm.host());
+}
+
 }  // namespace actors

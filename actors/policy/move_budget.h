@@ -1,4 +1,4 @@
-// Limits the migrations of the pool in one hour: `flapping.moves_per_hour`. Pure.
+// Limits the migrations of the pool: in one hour, and at the same time. Pure.
 #pragma once
 
 #include <optional>
@@ -19,5 +19,9 @@ class MoveBudget {
  private:
   std::vector<reactor::Instant> moves_;  ///< start times in the last hour; empty without a limit
 };
+
+/// True if `migration.max_parallel` lets this waiting VM begin. A broken migration holds no slot,
+/// and needs none to resume.
+bool has_free_slot(const Pool& pool, const VmActor& vm);
 
 }  // namespace actors

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "actors/policy/places.h"
+#include "actors/policy/rooms.h"
+
 namespace actors {
 
 using reactor::Instant;
@@ -9,6 +12,24 @@ using reactor::Instant;
 namespace {
 
 constexpr std::size_t kRemembered = 1'024;
+
+/// Returns the longest wake time (95th percentile) of any host. If no host has woken yet, returns
+/// the time limit for one way of waking.
+Duration longest_wake(const Pool& pool) {
+  Duration longest{};
+  for (const Host* host : pool.in_order())
+    longest = std::max(longest, host->record.percentile(95).value_or(Duration{}));
+  return longest > Duration{} ? longest : pool.settings.power.wake_each;
+}
+
+/// How many empty hosts `power.spare` needs.
+std::int64_t spare_hosts(const Pool& pool) {
+  if (pool.settings.power.spare == 0) return 0;
+  const auto in_use = [](const Host* host) {
+    return Pool::needed_by(*host) > 0 && wait_for(*host);
+  };
+  return Rooms{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
+}
 
 }  // namespace
 
@@ -31,6 +52,30 @@ std::int64_t Reserve::wanted(Instant now, Duration wake_takes,
     if (now - *first < settings.reserve_window) most = std::max(most, std::int64_t{last - first});
   }
   return most;
+}
+
+// Prefers awake hosts, so that we never wake one host while another falls asleep.
+std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
+  const PowerSettings& power = pool.settings.power;
+  const std::int64_t most = std::max(
+      spare_hosts(pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
+  if (most == 0) return {};
+  const bool rotate = pool.settings.power.rotate;
+  using Rank = std::tuple<int, bool, std::int64_t, std::int64_t, std::size_t>;
+  std::vector<std::pair<Rank, const Host*>> ranked;
+  ranked.reserve(pool.in_order().size());
+  for (const Host* host : pool.in_order())
+    if (const auto place = wait_for(*host);
+        place && Pool::needed_by(*host) == 0 && host->terms.spare)
+      ranked.emplace_back(Rank{*place, host->plan.may_sleep, host->record.grade(),
+                               rotate ? -host->record.sleeps() : 0, *host->order},
+                          host);
+  std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
+  if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));
+  std::set<const Host*> out;
+  for (const auto& [rank, host] : ranked)
+    out.insert(host);
+  return out;
 }
 
 }  // namespace actors

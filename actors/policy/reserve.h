@@ -7,7 +7,7 @@
 
 #include <vector>
 
-#include "actors/settings.h"
+#include "actors/pool/pool.h"
 
 namespace actors {
 
@@ -19,6 +19,9 @@ class Reserve {
   /// (95th percentile).
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,
                       const PowerSettings& settings) const;
+
+  /// The empty hosts that should stay awake, also for failover.
+  std::set<const Host*> choose(reactor::Instant now, const Pool& pool) const;
 
   static void fields(auto& archive, auto& self) { archive("demands", self.demands_); }
 

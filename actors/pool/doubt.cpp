@@ -28,14 +28,16 @@ std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
   constexpr Duration kSampleTakes{1'000};
   if (host.filled_at && host.load.sampled_at() < *host.filled_at + kSampleTakes) return 0;
   std::int64_t free = host.hello->memory.count - host.load.memory().count - kForQemu;
-  for (const auto& [id, migration] : pool.migrations) {
-    const MigrationPlan& plan = migration.plan();
-    const Vm& other = pool.vms.at(plan.vm);
-    if (plan.source == host.plan.name && plan.vm != vm && (!other.needs || grows(other)))
-      free -= unused_kib(host, plan.vm, other.max_memory);
+  for (const VmId& id : host.use.residents) {
+    const Vm& other = pool.vms.at(id);
+    if (id != vm && (!other.needs || grows(other)) && pool.migration_of(id))
+      free -= unused_kib(host, id, other.max_memory);
   }
-  for (const auto& [id, part] : host.passing)
-    if (part.migrates && id != vm) free -= unused_kib(host, id, part.max_memory);
+  for (const VmId& id : host.watched()) {
+    const Copy& copy = pool.inventory.at(id).on(host.name());
+    if (id != vm && copy.job == ports::Job::migration)
+      free -= unused_kib(host, id, copy.max_memory);
+  }
   return std::max<std::int64_t>(free, 0);
 }
 
@@ -85,6 +87,24 @@ std::optional<Reason> why_may_be_on(const Host& host) {
   return Reason{.code = ReasonCode::may_be_on,
                 .about = host.plan.name.text,
                 .detail = host.record.in_maintenance() ? "is in maintenance, and " : ""};
+}
+
+std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) {
+  if (pool.settings.dry_run) return "this is a dry run";
+  if (pool_state != PoolState::leading)
+    return "nothing is put to sleep while the pool is " + std::string{name_of(pool_state)};
+  if (const std::string duties = duties_of(host); !host.plan.may_sleep && !duties.empty())
+    return "it is never put to sleep, because other machines need it: " + duties;
+  if (!host.plan.may_sleep) return "it is never put to sleep (may_sleep, power.never_sleep)";
+  if (host.record.in_maintenance()) return "it is in maintenance";
+  if (const auto doubt = why_in_doubt(pool, host.plan.name)) return to_text(*doubt);
+  if (host.use.moves > 0) return "needed by a migration";
+  if (const auto vms = Pool::needed_by(host); vms > 0)
+    return to_text({.code = host_needed, .values = {vms}});
+  const HostState state = host.actor.state();
+  if (state == HostState::silent || state == HostState::faulty)
+    return "it is " + std::string{name_of(state)};
+  return {};
 }
 
 }  // namespace actors

@@ -4,6 +4,7 @@
 // stay awake. More load or a sleep on these hosts could destroy the migrating VM.
 #pragma once
 
+#include "actors/messages/change.h"
 #include "actors/pool/pool.h"
 
 namespace actors {
@@ -19,5 +20,8 @@ std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm);
 std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host);
 /// Returns a reason if the host counts as asleep, but may be on.
 std::optional<Reason> why_may_be_on(const Host& host);
+
+/// Why nemuri cannot put the host to sleep now. Empty: it can, or the host sleeps.
+std::string why_awake(const Pool& pool, PoolState state, const Host& host);
 
 }  // namespace actors

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/pool/doubt.h"
 
 namespace actors {
 
@@ -19,10 +19,13 @@ Place place_of(const Vm& known) {
   return {.state = vm.state(),
           .host = vm.host(),
           .target = comes(vm.state()) ? vm.target() : HostId{},
+          .alternative = known.alternative,
           .name = known.name,
           .memory = known.max_memory,
           .listens = vm.listens(),
           .flaps = vm.ping_pong(),
+          .unread = !known.needs,
+          .slot = vm.slot(),
           .asks_at = vm.asks_at()};
 }
 
@@ -53,6 +56,26 @@ preflight::HostSide side_of(const Host& host) {
           .clock_ahead = {}};
 }
 
+/// Estimates the host's load as the sum of its VMs' averages. Used while its own average is
+/// unknown: a VM has just left, or the host has just woken. None: a VM was not measured for long
+/// enough.
+std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
+  Mcores sum;
+  for (const VmId& vm : host.use.residents) {
+    const auto average = host.load.average(vm, pool.settings);
+    if (!average && host.desk.state_of(vm) != RequestState::settling) return std::nullopt;
+    sum = sum + average.value_or(Mcores{});
+  }
+  return sum;
+}
+
+Newcomer newcomer(const Pool& pool, const Host& host, const VmId& vm) {
+  const bool measured = host.load.average(vm, pool.settings).has_value();
+  if (!host.load.average(pool.settings)) return {vm, {}, measured};
+  const HostLoad::Share share = host.load.share(vm, pool.settings);
+  return {vm, share.cpu, share.full};
+}
+
 const char* words_for_copy(ports::DomainState there) {
   if (ports::runs_here(there)) return "it runs there, too";
   return ports::is_part(there) ? "the host has an incomplete copy of it"
@@ -81,14 +104,21 @@ bool has_label(const Vm& vm, std::string_view label) {
 }
 
 Host* Pool::find(const HostId& host) {
-  const auto found = hosts.find(host);
+  const auto found = host.text.empty() ? hosts.end() : hosts.find(host);
   return found == hosts.end() ? nullptr : &found->second;
+}
+
+bool Pool::connected(const HostId& host) const {
+  const auto found = hosts.find(host);
+  return found != hosts.end() && found->second.actor.connected();
 }
 
 void Pool::order_hosts() {
   in_order_.clear();
-  for (auto& [id, host] : hosts)
+  for (auto& [id, host] : hosts) {
     host.order.reset();
+    host.copies = &inventory.on(id);
+  }
   for (std::size_t place = 0; place < settings.hosts.size(); ++place) {
     const HostPlan& plan = settings.hosts[place];
     Host* host = find(plan.name);
@@ -96,20 +126,6 @@ void Pool::order_hosts() {
     host->order = place;
     in_order_.push_back(host);
   }
-}
-
-std::string duties_of(const Host& host) {
-  std::string out;
-  if (host.hello && host.hello->facts)
-    for (const std::string& duty : host.hello->facts->duties)
-      out += (out.empty() ? "" : ", ") + as_name(duty);
-  return out.empty() ? host.record.duties() : out;
-}
-
-void Pool::plan(Host& host) const {
-  host.plan = settings.hosts[*host.order];
-  const bool needed = !duties_of(host).empty() && !host.plan.sleeps_on_duty;
-  if (needed || never_sleeps(host.plan, settings.power)) host.plan.may_sleep = false;
 }
 
 const std::set<VmId>& Pool::residents(const HostId& host) const {
@@ -136,8 +152,9 @@ std::int64_t Pool::needed_by(const HostId& host) const {
 }
 
 const Migration* Pool::migration_of(const VmId& vm) const {
-  const auto found = std::ranges::find_if(
-      migrations, [&](const auto& entry) { return entry.second.plan().vm == vm; });
+  const VmEntry& entry = inventory.at(vm);
+  const auto found =
+      entry.is_followed() ? migrations.find(entry.operation->migration) : migrations.end();
   return found == migrations.end() ? nullptr : &found->second;
 }
 
@@ -163,9 +180,12 @@ Kib Pool::memory_of(const Host& host) const {
   Kib others, running;
   for (const auto& [vm, start] : host.to_start)
     if (!host.use.residents.contains(vm)) others = others + least_memory(start.memory);
-  for (const auto& [vm, part] : host.passing)
-    if (!host.use.residents.contains(vm) && !host.to_start.contains(vm) && !migration_of(vm))
-      others = others + least_memory(part.max_memory);
+  for (const VmId& vm : host.watched()) {
+    const Copy& copy = inventory.at(vm).on(host.name());
+    const bool counted =
+        host.use.residents.contains(vm) || host.to_start.contains(vm) || migration_of(vm);
+    if (!counted && !is_gone(copy.state)) others = others + least_memory(copy.max_memory);
+  }
   const bool overcommits = settings.memory_overcommit_pct > 100;
   Kib measured = overcommits ? host.load.memory_of_programs() : beyond_reserve(host);
   if (!overcommits && measured == Kib{}) return others + host.use.memory;
@@ -179,7 +199,7 @@ Kib Pool::memory_of(const Host& host) const {
 // Linux counts huge pages as used, but not as part of a VM. So they would count as other programs.
 Kib Pool::beyond_reserve(const Host& host) const {
   const Kib more{host.load.memory_of_programs().count - settings.memory_reserve.count};
-  return more > Kib{} && !host.has_huge_pages.value_or(false) ? more : Kib{};
+  return more > Kib{} && !host.capabilities.has_huge_pages() ? more : Kib{};
 }
 
 bool Pool::short_of_memory(const Host& host) const {
@@ -199,8 +219,19 @@ Mcores Pool::capacity(const Host& host) const {
   return host.hello ? host.hello->capacity : Mcores{};
 }
 
-std::string Pool::libvirt_uri(const Host& host) const {
-  return actors::libvirt_uri(settings, host.plan, host.hello ? host.hello->address : std::string{});
+// A host that is not awake has no CPU load.
+Measured Pool::measure(const Host& host) const {
+  const HostState state = host.actor.state();
+  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.passing),
+               .awake = state == HostState::awake,
+               .usable = host.order && state != HostState::silent && state != HostState::faulty,
+               .refuses = why_in_doubt(*this, host.plan.name)};
+  auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
+  if (!load) load = load_by_vms(*this, host);
+  if (load && host.hello) out.used = Load{*load, memory_of(host)};
+  for (const VmId& vm : host.desk.newcomers())
+    out.newcomers.push_back(newcomer(*this, host, vm));
+  return out;
 }
 
 std::optional<std::int64_t> Pool::load_pct(const Host& host) const {
@@ -224,20 +255,17 @@ std::optional<Mcores> Pool::average(const VmId& vm) const {
 std::string Pool::name_of_vm(const VmId& vm) const {
   const auto found = vms.find(vm);
   if (found != vms.end() && !found->second.name.empty()) return found->second.name;
-  const HostRecord* last = nullptr;  // other hosts may have the name from before a rename
-  for (const auto& [id, host] : hosts)
-    if (host.record.is_shut_off(vm) && (!last || host.record.last_end(vm) > last->last_end(vm)))
-      last = &host.record;
-  return last ? last->shut_off().at(vm) : vm.text();
+  const auto last = last_host_of(inventory.at(vm));  // other hosts may have an earlier name
+  return last ? inventory.at(vm).on(*last).name : vm.text();
 }
 
 std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId& id) const {
   const auto known = vms.find(id);
   if (known == vms.end()) return std::nullopt;
-  if (const auto part = target.passing.find(id); part != target.passing.end())
+  if (target.watched().contains(id))
     return preflight::Finding{.check = preflight::Check::name,
                               .severity = preflight::Severity::no,
-                              .what = words_for_copy(part->second.state),
+                              .what = words_for_copy(inventory.at(id).on(target.name()).state),
                               .mend = "see nemuri status"};
   auto move = move_to(target, id);
   if (!move) return std::nullopt;
@@ -253,35 +281,13 @@ std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id)
   const auto source = hosts.find(known->second.actor.host());
   if (source == hosts.end()) return std::nullopt;
   const auto cpu = needs.cpu ? cpus.find(*needs.cpu) : cpus.end();
-  const auto fit = needs.cpu ? target.fits.find(*needs.cpu) : target.fits.end();
   return preflight::Move{.vm = needs,
                          .source = side_of(source->second),
                          .target = side_of(target),
                          .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
-                         .fit = fit == target.fits.end() ? nullptr : &fit->second,
+                         .fit = needs.cpu ? target.capabilities.fit(*needs.cpu) : nullptr,
                          .mode = mode_of(id),
                          .allowed = rules.allowed_for(id)};
-}
-
-// Stops at the first host that can run the VM, which is nearly always the first one. A running
-// domain of the same name does not count, because it may be gone soon.
-std::optional<std::string> Pool::why_nowhere(const VmId& id) const {
-  const HostId& here = vms.at(id).actor.host();
-  preflight::Finding first;
-  std::size_t cannot = 0;
-  for (const Host* host : in_order_) {
-    if (host->plan.name == here) continue;
-    const auto move = move_to(*host, id);
-    auto no = move ? preflight::obstacle(*move) : std::nullopt;
-    if (!no) return std::nullopt;
-    if (cannot > 0 && no->what == first.what) continue;  // the cause is not on the target
-    if (++cannot == 1) first = *std::move(no);
-  }
-  if (cannot == 0) return std::nullopt;
-  const std::string others =
-      cannot == 2 ? "1 other host" : std::to_string(cannot - 1) + " other hosts";
-  if (cannot > 1) first.what += "; " + others + " cannot run it either";
-  return with_fix(first);
 }
 
 bool Pool::index(const VmId& id) {
@@ -289,8 +295,8 @@ bool Pool::index(const VmId& id) {
   Place place = place_of(vm);
   if (place == vm.place) return false;
   if (vm.place.state == VmState::gone || place.name != vm.place.name) regroup(id);
-  leave(id, vm.place);
-  enter(id, place);
+  set_indexed(id, vm.place, false);
+  set_indexed(id, place, true);
   vm.place = std::move(place);
   return true;
 }
@@ -307,44 +313,29 @@ void Pool::use(Settings next) {
     regroup(id);
 }
 
-void Pool::enter(const VmId& id, const Place& place) {
+void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   if (place.state == VmState::gone) return;
-  by_state_[slot(place.state)].insert(id);
-  if (place.flaps) flapping_.insert(id);
-  if (place.asks_at) asking_.emplace(*place.asks_at, id);
-  if (Host* target = find(place.target)) target->use.coming.insert(id);
+  const auto in = [&](auto& set, const auto& key) {
+    indexed ? void(set.insert(key)) : void(set.erase(key));
+  };
+  in(by_state_[slot(place.state)], id);
+  slots_[static_cast<std::size_t>(place.slot)] += indexed ? 1 : -1;
+  if (place.flaps) in(flapping_, id);
+  if (place.asks_at) in(asking_, std::pair{*place.asks_at, id});
+  if (Host* target = find(place.target)) in(target->use.coming, id);
+  if (Host* other = find(place.alternative)) in(other->use.dependents, id);
   Host* host = find(place.host);
   if (!host) return;
-  host->use.residents.insert(id);
-  host->use.names.emplace(place.name, id);
-  host->use.memory.count += place.memory.count;
-  if (place.state == VmState::asking || comes(place.state)) host->use.leaving.insert(id);
-  if (place.listens) host->use.listening.insert(id);
-}
-
-void Pool::leave(const VmId& id, const Place& place) {
-  if (place.state == VmState::gone) return;
-  by_state_[slot(place.state)].erase(id);
-  flapping_.erase(id);
-  if (place.asks_at) asking_.erase({*place.asks_at, id});
-  if (Host* target = find(place.target)) target->use.coming.erase(id);
-  Host* host = find(place.host);
-  if (!host) return;
-  host->use.residents.erase(id);
-  host->use.names.erase({place.name, id});
-  host->use.memory.count -= place.memory.count;
-  host->use.leaving.erase(id);
-  host->use.listening.erase(id);
+  in(host->use.residents, id);
+  in(host->use.names, std::pair{place.name, id});
+  host->use.memory.count += indexed ? place.memory.count : -place.memory.count;
+  if (place.state == VmState::asking || comes(place.state)) in(host->use.leaving, id);
+  if (place.listens) in(host->use.listening, id);
+  if (place.unread) in(host->use.unread, id);
 }
 
 void Pool::forget(const VmId& id) {
-  std::int64_t last = kSavedUnseen;
-  const HostId& on = vms.at(id).actor.host();
-  for (const auto& [name, host] : hosts)
-    last = std::max(last, host.record.last_end(id));
-  Host* host = find(on);
-  if (host && !vms.at(id).migrated_away) host->record.ended(id, last + 1);
-  leave(id, vms.at(id).place);
+  set_indexed(id, vms.at(id).place, false);
   rules.remove(id);
   vms.erase(id);
 }
@@ -369,6 +360,13 @@ bool Pool::consistent() const {
   for (const RuleGroups::Group& group : rules.all())
     if (!std::ranges::all_of(group.vms, [this](const VmId& vm) { return vms.contains(vm); }))
       return false;
+  for (const auto& [id, vm] : inventory.all()) {
+    const auto known = [this](const HostId& host) { return hosts.contains(host); };
+    if (vm.runs() != vms.contains(id) || (vm.is_followed() && !migration_of(id)) ||
+        !std::ranges::all_of(vm.unverified, known) ||
+        !std::ranges::all_of(vm.copies, known, &std::pair<const HostId, Copy>::first))
+      return false;
+  }
   const auto named = [](const auto& host) { return host.first == host.second.plan.name; };
   return settings.memory_overcommit_pct >= 100 && std::ranges::all_of(hosts, named) &&
          std::ranges::all_of(vms, [&](const auto& v) { return consistent(v.first, v.second); }) &&
@@ -380,30 +378,22 @@ bool Pool::consistent(const VmId& id, const Vm& vm) const {
   const VmState state = vm.actor.state();
   const bool going = state == VmState::waiting || state == VmState::moving;
   const bool moves = state == VmState::moving || state == VmState::stranded;
-  const bool nowhere =
-      vm.actor.host().text.empty() && (state == VmState::unknown || state == VmState::unmanaged);
-  return state != VmState::gone && (nowhere || hosts.contains(vm.actor.host())) &&
-         (!going || hosts.contains(vm.actor.target())) && moves == (migration_of(id) != nullptr);
+  return state != VmState::gone && inventory.at(id).home == vm.actor.host() &&
+         hosts.contains(vm.actor.host()) && (!going || hosts.contains(vm.actor.target())) &&
+         moves == (migration_of(id) != nullptr);
 }
 
 bool Pool::consistent(const MigrationId& id, const Migration& migration) const {
   const MigrationPlan& plan = migration.plan();
-  const auto same = [&](const auto& m) { return m.second.plan().vm == plan.vm; };
   return plan.id == id && !migration.over() && vms.contains(plan.vm) &&
          hosts.contains(plan.source) && hosts.contains(plan.target) &&
-         std::ranges::count_if(migrations, same) == 1;
+         migration_of(plan.vm) == &migration;
 }
 
 void Pool::rebuild_index() {
-  by_state_ = {};
-  flapping_.clear();
-  asking_.clear();
-  for (auto& [id, host] : hosts)
-    host.use = {};
-  for (auto& [id, vm] : vms) {
-    vm.place = place_of(vm);
-    enter(id, vm.place);
-  }
+  inventory.rebuild_index();
+  for (auto& [id, vm] : vms)
+    set_indexed(id, vm.place = place_of(vm), true);
   for (const auto& [id, migration] : migrations)
     count_moves(migration.plan(), 1);
   order_hosts();

@@ -11,8 +11,6 @@
 
 namespace actors {
 
-using ports::DomainState;
-
 namespace {
 
 /// True if the last report of the host's agent lists the VM.
@@ -20,14 +18,22 @@ bool lists(const Host& host, const VmId& vm) {
   return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
-// True if the VM may run on a host whose libvirt does not answer. A host that a person has woken
-// counts as asleep until libvirt answers, but its agent already lists its VMs.
-bool may_run_unseen(const Host& host, const VmId& vm) {
+// True if the VM (or any) may run on a host whose libvirt does not answer. A host that a person has
+// woken counts as asleep until libvirt answers, but its agent already lists its VMs.
+bool may_run_unseen(const Host& host, const std::optional<VmId>& vm) {
   const HostState state = host.actor.state();
   const bool sleeps =
       state == HostState::suspending || (state == HostState::asleep && !host.record.may_be_on());
   if (host.linked) return false;
-  return !host.hello || !sleeps || (host.hello->state == ports::AgentState::up && lists(host, vm));
+  return !host.hello || !sleeps ||
+         (host.hello->state == ports::AgentState::up && (!vm || lists(host, *vm)));
+}
+
+std::vector<const Host*> unseen_hosts(const Pool& pool) {
+  std::vector<const Host*> out;
+  for (const auto& [id, host] : pool.hosts)
+    if (may_run_unseen(host, std::nullopt)) out.push_back(&host);
+  return out;
 }
 
 // True if nemuri assumes that the VM is not on this host, although it cannot ask the host.
@@ -37,14 +43,40 @@ bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
   return away && (host.record.in_maintenance() || (is_new && host.hello)) && !lists(host, vm);
 }
 
-// True if this incomplete copy is from an old migration, or if no host can have the rest of it.
-bool is_useless(const Pool& pool, const VmId& vm, const Part& part) {
-  const auto may_have_rest = [&](const auto& entry) {
-    return may_run_unseen(entry.second, vm) && !is_skipped(entry.second, vm);
+std::optional<HostId> find_host(const Pool& pool, const VmId& id, bool is_new,
+                                const std::vector<const Host*>& unseen) {
+  const VmEntry& vm = pool.inventory.at(id);
+  if (vm.runs()) return vm.home;
+  const auto counts = [&](const HostId& host) {
+    return !is_skipped(pool.hosts.at(host), id, is_new);
   };
-  const bool alone =
-      part.said && !ends_of(pool, vm) && std::ranges::none_of(pool.hosts, may_have_rest);
-  return (part.left_over || alone) && !has_both_parts(pool, vm);
+  for (const auto& [host, copy] : vm.copies)
+    if (!is_gone(copy.state) && counts(host)) return host;
+  for (const Host* host : unseen)
+    if (may_run_unseen(*host, id) && counts(host->name())) return host->name();
+  for (const HostId& host : vm.unverified)
+    if (counts(host)) return host;
+  if (!vm.is_inherited()) return std::nullopt;
+  for (const HostId& end : {vm.operation->saved.source, vm.operation->saved.target})
+    if (!pool.hosts.contains(end)) return end;
+  return std::nullopt;
+}
+
+// True if this incomplete copy is from an old migration, or if no host can have the rest of it.
+bool is_useless(const Pool& pool, const VmId& id, const Copy& copy) {
+  const VmEntry& vm = pool.inventory.at(id);
+  const auto may_have_rest = [&](const Host* host) {
+    return may_run_unseen(*host, id) && !is_skipped(*host, id);
+  };
+  const bool alone = copy.mark == CopyMark::orphan && !ends_of(vm) &&
+                     std::ranges::none_of(unseen_hosts(pool), may_have_rest);
+  return (copy.is_superseded() || alone) && !has_both_parts(vm);
+}
+
+std::string how_to_destroy(const Pool& pool, const Host& host, const VmId& vm) {
+  const std::int64_t id = pool.inventory.at(vm).on(host.name()).domain_id;
+  return commands_for(ReasonCode::part_left_over,
+                      {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_run = id});
 }
 
 // True if saved memory on `host` forbids the start. On other hosts, `in_file` does not: somebody
@@ -78,42 +110,50 @@ Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm)
 // Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
 // may have missed a run, so it cannot know which one names the current disks.
 std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm) {
-  if (!host.record.is_shut_off(vm)) return std::nullopt;
-  if (host.record.is_old(vm) && pool.kept.contains(vm))
+  const VmEntry& entry = pool.inventory.at(vm);
+  const Copy& copy = entry.on(host.name());
+  if (!copy.is_shut_off()) return std::nullopt;
+  if (copy.is_old() && entry.operation)
     return Outdated{"it may have run elsewhere since, so this definition may name old disks",
                     "Redis has the definition from its last migration; to compare them, see \"A VM "
                     "is lost\" in docs/failures.md"};
   std::vector<std::string> others;
-  for (const auto& [id, other] : pool.hosts)
-    if (&other != &host && other.record.is_shut_off(vm)) others.push_back(id.text);
+  for (const auto& [id, other] : entry.copies)
+    if (id != host.name() && other.is_shut_off()) others.push_back(id.text);
   if (!others.empty()) return also_defined_on(others, vm);
-  if (!host.record.is_old(vm)) return std::nullopt;
+  if (!copy.is_old()) return std::nullopt;
   return Outdated{"it has probably run on another host since, and may still run there",
                   fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "
                               "{0}`, then `virsh start --force-boot {1}` on {0}",
-                              host.plan.name.text, vm_word(host.record.shut_off().at(vm), vm))};
+                              host.plan.name.text, vm_word(copy.name, vm))};
 }
 
-}  // namespace
-
-std::map<VmId, Defined> shut_off(const Pool& pool) {
-  std::map<VmId, Defined> out;
-  for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, name] : host.record.shut_off()) {
-      if (pool.vms.contains(vm)) continue;
-      Defined& known = out[vm];
-      if (!known.last || host.record.last_end(vm) > known.last->record.last_end(vm))
-        known.last = &host;
-    }
-  std::map<std::string_view, int> times;
-  for (const auto& [vm, known] : out)
-    ++times[known.last->record.shut_off().at(vm)];
-  for (auto& [vm, known] : out)
-    known.named = times[known.last->record.shut_off().at(vm)] == 1;
-  return out;
+// nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
+// while a host has saved memory of it. Only a person can know whether that memory is old.
+std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
+  for (const auto& [id, copy] : pool.inventory.at(vm).copies) {
+    const auto saved = copy.saved;
+    if (!saved || !keeps_from_starting(pool.hosts.at(id), *saved, id == starts.name())) continue;
+    const std::string word = copy.is_shut_off() ? vm_word(copy.name, vm) : vm.text();
+    if (saved == SavedMemory::in_file)
+      return fmt::format(
+          "somebody saved its memory to a file, or removed its saved memory; type "
+          "`nemuri wake {0}`; then type one of these commands on {0}: `virsh restore FILE` (only "
+          "if the VM has not run since), or `virsh start --force-boot {1}` (boots it without that "
+          "memory)",
+          id.text, word);
+    return fmt::format(
+        "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
+        "`nemuri wake {0}`; then, if the VM has run since it was saved, type `virsh "
+        "managedsave-remove {1}` on {0}, and try again; "
+        "if you are sure that it has not, type `virsh start {1}` on {0}",
+        id.text, word);
+  }
+  return {};
 }
 
-static std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm) {
+std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm,
+                                   const std::optional<HostId>& other) {
   if (host.record.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
            "` ends that";
@@ -122,19 +162,35 @@ static std::string why_hosts_forbid_start(const Pool& pool, const Host& host, co
            "waits two minutes; if libvirt hangs there, restart it";
   if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
-  const auto other = may_run_on(pool, vm);
   const bool is_woken = other == host.plan.name && host.actor.state() == HostState::asleep;
   if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
   return {};
 }
 
+}  // namespace
+
+std::map<VmId, Defined> shut_off(const Pool& pool) {
+  std::map<VmId, Defined> out;
+  std::map<std::string, int> times;
+  const auto unseen = unseen_hosts(pool);
+  for (const auto& [id, vm] : pool.inventory.all())
+    if (const auto last = last_host_of(vm); last && !vm.runs()) {
+      out[id] = {.last = &pool.hosts.at(*last), .may_run_on = find_host(pool, id, false, unseen)};
+      ++times[vm.on(*last).name];
+    }
+  for (auto& [id, known] : out)
+    known.named = times[pool.name_of_vm(id)] == 1;
+  return out;
+}
+
 std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defined) {
-  const std::string why = why_hosts_forbid_start(pool, *defined.last, vm);
+  const std::string why = why_hosts_forbid_start(pool, *defined.last, vm, defined.may_run_on);
   return why.empty() ? why_not_boot(pool, *defined.last, vm) : why;
 }
 
 bool may_try_start(const Pool& pool, const Host& host, const VmId& vm) {
-  return why_hosts_forbid_start(pool, host, vm).empty() && !doubt_of_definition(pool, host, vm);
+  return why_hosts_forbid_start(pool, host, vm, may_run_on(pool, vm)).empty() &&
+         !doubt_of_definition(pool, host, vm);
 }
 
 // If saved memory also forbids the start, the text names both reasons, but gives only the advice
@@ -148,25 +204,7 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
 }
 
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
-  if (const auto known = pool.vms.find(vm); known != pool.vms.end())
-    return known->second.actor.host();
-  for (const auto& [id, host] : pool.hosts)
-    if (!is_skipped(host, vm, is_new) && (host.passing.contains(vm) || may_run_unseen(host, vm)))
-      return id;
-  const auto kept = pool.kept.find(vm);
-  if (kept == pool.kept.end() || !kept->second.told || is_over(kept->second.move.stage))
-    return std::nullopt;
-  const ports::KeptMove& move = kept->second.move;  // conf.yaml lacks one of its hosts
-  return pool.hosts.contains(move.source) ? move.target : move.source;
-}
-
-std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name) {
-  for (const auto& [id, host] : pool.hosts) {
-    const bool unseen = !host.linked && host.actor.state() != HostState::asleep && host.hello;
-    if (unseen && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
-      return id;
-  }
-  return std::nullopt;
+  return find_host(pool, vm, is_new, unseen_hosts(pool));
 }
 
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
@@ -176,13 +214,11 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
            " is off, start the VM with virsh, as in \"A host is broken for good\" in "
            "docs/failures.md";
   const Host& host = pool.hosts.at(on);
-  const auto here = host.passing.find(vm);
-  if (here != host.passing.end() && host.linked && is_useless(pool, vm, here->second))
+  const Copy& copy = pool.inventory.at(vm).on(on);
+  if (host.linked && is_useless(pool, vm, copy))
     return "an incomplete copy of it is left on " + name + "; to remove it, type " +
-           commands_for(
-               ReasonCode::part_left_over,
-               {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_run = here->second.run});
-  if (here != host.passing.end() && is_part(here->second.state))
+           how_to_destroy(pool, host, vm);
+  if (is_part(copy.state))
     return name +
            " has a copy of it that is starting, migrating or incomplete; type `virsh domstate "
            "--reason " +
@@ -204,37 +240,61 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
   const auto found = pool.hosts.find(id);
   if (found == pool.hosts.end()) return false;
   const Host& host = found->second;
-  const auto here = host.passing.find(vm);
   const HostState state = host.actor.state();
-  if (here == host.passing.end()) return state == HostState::waking;
+  if (!host.watched().contains(vm)) return state == HostState::waking;
   const bool comes =
       state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  return here->second.state == DomainState::absent && (comes || host.linked);
+  return is_gone(pool.inventory.at(vm).on(id).state) && (comes || host.linked);
 }
 
-// nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
-// while a host has saved memory of it. Only a person can know whether that memory is old.
-std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm) {
+std::string why_not_stop(const Pool& pool, const VmId& vm) {
+  const HostId& here = pool.vms.at(vm).actor.host();
+  if (const auto other = also_runs_on(pool, vm))
+    return "it runs on " + here.text + " and on " + other->text +
+           "; decide which copy is wrong, and type `virsh destroy` on its host";
+  if (pool.migration_of(vm) || ends_of(pool, vm))
+    return "the VM migrates, or its migration broke; see nemuri explain " +
+           vm_word(pool.name_of_vm(vm), vm);
+  const auto host = pool.hosts.find(here);
+  const bool answers = host != pool.hosts.end() && host->second.linked;
+  return answers ? "" : "its host " + here.text + " does not answer";
+}
+
+std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name) {
   for (const auto& [id, host] : pool.hosts) {
-    const auto saved = host.record.saved_memory(vm);
-    if (!saved || !keeps_from_starting(host, *saved, &host == &starts)) continue;
-    const std::string word =
-        host.record.is_shut_off(vm) ? vm_word(host.record.shut_off().at(vm), vm) : vm.text();
-    if (saved == SavedMemory::in_file)
-      return fmt::format(
-          "somebody saved its memory to a file, or removed its saved memory; type "
-          "`nemuri wake {0}`; then type one of these commands on {0}: `virsh restore FILE` (only "
-          "if the VM has not run since), or `virsh start --force-boot {1}` (boots it without that "
-          "memory)",
-          id.text, word);
-    return fmt::format(
-        "{0} has saved memory of it that may be old, and old memory can destroy its disks; type "
-        "`nemuri wake {0}`; then, if the VM has run since it was saved, type `virsh "
-        "managedsave-remove {1}` on {0}, and try again; "
-        "if you are sure that it has not, type `virsh start {1}` on {0}",
-        id.text, word);
+    std::map<VmId, std::string> there;
+    for (const auto& [its_name, other] : host.use.names)
+      there.emplace(other, its_name);
+    for (const auto& [other, start] : host.to_start)
+      there.emplace(other, start.name);
+    for (const VmId& other : host.copies->all)
+      if (const Copy& copy = pool.inventory.at(other).on(id);
+          copy.state != ports::DomainState::absent)
+        there.emplace(other, copy.name);
+    for (const auto& [other, its_name] : there)
+      if (other == vm || its_name == name)
+        return (its_name == name ? as_name(name) : "a VM with this UUID") + " exists already on " +
+               id.text;
+    const bool unseen = !host.linked && host.actor.state() != HostState::asleep && host.hello;
+    if (unseen && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
+      return "a VM with this name ran on " + id.text + ", which does not answer any more";
   }
   return {};
+}
+
+// Any host can falsely claim to run the VM. So the advice never destroys a part if another host
+// has the matching part.
+Reason why_alone(const Pool& pool, const Host& host, const VmId& id) {
+  using enum ReasonCode;
+  const VmEntry& vm = pool.inventory.at(id);
+  const HostId& here = host.name();
+  const auto ends = ends_of(vm);
+  if (const auto third = ends ? third_copy_on(vm, *ends) : std::nullopt)
+    return {parts_and_copy, {}, ends->source.text, third->text};
+  if (!vm.runs() || vm.home == here)
+    return {other_end_missing, {}, here.text, std::string{name_of(vm.on(here).state)}};
+  if (has_both_parts(vm)) return {parts_and_copy, {}, here.text, vm.home.text};
+  return {part_left_over, {}, here.text, how_to_destroy(pool, host, id)};
 }
 
 }  // namespace actors

@@ -1,4 +1,4 @@
-// VMs that run nowhere: on which host each one ran last, and whether nemuri may start it there.
+// Whether nemuri may create, start or stop a VM, and the advice if it may not.
 #pragma once
 
 #include "actors/pool/pool.h"
@@ -7,8 +7,9 @@ namespace actors {
 
 /// Where a VM that is shut off is defined.
 struct Defined {
-  const Host* last = nullptr;  ///< the VM ran last there; other definitions may be old
-  bool named = false;          ///< `nemuri start` can identify the VM by its name
+  const Host* last = nullptr;          ///< the VM ran last there; other definitions may be old
+  bool named = false;                  ///< `nemuri start` can identify the VM by its name
+  std::optional<HostId> may_run_on{};  ///< as in may_run_on()
 };
 
 /// All VMs that a host defines, and that run nowhere.
@@ -27,14 +28,17 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm);
 /// agent's last report lists the VM. If `is_new`, the same applies to every host that has
 /// reported before.
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
-/// A host that does not answer, and had a VM with this name at its agent's last report.
-std::optional<HostId> silent_host_of(const Pool& pool, const std::string& name);
 /// Returns the message that the VM cannot be started, because it may run on the host `on`.
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
-/// Returns a message if saved memory on some host forbids starting the VM on `starts`. Empty: no
-/// saved memory forbids it.
-std::string why_not_without_memory(const Pool& pool, const Host& starts, const VmId& vm);
 /// True if we do not know yet whether the VM is on this host, but will soon know.
 bool is_asked(const Pool& pool, const HostId& id, const VmId& vm);
+
+/// Why this VM of the pool must not be stopped now. Empty: it may.
+std::string why_not_stop(const Pool& pool, const VmId& vm);
+/// Why the VM cannot be created: the pool may already have its name or UUID. Empty: it can.
+std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
+
+/// The advice about an incomplete copy that no migration explains.
+Reason why_alone(const Pool& pool, const Host& host, const VmId& vm);
 
 }  // namespace actors

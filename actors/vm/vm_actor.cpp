@@ -56,6 +56,7 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
   if (state_ == next->to) return change;
   state_ = next->to;  // only here, so that every change is recorded
   since_ = now;
+  slot_ = state_ == moving ? Slot::held : Slot::none;
   if (!has_target(state_)) target_ = {};
   if (state_ != asking) refused_.reset();
   if (!listens()) average_.reset();
@@ -198,6 +199,7 @@ VmActor::Next VmActor::busy_again(const Turn& turn) const {
 }
 
 VmActor::Step VmActor::granted(const Granted& event) {
+  slot_ = Slot::none;
   target_ = event.desk;
   motive_ = event.motive;
   return {waiting, event.why};
@@ -227,6 +229,10 @@ bool VmActor::listens() const {
 
 VmActor::Next VmActor::on_waiting(Turn& turn) {
   if (Next next = busy_again(turn)) return next;
+  if (const auto* slot = turn.get<Scheduled>()) {
+    slot_ = slot->why_not ? Slot::awaited : Slot::held;
+    return slot->why_not ? Next{Step{waiting, *slot->why_not}} : Next{};
+  }
   if (turn.get<MigrationBegan>()) return Step{moving, {.code = migration_started}};
   if (const auto* no = turn.get<Refused>()) return refused(turn, *no);
   if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
@@ -308,6 +314,7 @@ Reason VmActor::cools() const {
 
 std::optional<Reason> VmActor::waits(Instant now) const {
   if (unmovable_) return unmovable_;
+  if (slot_ == Slot::awaited) return Reason{.code = no_slot};
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();
   if (now < hold_until_) return Reason{.code = held, .clears_at = hold_until_};

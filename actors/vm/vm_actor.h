@@ -50,6 +50,9 @@ struct Granted {  ///< the VM got a ticket from this admission desk
 struct Refused {  ///< the VM does not move now: no host has room, or it no longer has to
   Reason why;
 };
+struct Scheduled {  ///< the VM gets one of the pool's migration slots, or must wait for one
+  std::optional<Reason> why_not;
+};
 struct ToldToStop {};
 struct MigrationBegan {};
 struct FoundMoving {  ///< the VM was found in a migration that we did not follow until now
@@ -73,15 +76,15 @@ struct Vanished {
   Reason why;
   std::optional<HostId> last_on{};  ///< the VM's last host; none: the host that the actor knows
 };
-using VmEvent =
-    std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused, ToldToStop,
-                 MigrationBegan, FoundMoving, CameTo, Stayed, Broke, Vanished, reactor::Tick>;
+using VmEvent = std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused,
+                             Scheduled, ToldToStop, MigrationBegan, FoundMoving, CameTo, Stayed,
+                             Broke, Vanished, reactor::Tick>;
 
 enum class VmState {
   unknown,    ///< seen, but its load is not known yet
   resting,    ///< runs on its host
   asking,     ///< asks for a ticket to another host
-  waiting,    ///< has a ticket, and waits until both hosts are ready
+  waiting,    ///< has a ticket, and waits for both hosts and a migration slot
   moving,     ///< migrates
   stranded,   ///< its migration broke
   unmanaged,  ///< nemuri does not move it
@@ -90,6 +93,12 @@ enum class VmState {
 constexpr auto names(VmState) {
   return std::array{"unknown"sv, "resting"sv,  "asking"sv,    "waiting"sv,
                     "moving"sv,  "stranded"sv, "unmanaged"sv, "gone"sv};
+}
+
+/// A migration needs a slot from its target check until it ends or breaks.
+enum class Slot { none, awaited, held };
+constexpr auto names(Slot) {
+  return std::array{"none"sv, "awaited"sv, "held"sv};
 }
 
 struct VmChanged {  ///< `from` == `to`: news without a change of state
@@ -109,6 +118,7 @@ class VmActor {
   const HostId& target() const { return target_; }
   /// The reason for the VM's requested or running move.
   Motive motive() const { return motive_; }
+  Slot slot() const { return slot_; }
   /// When the VM asks for a host again; none: it does not ask, or it waits in a queue.
   std::optional<reactor::Instant> asks_at() const;
   /// True if the actor needs its average load. Otherwise it keeps no average.
@@ -131,7 +141,7 @@ class VmActor {
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
-    archive("failed", self.failed_);
+    archive("failed", self.failed_)("slot", self.slot_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -173,6 +183,7 @@ class VmActor {
   reactor::Instant since_{};
   HostId host_, target_;
   Motive motive_ = Motive::idle;
+  Slot slot_ = Slot::none;
   StayTerms terms_;  ///< of its host
   std::optional<Mcores> average_;
   std::int64_t vcpus_ = 1;

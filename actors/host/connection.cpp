@@ -1,0 +1,129 @@
+// The host actor's side of the agent and of libvirt.
+#include "actors/host/host_actor.h"
+#include "actors/messages/effect.h"
+
+namespace actors {
+
+using ports::AgentState;
+using reactor::Instant;
+
+Duration pause_after(const ports::HostHello& info) {
+  constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
+  std::size_t length = kOfHost;
+  for (const ports::InventoryVm& vm : info.vms)
+    length += kOfVm + vm.name.size() + (vm.unmovable ? vm.unmovable->size() : 0) +
+              (vm.attachments ? json_text(*vm.attachments).size() : 0);
+  return Duration{length / kEachMs};
+}
+
+// A sample that contradicts the info makes us read the info again, even if we ignore the sample. A
+// stopped agent sends no samples. If some arrive, another host's agent may have reported the stop.
+bool HostActor::take(const HostTurn& turn, const ports::HostSample& sample, HostLoad& load) {
+  using enum SampleGuard::Verdict;
+  if (sample.boot == record_.boot()) own_sample_at_ = turn.now;
+  const auto fault = [&] {
+    return guard_.wrong() ? std::optional{guard_.wrong()->code} : std::nullopt;
+  };
+  const auto before = fault();
+  const auto verdict = guard_.judge(turn.now, sample, info_ ? info_->cores : std::nullopt);
+  if (fault() != before) tell(turn, Doubted{guard_.wrong()});
+  if (verdict == anew) load.forget();
+  const bool taken = (verdict == good || verdict == anew) &&
+                     load.take(turn.now, sample, turn.settings, info_ ? info_->capacity : Mcores{});
+  const bool fits = info_ && info_->boot == sample.boot && info_->revision >= sample.revision &&
+                    (info_->state == AgentState::up || state() == HostState::suspending);
+  if (!fits && (taken || guard_.wrong())) info_wanted_ = true;
+  return taken;
+}
+
+// True for a sample of this boot, taken after the agent's last start or resume, and not late.
+bool HostActor::has_fresh_sample(const HostTurn& turn, const HostLoad& load) const {
+  const auto sampled = load.sampled_at();
+  return sampled && info_ && info_->state == AgentState::up && info_->boot == load.boot() &&
+         load.revision() >= info_->hello.count() &&
+         turn.now - *sampled < turn.settings.power.silent_after;
+}
+
+void HostActor::read_info(const HostTurn& turn) {
+  constexpr Duration kTimeout{5'000};
+  read_info_at(turn.now + kTimeout);
+  turn.out.ask(effect::ReadHello{config_.name});
+}
+
+void HostActor::read_info_at(Instant when) {
+  info_wanted_ = true;
+  read_info_at_ = when;
+}
+
+bool HostActor::is_foreign(const ports::HostHello& info, Instant now, Instant leads_since,
+                           bool has_vms) const {
+  constexpr Duration kAgentReports{10'000};  // an agent that runs sends a sample within this time
+  if (!is_other_machine(info, record_.machine())) return false;
+  const bool may_report = now - std::max(own_sample_at_, leads_since) < kAgentReports;
+  return (info.boot != record_.boot() && may_report) ||
+         (info_ && has_vms && info.address != info_->address);
+}
+
+// A host that slept continues its old boot. A new boot means that it lost its memory. Calls to a
+// sleeping host would only hang.
+void HostActor::take(const HostTurn& turn, const ports::HostHello& info) {
+  if (connected() && is_other_machine(info, record_.machine())) disconnect(turn);
+  info_wanted_ = false;
+  read_info_at_ = turn.now + pause_after(info);
+  if (record_.boot() != info.boot) edit_record().booted(info.boot);
+  const bool was_down = state() == HostState::asleep || state() == HostState::waking;
+  if (was_down && info_ && info_->boot != info.boot) report(turn, {ReasonCode::came_up_anew});
+  info_ = info;
+  const bool could_sleep = may_sleep();
+  apply_config(turn.settings);
+  if (could_sleep && !may_sleep())
+    report(turn, {.code = ReasonCode::has_duties, .detail = duties()});
+  info.state == AgentState::down ? disconnect(turn) : connect(turn);
+}
+
+// A host without an info is woken, and then its own agent writes a new one.
+void HostActor::distrust_info(const HostTurn& turn) {
+  if (!info_ || info_->state != AgentState::up || state() != HostState::asleep) return;
+  disconnect(turn);
+  info_.reset();
+}
+
+std::string HostActor::libvirt_uri(const Settings& settings) const {
+  return actors::libvirt_uri(settings, config_, info_ ? info_->address : std::string{});
+}
+
+void HostActor::connect(const HostTurn& turn) {
+  const std::string uri = libvirt_uri(turn.settings);
+  if (std::exchange(connection_.uri, uri) == uri) return;
+  connection_.state = Connection::State::connecting;
+  turn.out.ask(effect::OpenLink{config_.name, uri});
+}
+
+void HostActor::accept_connection(const HostTurn& turn, const std::string& machine) {
+  connection_ = {Connection::State::connected, connection_.uri, turn.now, connection_.uri, {}};
+  if (record_.machine() != machine) edit_record().link_to(machine);
+}
+
+// The driver connects again by itself.
+void HostActor::connection_lost() {
+  if (connected()) connection_.state = Connection::State::connecting;
+}
+
+void HostActor::reject_connection(const HostTurn& turn, const Reason& why, Duration pause) {
+  disconnect(turn);
+  read_info_at(turn.now + pause);
+  const auto before = std::exchange(connection_.rejected, why);
+  if (!before || before->code != why.code) report(turn, why);
+}
+
+void HostActor::forget_identity(bool machine) {
+  record_.booted({});
+  if (machine && !record_.machine().empty()) edit_record().link_to({});
+}
+
+void HostActor::disconnect(const HostTurn& turn) {
+  connection_.state = Connection::State::closed;
+  if (!std::exchange(connection_.uri, {}).empty()) turn.out.ask(effect::CloseLink{config_.name});
+}
+
+}  // namespace actors

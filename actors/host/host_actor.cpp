@@ -1,0 +1,257 @@
+#include "actors/host/host_actor.h"
+
+#include "actors/messages/effect.h"
+#include "actors/ports/text.h"
+
+namespace actors {
+
+using enum HostState;
+using enum ReasonCode;
+using reactor::Instant;
+
+void HostActor::configure(const HostTurn& turn, HostPlan config) {
+  config_ = std::move(config);
+  apply_config(turn.settings);
+  if (connection_.state != Connection::State::closed) connect(turn);  // the URI may be new
+}
+
+// Saves the duties, so that the host does not fall asleep while it boots or a service is down.
+// A host in maintenance is never woken, because its operator may have switched it off.
+void HostActor::apply_config(const Settings& settings) {
+  const std::string binding = config_.sleeps_on_duty ? "" : duties();
+  if (binding != record_.duties()) edit_record().serve(binding);
+  effective_ = config_;
+  if (!binding.empty() || never_sleeps(config_, settings.power)) effective_.may_sleep = false;
+  if (in_maintenance()) effective_.wake_ways.clear();
+}
+
+std::string HostActor::duties() const {
+  std::string out;
+  if (info_ && info_->facts)
+    for (const std::string& duty : info_->facts->duties)
+      out += (out.empty() ? "" : ", ") + as_name(duty);
+  return out.empty() ? record_.duties() : out;
+}
+
+void HostActor::load(const HostTurn& turn, const HostRecord& record) {
+  record_ = record;
+  apply_config(turn.settings);
+  if (record_.used_until() > turn.now)
+    use(turn, {.how = "before this controller started", .until = record_.used_until()});
+}
+
+HostRecord& HostActor::edit_record() {
+  save_soon();
+  return record_;
+}
+
+// A long record is written less often. Otherwise a host with thousands of definitions could flood
+// Redis and the journal.
+void HostActor::save(const HostTurn& turn, SavedCopies copies) {
+  constexpr Duration kForHundredVms{1'000};
+  const auto size = [](const auto& list) { return list ? std::ssize(*list) : 0; };
+  unsaved_ = false;
+  save_at_ = turn.now + kForHundredVms * (std::max(size(copies.names), size(copies.ends)) / 100);
+  turn.out.ask(effect::KeepRecord{config_.name, {record_, std::move(copies)}});
+}
+
+Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const Demand& demand) {
+  constexpr Instant kNever = Instant::max();
+  if (turn.now >= record_.maintenance_until().value_or(kNever)) maintain(turn, false, {});
+  if (turn.now >= quarantined_until_.value_or(kNever)) quarantined_until_.reset();
+  if (info_wanted_ && turn.now >= read_info_at_) read_info(turn);
+  if (in_maintenance() && state() == faulty) tell(turn, Released{});  // no wake during the repair
+  tell(turn, Linked{connected()});
+  if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
+  if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
+    tell(turn, SaidDown{});
+  tell(turn, needs(turn, demand));
+  report_idle(turn, demand.may_act && demand.vms == 0);
+
+  const auto later = [&](Instant when) { return when > turn.now ? when : kNever; };
+  const PowerSettings& power = turn.settings.power;
+  return std::min({power_.due(effective_, power).value_or(kNever),
+                   turn.settings.dry_run ? later(power_.idle_at(effective_, power)) : kNever,
+                   later(rejections_.awake_until(since())), later(save_at_),
+                   record_.maintenance_until().value_or(kNever),
+                   quarantined_until_.value_or(kNever), info_wanted_ ? read_info_at_ : kNever});
+}
+
+// A host that has just woken waits one turn, because the next turn may choose it for the reserve.
+Needed HostActor::needs(const HostTurn& turn, const Demand& demand) {
+  if (in_maintenance()) return {};
+  const PowerSettings& power = turn.settings.power;
+  const bool act = demand.may_act && !turn.settings.dry_run;
+  const bool too_early = (since() == turn.now && (power.reserve != 0 || power.spare != 0)) ||
+                         turn.now < rejections_.awake_until(since());
+  const bool free = act && connected() && !too_early;
+  if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
+      may_begin_test(turn))
+    test_ = WakeTest::running;
+  const bool tested = power.proof == Proof::off || record_.proven(turn.now, power);
+  return {.vms = demand.vms,
+          .may_suspend = free && (tested || test_ == WakeTest::running),
+          .stranger = !info_ && demand.leads && !turn.settings.dry_run,
+          .drill = test_ == WakeTest::running,
+          .reserve = demand.reserve && test_ == WakeTest::none};
+}
+
+// An operator may also test a host that sleeps already, or that stays awake for a person.
+bool HostActor::may_begin_test(const HostTurn& turn) const {
+  const PowerSettings& power = turn.settings.power;
+  const bool idle = power_.idle(turn.now, effective_, power).has_value();
+  if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
+  return idle && power.proof == Proof::required && !record_.proven(turn.now, power) &&
+         turn.now >= test_at_;
+}
+
+// Reports why the host stays awake although nothing needs it. Each reason is reported once.
+void HostActor::report_idle(const HostTurn& turn, bool may_act) {
+  if (!may_act || !connected()) return reported_idle_.reset();
+  auto why = left_awake(turn.now, turn.settings.power);
+  if (!why && turn.settings.dry_run && !in_maintenance())
+    why = power_.idle(turn.now, effective_, turn.settings.power);
+  if (!why) return reported_idle_.reset();
+  if (why->code != used_by_hand) why->code = dry_run_sleep;
+  if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
+}
+
+// Each use by a person extends the time that the host stays awake. To avoid many writes, the record
+// gets only an extension of more than a tenth.
+void HostActor::tell(const HostTurn& turn, const HostEvent& event) {
+  const Instant before = since();
+  const HostOutcome outcome = power_.on(turn.now, effective_, turn.settings.power, event);
+  for (const HostEffect& effect : outcome.effects) {
+    if (const auto* wake = std::get_if<Wake>(&effect))
+      turn.out.ask(effect::WakeHost{config_.name, wake->way, wake->attempt});
+    if (const auto* order = std::get_if<TellAgent>(&effect)) send(turn, order->kind);
+    if (std::holds_alternative<AskPower>(effect)) turn.out.ask(effect::ReadPower{config_.name});
+  }
+  if (power_.used_until() - record_.used_until() > turn.settings.power.after_hand / 10)
+    edit_record().use(power_.used_until());
+  if (!outcome.change) return;
+  const Reason& why = outcome.change->reason;
+  const bool rejected = why.code == no_libvirt && connection_.rejected;
+  report(turn, rejected ? *connection_.rejected : why, outcome.change->from);
+  if (why.code == used_by_hand) reported_idle_ = used_by_hand;
+  changed(turn, *outcome.change, turn.now - before);
+}
+
+void HostActor::send(const HostTurn& turn, ports::OrderKind kind) {
+  const PowerSettings& power = turn.settings.power;
+  const bool suspends = kind == ports::OrderKind::suspend;
+  if (suspends) suspend_order_.reset();
+  const Duration ttl = std::min(Duration{10'000}, power.suspend_deadline);
+  ports::Order order{kind, boot(), epoch_for(turn.epoch), ttl, suspend_order_};
+  if (suspends && power.after_hand > Duration{}) order.after_hand = power.after_hand;
+  if (suspends && power.dead_man > Duration{}) order.wake_after = power.dead_man;
+  turn.out.ask(effect::GiveOrder{config_.name, std::move(order)});
+}
+
+// Without `may_be_on`, the next controller would trust the agent's last report that the host
+// sleeps. After a failed test the host waits long, so that other hosts get their turn.
+void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duration took) {
+  const auto& [from, to, why] = change;
+  const Waking& wake = power_.last_wake();
+  const bool woke = from == waking && to == awake;
+  const bool resumed = woke && info_ && boot() == slept_boot_ && !power_.refused_sleep();
+  if (woke)
+    edit_record().woke(turn.now, config_, wake.way(), took, turn.now - wake.turn_since(), resumed);
+  if (from == waking && to == faulty) edit_record().failed(config_, wake.way());
+  if (from == suspending && to == asleep) edit_record().slept();
+  if (to == asleep) slept_boot_ = boot();
+  const bool unsure = to == waking || to == faulty, answered = to == awake || from == awake;
+  if (unsure != answered && unsure != record_.may_be_on()) edit_record().may_be_on(unsure);
+
+  if (test_ != WakeTest::running || to == suspending || to == asleep || to == waking) return;
+  test_ = WakeTest::none;
+  if (resumed)
+    return report(turn, {drill_passed, {took.count()}, {}, way_name(config_, wake.way())});
+  if (why.code != said_hello && why.code != woke_unasked) return;
+  test_at_ = turn.now + turn.settings.power.backoff_longest;
+  report(turn, {.code = drill_failed, .clears_at = test_at_});
+}
+
+void HostActor::take(const HostTurn& turn, const ports::Reply& reply) {
+  const bool suspends = state() == suspending;
+  if (suspends && !suspend_order_ && reply.kind == ports::ReplyKind::accepted)
+    suspend_order_ = reply.order;
+  if (suspend_order_ != reply.order) return;
+  if (reply.kind == ports::ReplyKind::going_down && info_) {
+    info_->state = ports::AgentState::down;
+    info_->vms.clear();  // the agent has just checked that there are none
+    disconnect(turn);
+  }
+  tell(turn, OrderAnswered{reply.kind, reply.refusal, reply.detail});
+  // The agent sees a domain that we do not know. A new connection lists all domains.
+  if (!suspends || reply.refusal != ports::RefusalKind::in_use || connection_.uri.empty()) return;
+  disconnect(turn);
+  connect(turn);
+}
+
+void HostActor::suspend_sent(const HostTurn& turn, const std::optional<OrderId>& order,
+                             std::string detail) {
+  if (!order) return tell(turn, OrderLost{std::move(detail)});
+  suspend_order_ = order;
+}
+
+void HostActor::wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail) {
+  report(turn, {ReasonCode::wake_failed,
+                {},
+                way_name(config_, power_.last_wake().way()),
+                std::move(detail)});
+  tell(turn, WakeFailed{attempt});
+}
+
+// An unknown power state causes a wake, and a dry run wakes no host.
+void HostActor::power_read(const HostTurn& turn, std::optional<ports::Power> power) {
+  if (power || !turn.settings.dry_run) tell(turn, PowerSaid{power});
+}
+
+void HostActor::use(const HostTurn& turn, UsedByHand how) {
+  if (test_ == WakeTest::asked) cancel_wake_test(turn, "a person has begun to use the host");
+  tell(turn, std::move(how));
+}
+
+void HostActor::release(const HostTurn& turn) {
+  tell(turn, Released{});
+  edit_record().use(turn.now);
+}
+
+void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> until) {
+  if (in_maintenance() != on || record_.maintenance_until() != until) {
+    edit_record().maintain(on, until);
+    apply_config(turn.settings);
+    report(turn, {on ? maintenance_begun : maintenance_over, {}, config_.name.text, {}, until});
+  }
+  if (on) return;
+  quarantined_until_.reset();  // its operator has repaired it
+  use(turn, {"its maintenance has just ended"});
+}
+
+void HostActor::cancel_wake_test(const HostTurn& turn, std::string why) {
+  test_ = WakeTest::none;
+  report(turn, {.code = drill_impossible, .detail = std::move(why)});
+}
+
+// These lines begin and end the alert `not_ready`.
+void HostActor::set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready) {
+  const bool was_ready = !std::exchange(rejections_, std::move(next)).why_not_ready();
+  const Rejection* why = rejections_.why_not_ready();
+  if (why && was_ready) report(turn, {.code = host_not_ready, .detail = why->why});
+  if (!why && !was_ready) report(turn, {if_ready});
+}
+
+void HostActor::report(const HostTurn& turn, Reason reason, std::optional<HostState> from) const {
+  const std::string& name = config_.name.text;
+  turn.out.changes.push_back({ActorKind::host,
+                              name,
+                              name,
+                              std::string{name_of(from.value_or(state()))},
+                              std::string{name_of(state())},
+                              std::move(reason),
+                              {},
+                              {}});
+}
+
+}  // namespace actors

@@ -1,0 +1,198 @@
+// One host: what its agent reports, the connection to its libvirt, its power state, and whether it
+// is ready for VMs. The actor knows nothing of other hosts.
+//
+// Pure: each call adds its changes and effects to the turn. connection.cpp has the agent and
+// libvirt. Source: design.md §7.
+#pragma once
+
+#include "actors/host/host_load.h"
+#include "actors/host/power_machine.h"
+#include "actors/host/rejections.h"
+#include "actors/host/sample_guard.h"
+#include "actors/messages/host_record.h"
+
+namespace actors {
+
+struct Turn;
+
+/// What a host actor may know of the current turn.
+struct HostTurn {
+  reactor::Instant now;
+  const Settings& settings;
+  std::int64_t epoch;  ///< of this controller
+  Turn& out;
+};
+
+/// What the pool wants of a host.
+struct Demand {
+  std::int64_t vms = 0;        ///< VMs that run or may run here, or are coming
+  std::int64_t residents = 0;  ///< VMs that have their home here
+  bool leads = false;          ///< this controller leads the pool
+  bool may_act = false;        ///< and it may begin something new
+  bool reserve = false;        ///< the host stays awake for the next busy VM
+  bool may_test = false;       ///< no other host is in a wake test
+};
+
+/// The connection to a host's libvirt. It is closed while the host sleeps.
+struct Connection {
+  enum class State { closed, connecting, connected };
+  friend constexpr auto names(State) {
+    return std::array{"closed"sv, "connecting"sv, "connected"sv};
+  }
+
+  State state = State::closed;
+  std::string uri;
+  reactor::Instant since{};  ///< when it was last connected
+  std::string verified_uri;  ///< the last URI that led to the right machine; empty: none yet
+  /// Set from when the host's name led to the wrong machine until it leads to the right one.
+  std::optional<Reason> rejected;
+
+  static void fields(auto& archive, auto& self) {
+    archive("state", self.state)("uri", self.uri)("since", self.since);
+    archive("verified_uri", self.verified_uri)("rejected", self.rejected);
+  }
+};
+
+/// In a wake test, an empty host sleeps and is woken again. `asked`: by an operator.
+enum class WakeTest { none, asked, running };
+constexpr auto names(WakeTest) {
+  return std::array{"none"sv, "asked"sv, "running"sv};
+}
+
+class HostActor {
+ public:
+  /// Its entry in conf.yaml.
+  const HostPlan& config() const { return config_; }
+  /// False if conf.yaml forbids it, or if other machines need the host.
+  bool may_sleep() const { return effective_.may_sleep; }
+  HostState state() const { return power_.state(); }
+  reactor::Instant since() const { return power_.since(); }
+  const PowerMachine& power() const { return power_; }
+  /// The last report of its agent.
+  const std::optional<ports::HostHello>& info() const { return info_; }
+  BootId boot() const { return info_ ? info_->boot : BootId{}; }
+  const Connection& connection() const { return connection_; }
+  bool connected() const { return connection_.state == Connection::State::connected; }
+  /// A host counts as awake for some seconds after its libvirt has stopped answering.
+  bool answers() const { return connected() && state() == HostState::awake; }
+  std::string libvirt_uri(const Settings& settings) const;
+  const HostRecord& record() const { return record_; }
+  bool in_maintenance() const { return record_.in_maintenance(); }
+  const Rejections& rejections() const { return rejections_; }
+  /// A VM was lost on its way to this host. The host gets no other VMs until this time.
+  std::optional<reactor::Instant> quarantined_until() const { return quarantined_until_; }
+  WakeTest wake_test() const { return test_; }
+  /// Services that other machines need: "ceph-osd, corosync". The saved ones, if none runs now.
+  std::string duties() const;
+  /// Why the host stays awake although no VM needs it: a person used it recently.
+  std::optional<Reason> left_awake(reactor::Instant now, const PowerSettings& settings) const {
+    return power_.left_awake(now, effective_, settings);
+  }
+  /// The agent refuses an epoch below the one it reports. Ours can be lower after Redis has lost
+  /// its data. A false report affects no other host.
+  std::int64_t epoch_for(std::int64_t ours) const {
+    return std::max(ours, info_ ? info_->epoch : 0);
+  }
+
+  void configure(const HostTurn& turn, HostPlan config);
+  /// Takes the record of an earlier controller, or of this host's earlier name.
+  void load(const HostTurn& turn, const HostRecord& record);
+  /// Decides whether the host sleeps or wakes. Call it after any other call, and again at the time
+  /// that it returns.
+  reactor::Instant reconcile(const HostTurn& turn, const HostLoad& load, const Demand& demand);
+  /// The record, or the copies that are saved with it, must be written to the store.
+  void save_soon() { unsaved_ = true; }
+  bool must_save(reactor::Instant now) const { return unsaved_ && now >= save_at_; }
+  void save(const HostTurn& turn, SavedCopies copies);
+
+  // The agent and libvirt.
+  /// Adds the sample to `load`. False: the sample is old, or cannot be true.
+  bool take(const HostTurn& turn, const ports::HostSample& sample, HostLoad& load);
+  void read_info(const HostTurn& turn);
+  void read_info_at(reactor::Instant when);
+  /// True if `info` comes from another machine, while the old one still needs the name: its agent
+  /// may still report, or VMs run at its address. Somebody has probably copied agent.ini.
+  bool is_foreign(const ports::HostHello& info, reactor::Instant now, reactor::Instant leads_since,
+                  bool has_vms) const;
+  void take(const HostTurn& turn, const ports::HostHello& info);
+  /// Another agent runs on this host's machine, and may have written its info.
+  void distrust_info(const HostTurn& turn);
+  void accept_connection(const HostTurn& turn, const std::string& machine);
+  void connection_lost();
+  /// The host's name leads to the wrong machine. The actor tries again after the pause.
+  void reject_connection(const HostTurn& turn, const Reason& why, Duration pause);
+  /// Forgets the boot, and also the machine. Otherwise two hosts could never swap their names.
+  void forget_identity(bool machine);
+  void disconnect(const HostTurn& turn);
+
+  // The results of its effects.
+  void take(const HostTurn& turn, const ports::Reply& reply);
+  /// No `order`: it may not have reached the agent.
+  void suspend_sent(const HostTurn& turn, const std::optional<OrderId>& order, std::string detail);
+  void wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail);
+  void power_read(const HostTurn& turn, std::optional<ports::Power> power);
+
+  // People.
+  void use(const HostTurn& turn, UsedByHand how);
+  void release(const HostTurn& turn);
+  void maintain(const HostTurn& turn, bool on, std::optional<reactor::Instant> until);
+  void ask_wake_test() { test_ = std::max(test_, WakeTest::asked); }
+  void cancel_wake_test(const HostTurn& turn, std::string why);
+
+  // Readiness for VMs.
+  void quarantine(reactor::Instant until) { quarantined_until_ = until; }
+  /// `if_ready`: the line for the tail if this makes the host ready.
+  void set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready);
+
+  /// Adds a line about this host to the tail.
+  void report(const HostTurn& turn, Reason reason, std::optional<HostState> from = {}) const;
+
+  static void fields(auto& archive, auto& self) {
+    archive("config", self.config_)("effective", self.effective_)("power", self.power_);
+    archive("guard", self.guard_)("info", self.info_)("info_wanted", self.info_wanted_);
+    archive("read_info_at", self.read_info_at_)("own_sample_at", self.own_sample_at_);
+    archive("connection", self.connection_)("suspend_order", self.suspend_order_);
+    archive("slept_boot", self.slept_boot_)("test", self.test_)("test_at", self.test_at_);
+    archive("rejections", self.rejections_)("quarantined_until", self.quarantined_until_);
+    archive("record", self.record_)("unsaved", self.unsaved_)("save_at", self.save_at_);
+    archive("reported_idle", self.reported_idle_);
+  }
+
+ private:
+  void apply_config(const Settings& settings);
+  void connect(const HostTurn& turn);
+  bool has_fresh_sample(const HostTurn& turn, const HostLoad& load) const;
+  Needed needs(const HostTurn& turn, const Demand& demand);
+  bool may_begin_test(const HostTurn& turn) const;
+  void report_idle(const HostTurn& turn, bool may_act);
+  void tell(const HostTurn& turn, const HostEvent& event);
+  void send(const HostTurn& turn, ports::OrderKind kind);
+  void changed(const HostTurn& turn, const HostChanged& change, Duration took);
+  HostRecord& edit_record();
+
+  HostPlan config_;
+  HostPlan effective_;  ///< with duties and maintenance applied
+  PowerMachine power_;
+  SampleGuard guard_;
+  std::optional<ports::HostHello> info_;
+  bool info_wanted_ = false;
+  reactor::Instant read_info_at_{};   ///< the info is not read before this time
+  reactor::Instant own_sample_at_{};  ///< when the last sample of the recorded boot arrived
+  Connection connection_;
+  std::optional<OrderId> suspend_order_;
+  BootId slept_boot_;  ///< the boot in which it fell asleep; empty: not known
+  WakeTest test_ = WakeTest::none;
+  reactor::Instant test_at_{};  ///< no test begins by itself before this time
+  Rejections rejections_;
+  std::optional<reactor::Instant> quarantined_until_;
+  HostRecord record_;
+  bool unsaved_ = false;
+  reactor::Instant save_at_{};
+  std::optional<ReasonCode> reported_idle_;  ///< only prevents repeated lines
+};
+
+/// The pause after which a host's info may be read again. The journal stores each info, so we read
+/// at most about 32 KB a second. That is a pause of 6 s for 1 000 VMs.
+Duration pause_after(const ports::HostHello& info);
+
+}  // namespace actors
