@@ -23,13 +23,28 @@ Duration drift(Duration from, Duration to) {
 
 }  // namespace
 
+void HostLoad::Window::add(Duration dt, Mcores cpu) {
+  covered += dt;
+  mcore_ms += cpu.count * dt.count();
+}
+
+Mcores HostLoad::Window::mean(Duration time) const {
+  return {mcore_ms / std::max({time, covered, Duration{1}}).count()};
+}
+
+std::optional<Mcores> HostLoad::Window::average(const Settings& settings) const {
+  if (covered <= Duration{} || covered * 100 < settings.window * settings.window_cover_pct)
+    return std::nullopt;
+  return mean();
+}
+
 bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings& settings,
                     std::optional<Mcores> capacity) {
   if (sample.boot != boot_) *this = {};
   boot_ = sample.boot;
   if (offset_ && sample.t <= t_) return false;
   if (offset_ && sample.t - sample.dt - t_ >= settings.power.silent_after) {
-    window_.restart();  // samples from before the gap are outdated
+    window_ = {};  // samples from before the gap are outdated
     vms_.clear();
   }
   const auto rest_before = offset_ ? std::optional{memory_without_vms()} : std::nullopt;
@@ -40,16 +55,30 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   latest_ = sample.use.cpu;
   memory_ = sample.use.memory;
   io_ = sample.use.io;
-  window_.add(sample.t, sample.dt, sample.use.cpu, settings.window);
-  take_vms(sample, settings, capacity);
+  while (!slots_.empty() && slots_.front().t <= sample.t - settings.window)
+    drop_oldest();
+  slots_.push_back({sample.t, sample.dt, latest_, {}});
+  window_.add(sample.dt, latest_);
+  take_vms(sample, capacity);
   const Kib rest = memory_without_vms();
   programs_ = std::min(rest, rest_before.value_or(rest));
   return true;
 }
 
+// A window contains the oldest slot only if it covers all slots.
+void HostLoad::drop_oldest() {
+  Duration all{};
+  for (const Slot& slot : slots_)
+    all += slot.dt;
+  const Slot& old = slots_.front();
+  if (window_.covered == all) window_.add(-old.dt, old.cpu);
+  for (std::size_t i = 0; i < std::min(vms_.size(), old.vms.size()); ++i)
+    if (vms_[i].window.covered == all) vms_[i].window.add(-old.dt, old.vms[i]);
+  slots_.erase(slots_.begin());
+}
+
 // Keeps vms_ sorted, so that find() is fast even if a host reports thousands of VMs.
-void HostLoad::take_vms(const ports::HostSample& sample, const Settings& settings,
-                        std::optional<Mcores> capacity) {
+void HostLoad::take_vms(const ports::HostSample& sample, std::optional<Mcores> capacity) {
   constexpr auto kId = &ports::VmSample::vm;
   std::vector<ports::VmSample> sorted;
   if (!std::ranges::equal(vms_, sample.vms, {}, &VmLoad::vm, kId)) {
@@ -58,12 +87,13 @@ void HostLoad::take_vms(const ports::HostSample& sample, const Settings& setting
     line_up(sorted);
   }
   const std::vector<ports::VmSample>& vms = sorted.empty() ? sample.vms : sorted;
+  slots_.back().vms.resize(vms.size());
   for (std::size_t i = 0; i < vms.size(); ++i) {
     VmLoad& load = vms_[i];
-    load.latest = vms[i].use.cpu;
+    load.latest = slots_.back().vms[i] = vms[i].use.cpu;
     load.memory = vms[i].use.memory;
     load.io = vms[i].use.io;
-    load.window.add(sample.t, sample.dt, load.latest, settings.window);
+    load.window.add(sample.dt, load.latest);
     if (!capacity || load.latest + load.latest <= *capacity) load.learn(sample.dt);
     load.learn_wait(sample.dt, vms[i].use.cpu_wait);
   }
@@ -74,10 +104,17 @@ void HostLoad::take_vms(const ports::HostSample& sample, const Settings& setting
 // again. Each sample may list different VMs, so this must be fast for thousands of them.
 void HostLoad::line_up(const std::vector<ports::VmSample>& vms) {
   std::vector<VmLoad> next;
+  std::vector<std::size_t> old_places;
   next.reserve(vms.size());
   for (const ports::VmSample& sample : vms) {
     const VmLoad* known = find(sample.vm);
     next.push_back(known ? *known : VmLoad{sample.vm, {}, {}, {}});
+    old_places.push_back(known ? static_cast<std::size_t>(known - vms_.data()) : SIZE_MAX);
+  }
+  for (Slot& slot : slots_) {
+    const auto old = std::exchange(slot.vms, std::vector<Mcores>(vms.size()));
+    for (std::size_t i = 0; i < vms.size(); ++i)
+      if (old_places[i] < old.size()) slot.vms[i] = old[old_places[i]];
   }
   vms_ = std::move(next);
 }
@@ -88,21 +125,19 @@ std::optional<Instant> HostLoad::sampled_at() const {
 }
 
 std::optional<Mcores> HostLoad::average(const Settings& settings) const {
-  return window_.average(settings.window, settings.window_cover_pct);
+  return window_.average(settings);
 }
 
 std::optional<Mcores> HostLoad::average(const VmId& vm, const Settings& settings) const {
   const VmLoad* load = find(vm);
-  if (!load) return std::nullopt;
-  return load->window.average(settings.window, settings.window_cover_pct);
+  return load ? load->window.average(settings) : std::nullopt;
 }
 
 HostLoad::Share HostLoad::share(const VmId& vm, const Settings& settings) const {
   const VmLoad* load = find(vm);
   if (!load) return {};
   const bool known = average(settings) && average(vm, settings);
-  return {load->window.share_of(window_.covered()),
-          known && load->window.covered() >= window_.covered()};
+  return {load->window.mean(window_.covered), known && load->window.covered >= window_.covered};
 }
 
 Mcores HostLoad::latest(const VmId& vm) const {
@@ -122,6 +157,17 @@ Kib HostLoad::memory(const VmId& vm) const {
   return load ? load->memory : Kib{};
 }
 
+Kib HostLoad::memory(const std::set<VmId>& vms) const {
+  Kib sum;
+  auto load = vms_.begin();
+  for (const VmId& vm : vms) {
+    while (load != vms_.end() && load->vm < vm)
+      ++load;
+    if (load != vms_.end() && load->vm == vm) sum = sum + load->memory;
+  }
+  return sum;
+}
+
 // In the first hour this is the mean of all samples, so that a VM that has just booted does not
 // count as busy for an hour.
 void HostLoad::VmLoad::learn(Duration dt) {
@@ -133,13 +179,14 @@ void HostLoad::VmLoad::learn(Duration dt) {
 
 // A moving average over about the window's length. It needs no second list of samples.
 void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
-  if (window.covered() > Duration{})
+  if (window.covered > Duration{})
     wait_ucores +=
-        (latest_wait.count * kUcoresPerMcore - wait_ucores) * dt.count() / window.covered().count();
+        (latest_wait.count * kUcoresPerMcore - wait_ucores) * dt.count() / window.covered.count();
 }
 
 Mcores HostLoad::VmLoad::needed() const {
-  return std::max(window.mean().value_or(latest), Mcores{usual_ucores / kUcoresPerMcore});
+  return std::max(window.covered > Duration{} ? window.mean() : latest,
+                  Mcores{usual_ucores / kUcoresPerMcore});
 }
 
 Mcores HostLoad::needed(const VmId& vm) const {
@@ -183,7 +230,7 @@ ports::Io HostLoad::io(const VmId& vm) const {
 void HostLoad::came(const VmId& vm, Mcores usual) {
   const auto found = std::ranges::find(vms_, vm, &VmLoad::vm);
   if (found == vms_.end()) return;
-  found->window.restart();
+  found->window = {};
   found->usual_ucores = usual.count * kUcoresPerMcore;
   found->learnt = kUsual / 4;  // its last host may have measured it only briefly
   sum_up();

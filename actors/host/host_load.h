@@ -1,10 +1,12 @@
 // Load of one host and its VMs: their averages, and how fresh they are.
 //
+// Averages use the host's own clock, and each sample is weighted by its duration.
 // VMs are stored in the order in which a sample lists them, so the next sample needs no search.
 // Source: design.md §1, §5 "Time"; bench.md (predicted slot).
 #pragma once
 
-#include "actors/host/window.h"
+#include <set>
+
 #include "actors/ports/facts.h"
 #include "actors/settings.h"
 
@@ -51,9 +53,10 @@ class HostLoad {
   /// I/O in the last sample. Only for people, like cpu_wait().
   ports::Io io() const { return io_; }
   ports::Io io(const VmId& vm) const;
-  /// Memory in use in the last sample, by the whole host or by one VM.
+  /// Memory in use in the last sample, by the whole host or by some VMs.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
+  Kib memory(const std::set<VmId>& vms) const;
   /// What everything except the VMs uses. It is the lower value of the last two samples, because
   /// one sample can still count the memory of a VM that has just left.
   Kib memory_of_programs() const { return programs_.value_or(Kib{}); }
@@ -62,18 +65,45 @@ class HostLoad {
 
   /// Forgets everything, because the host's clock has jumped.
   void forget() { *this = {}; }
-  void restart() { window_.restart(); }
+  void restart() { window_ = {}; }
   /// Call this when the VM has arrived. `usual`: what it usually needed on its last host.
   void came(const VmId& vm, Mcores usual);
 
   static void fields(auto& archive, auto& self) {
     archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_)("offset",
                                                                              self.offset_);
-    archive("window", self.window_)("latest", self.latest_)("vms", self.vms_);
+    Window::fields(archive, self.window_);
+    archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
     archive("needed", self.needed_)("memory_kib", self.memory_)("programs_kib", self.programs_);
   }
 
  private:
+  /// The CPU figures of one sample.
+  struct Slot {
+    Duration t{}, dt{};
+    Mcores cpu;
+    std::vector<Mcores> vms;  ///< in the order of `vms_`
+    static void fields(auto& archive, auto& self) {
+      archive("t", self.t)("dt", self.dt)("cpu", self.cpu)("vms", self.vms);
+    }
+  };
+
+  /// Sums for the host or for one VM, over the slots since its average last started again.
+  struct Window {
+    Duration covered{};
+    std::int64_t mcore_ms = 0;
+
+    /// A negative `dt` takes a slot out.
+    void add(Duration dt, Mcores cpu);
+    /// The mean, if the CPU time is spread over at least `time`.
+    Mcores mean(Duration time = {}) const;
+    /// None: the samples cover too little of the window.
+    std::optional<Mcores> average(const Settings& settings) const;
+    static void fields(auto& archive, auto& self) {
+      archive("covered_ms", self.covered)("mcore_ms", self.mcore_ms);
+    }
+  };
+
   struct VmLoad {
     VmId vm;
     Mcores latest;
@@ -89,15 +119,15 @@ class HostLoad {
     Mcores needed() const;
     static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("latest", self.latest)("memory_kib", self.memory);
-      archive("window", self.window);
+      Window::fields(archive, self.window);
       archive("usual_ucores", self.usual_ucores)("learnt_ms", self.learnt);
     }
   };
 
   void sum_up();
   Kib memory_without_vms() const;
-  void take_vms(const ports::HostSample& sample, const Settings& settings,
-                std::optional<Mcores> capacity);
+  void drop_oldest();
+  void take_vms(const ports::HostSample& sample, std::optional<Mcores> capacity);
   void line_up(const std::vector<ports::VmSample>& vms);
   const VmLoad* find(const VmId& vm) const;
 
@@ -105,6 +135,7 @@ class HostLoad {
   std::int64_t revision_ = 0;
   reactor::Duration t_{};                    ///< time of the newest sample, on the host's clock
   std::optional<reactor::Duration> offset_;  ///< loop clock minus host clock
+  std::vector<Slot> slots_;                  ///< oldest first; ten or so
   Window window_;
   Mcores latest_, needed_;
   Kib memory_;

@@ -146,10 +146,10 @@ const Migration* Pool::migration_of(const VmId& vm) const {
 Kib Pool::memory_of(const VmId& id) const {
   constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
-  if (fills_memory(vm)) return vm.max_memory;
+  if (settings.memory_overcommit_pct == 100 || fills_memory(vm)) return vm.max_memory;
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
-  if (settings.memory_overcommit_pct == 100 || used.count == 0) return vm.max_memory;
+  if (used.count == 0) return vm.max_memory;
   const std::int64_t least = least_memory(vm.max_memory).count;
   return {std::min(std::max(used.count * kMarginPct / 100, least), vm.max_memory.count)};
 }
@@ -168,11 +168,10 @@ Kib Pool::memory_of(const Host& host) const {
       others = others + least_memory(part.max_memory);
   const bool overcommits = settings.memory_overcommit_pct > 100;
   Kib measured = overcommits ? host.load.memory_of_programs() : beyond_reserve(host);
-  if (!overcommits && measured == Kib{}) return others + host.use.memory;
-  for (const VmId& vm : host.use.residents) {
+  if (overcommits || measured > Kib{}) measured = measured + host.load.memory(host.use.residents);
+  if (!overcommits) return others + std::max(host.use.memory, measured);
+  for (const VmId& vm : host.use.residents)
     running = running + memory_of(vm);
-    measured = measured + host.load.memory(vm);
-  }
   return others + std::max(running, measured);
 }
 
