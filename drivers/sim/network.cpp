@@ -21,50 +21,60 @@ Network::FlowId Network::send(std::size_t from, std::size_t to, std::int64_t byt
             .since = loop_.now(),
             .done = std::move(done)};
   flows_.emplace(id, std::move(flow));
-  share();
+  ports_[from].sending.insert(id);
+  ports_[to].receiving.insert(id);
+  share({from, to});
   return id;
 }
 
 void Network::cancel(FlowId flow) {
-  if (flows_.erase(flow) > 0) share();
+  const auto ended = flows_.extract(flow);
+  if (!ended) return;
+  ports_[ended.mapped().from].sending.erase(flow);
+  ports_[ended.mapped().to].receiving.erase(flow);
+  share({ended.mapped().from, ended.mapped().to});
 }
 
 void Network::hold(std::size_t host, bool held) {
   const bool changes = held ? held_.insert(host).second : held_.erase(host) > 0;
-  if (changes) share();
+  if (changes) share({host});
 }
 
-void Network::share() {
-  std::map<std::size_t, std::int64_t> sending, receiving;
-  for (const auto& [id, flow] : flows_) {
-    ++sending[flow.from];
-    ++receiving[flow.to];
-  }
-  for (auto& [id, flow] : flows_) {
-    const bool held = held_.contains(flow.from) || held_.contains(flow.to);
-    const std::int64_t part = bytes_s_ / std::max(sending[flow.from], receiving[flow.to]);
-    const std::int64_t rate = held ? 0 : std::min(part, flow.most);
+// A change on these hosts affects only their own flows.
+void Network::share(std::initializer_list<std::size_t> hosts) {
+  std::set<FlowId> affected;
+  std::set<std::size_t> ends{hosts};
+  for (const std::size_t host : hosts)
+    for (const auto* ids : {&ports_[host].sending, &ports_[host].receiving})
+      affected.insert(ids->begin(), ids->end());
+  for (const FlowId id : affected) {
+    Flow& flow = flows_.at(id);
+    const std::int64_t rate = rate_of(flow);
     if (rate == flow.rate) continue;
     flow.left -= flow.rate * (loop_.now() - flow.since).count();
     flow.since = loop_.now();
     flow.rate = rate;
     set_alarm(id, flow);
+    ends.insert({flow.from, flow.to});
   }
-  if (on_rate_) tell_rates();
+  for (const std::size_t host : ends)
+    tell_rate(host);
 }
 
-void Network::tell_rates() {
-  std::map<std::size_t, std::int64_t> now;
-  for (const auto& [host, rate] : rates_)
-    now[host] = 0;
-  for (const auto& [id, flow] : flows_) {
-    now[flow.from] += flow.rate;
-    now[flow.to] += flow.rate;
-  }
-  for (const auto& [host, rate] : now)
-    if (rate != rates_[host]) on_rate_(host, rate);
-  std::erase_if(now, [](const auto& entry) { return entry.second == 0; });
-  rates_ = std::move(now);
+std::int64_t Network::rate_of(const Flow& flow) const {
+  if (held(flow.from) || held(flow.to)) return 0;
+  const std::int64_t flows =
+      std::max(std::ssize(ports_.at(flow.from).sending), std::ssize(ports_.at(flow.to).receiving));
+  return std::min(bytes_s_ / flows, flow.most);
+}
+
+void Network::tell_rate(std::size_t host) {
+  Port& port = ports_.at(host);
+  std::int64_t rate = 0;
+  for (const auto* ids : {&port.sending, &port.receiving})
+    for (const FlowId id : *ids)
+      rate += flows_.at(id).rate;
+  if (std::exchange(port.rate, rate) != rate && on_rate_) on_rate_(host, rate);
 }
 
 std::int64_t Network::left(FlowId flow) const {
@@ -87,8 +97,7 @@ void Network::end(FlowId id, int changes) {
   const auto found = flows_.find(id);
   if (found == flows_.end() || found->second.changes != changes) return;
   const reactor::Work done = std::move(found->second.done);
-  flows_.erase(found);
-  share();
+  cancel(id);
   done();
 }
 

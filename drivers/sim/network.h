@@ -48,8 +48,15 @@ class Network {
     reactor::Work done{};
   };
 
-  void share();
-  void tell_rates();
+  /// The network interface of a host.
+  struct Port {
+    std::set<FlowId> sending, receiving;
+    std::int64_t rate = 0;  ///< sum of its flows, as last reported to on_rate_
+  };
+
+  void share(std::initializer_list<std::size_t> hosts);
+  std::int64_t rate_of(const Flow& flow) const;
+  void tell_rate(std::size_t host);
   void set_alarm(FlowId id, Flow& flow);
   void end(FlowId id, int changes);
 
@@ -58,7 +65,7 @@ class Network {
   FlowId last_ = 0;
   std::map<FlowId, Flow> flows_;
   std::set<std::size_t> held_;
-  std::map<std::size_t, std::int64_t> rates_;  ///< last reported to on_rate_, without zeros
+  std::map<std::size_t, Port> ports_;
   std::function<void(std::size_t, std::int64_t)> on_rate_;
 };
 

@@ -114,6 +114,7 @@ void SimAgent::put_hello() {
                              .qemu_user = {},
                              .address_here = {},
                              .machine = model().plan.name.text}}};
+  hello.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
     hello.vms.push_back({vm.id,

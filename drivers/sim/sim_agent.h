@@ -71,12 +71,16 @@ class SimAgent {
   agent::Looked look(int number) const;
   void watch_deadline();
 
+  /// What the agent knows of a domain.
   struct Counter {
-    std::size_t vm;
-    std::int64_t cpu_ns, wait_ns;
+    VmId id;
+    std::size_t vm = 0, place = 0;  ///< in World::vms(), and in Host::domains
+    actors::Kib memory;
+    std::int32_t vcpus = 1;
+    std::int64_t cpu_ns = INT64_MAX, wait_ns = 0;  ///< at the last sample; the maximum: none yet
   };
 
-  const Counter* counter_before(std::size_t vm, std::size_t place) const;
+  void list_domains(const Host& host);
 
   AgentWorld shared_;
   const std::size_t host_;
@@ -93,7 +97,7 @@ class SimAgent {
   int samples_ = 0;  ///< increased to cancel the running timer for samples
   std::optional<Instant> counted_;
   std::int64_t host_cpu_ns_ = 0;
-  std::vector<Counter> counters_, before_;           ///< of the last sample and the one before it
+  std::vector<Counter> counters_;                    ///< sorted by UUID, as in the stream `stats`
   std::optional<actors::ports::HostSample> frozen_;  ///< what samples_frozen repeats
   std::optional<Instant> told_to_sleep_;
 };

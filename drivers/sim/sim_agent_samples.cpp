@@ -101,32 +101,40 @@ void SimAgent::spoil(HostSample& sample) {
 
 // Like the real agent, this leaves out a VM in the second in which it first appears.
 std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms) {
+  const auto is_same = [&](const Counter& one) { return host.domains[one.place].vm == one.vm; };
+  if (counters_.size() != host.domains.size() || !std::ranges::all_of(counters_, is_same))
+    list_domains(host);
   std::vector<VmSample> out;
-  out.reserve(host.domains.size());
-  before_.swap(counters_);
-  counters_.clear();
-  for (const Domain& domain : host.domains) {
-    const Counter* before = counter_before(domain.vm, counters_.size());
-    counters_.push_back({domain.vm, domain.cpu_ns, domain.wait_ns});
-    if (!before || before->cpu_ns > domain.cpu_ns) continue;
-    const Vm& vm = shared_.world.vms()[domain.vm];
-    out.push_back(
-        {vm.id,
-         {.cpu = mcores(domain.cpu_ns - before->cpu_ns, dt_ms),
-          .memory = {vm.model.memory.count * vm.model.resident_pct / 100},
-          .cpu_wait = mcores(std::max(domain.wait_ns - before->wait_ns, std::int64_t{0}), dt_ms)},
-         static_cast<std::int32_t>(vm.model.vcpus)});
+  out.reserve(counters_.size());
+  for (Counter& counter : counters_) {
+    const Domain& domain = host.domains[counter.place];
+    const std::int64_t ran = domain.cpu_ns - std::exchange(counter.cpu_ns, domain.cpu_ns);
+    const std::int64_t waited = domain.wait_ns - std::exchange(counter.wait_ns, domain.wait_ns);
+    if (ran < 0) continue;
+    out.push_back({counter.id,
+                   {.cpu = mcores(ran, dt_ms),
+                    .memory = counter.memory,
+                    .cpu_wait = waited > 0 ? mcores(waited, dt_ms) : Mcores{}},
+                   counter.vcpus});
   }
-  std::ranges::sort(out, {}, &VmSample::vm);  // the same order as in the stream `stats`
   return out;
 }
 
-// The counter is usually at the same index as a second ago. If a domain before it has gone, this
-// searches for it.
-const SimAgent::Counter* SimAgent::counter_before(std::size_t vm, std::size_t place) const {
-  if (place < before_.size() && before_[place].vm == vm) return &before_[place];
-  const auto found = std::ranges::find(before_, vm, &Counter::vm);
-  return found == before_.end() ? nullptr : &*found;
+void SimAgent::list_domains(const Host& host) {
+  const std::vector<Counter> before = std::exchange(counters_, {});
+  counters_.reserve(host.domains.size());
+  for (const Domain& domain : host.domains) {
+    const Vm& vm = shared_.world.vms()[domain.vm];
+    const auto known = std::ranges::lower_bound(before, vm.id, {}, &Counter::id);
+    Counter counter{.id = vm.id,
+                    .vm = domain.vm,
+                    .memory = {vm.model.memory.count * vm.model.resident_pct / 100},
+                    .vcpus = static_cast<std::int32_t>(vm.model.vcpus)};
+    if (known != before.end() && known->id == vm.id) counter = *known;
+    counter.place = counters_.size();
+    counters_.push_back(counter);
+  }
+  std::ranges::sort(counters_, {}, &Counter::id);
 }
 
 }  // namespace drivers::sim

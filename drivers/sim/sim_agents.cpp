@@ -56,9 +56,12 @@ void SimAgents::give(const HostId& host, const Order& order, Done<OrderId> done)
   });
 }
 
+// The agent before the host's own one may have taken its name: see SimAgent::name().
 void SimAgents::deliver(const HostId& host, const OrderId& id, const Order& order) {
-  for (const auto& agent : agents_)
-    if (agent->name() == host) agent->hear(id, order);
+  const auto own = shared_.world.find(host);
+  if (!own) return;
+  for (const std::size_t place : std::set{*own, (*own + agents_.size() - 1) % agents_.size()})
+    if (agents_[place]->name() == host) agents_[place]->hear(id, order);
 }
 
 void SimAgents::power_changed(std::size_t host) {

@@ -34,10 +34,10 @@ StreamId to_id(const IdNumbers& id) {
 }
 
 // Redis never gives a smaller id. If its clock goes back, it counts on from the last id.
-StreamId advance(IdNumbers& last, Duration wall_clock) {
+IdNumbers advance(IdNumbers& last, Duration wall_clock) {
   const std::int64_t ms = wall_clock.count();
   last = ms > last.first ? IdNumbers{ms, 0} : IdNumbers{last.first, last.second + 1};
-  return to_id(last);
+  return last;
 }
 
 IdNumbers numbers_of(const StreamId& id) {
@@ -88,14 +88,14 @@ Duration SimStream::wall_clock() const {
 }
 
 StreamId SimStream::next_id() {
-  return advance(last_id_, wall_clock());
+  return to_id(advance(last_id_, wall_clock()));
 }
 
 // The entry is written at once, and the answer comes later. If Redis goes in between, the caller
 // cannot know that the entry was written.
 void SimStream::append(const actors::ports::JournalFields& entry, Done<StreamId> done) {
   const bool written = !gone();
-  const StreamId id = advance(last_journal_id_, wall_clock());
+  const StreamId id = to_id(advance(last_journal_id_, wall_clock()));
   if (written && !entry.empty()) keep_entry({id, entry});
   loop_.after(kRedisAnswers, [this, written, id, done = std::move(done)] {
     if (!written) return done(Error{Errc::unreachable, "XADD journal: Redis does not answer"});
@@ -227,8 +227,7 @@ void SimStream::add(HostSample sample) {
     if (waiting_.size() >= kMostAppends) waiting_.pop_front();
     return waiting_.push_back(std::move(sample));
   }
-  next_id();
-  stats_.push_back({last_id_, std::move(sample)});
+  stats_.push_back({advance(last_id_, wall_clock()), std::move(sample)});
   if (std::exchange(delivering_, true)) return;
   loop_.after(kPasses, [this] { deliver(); });
 }

@@ -1,6 +1,7 @@
 #include "drivers/sim/world.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "drivers/sim/cpu_share.h"
 #include "reactor/invariant.h"
@@ -29,6 +30,10 @@ std::int64_t draws(const Host& host) {
     case HostPower::off: return 0;
   }
   INVARIANT(false);
+}
+
+Ucores asks(const Domain& domain) {
+  return domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
 }
 
 News news_of(Ending how) {
@@ -61,6 +66,7 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
     share(hosts_.back());
   }
   const auto loads = reactor::Random{static_cast<std::uint64_t>(scenario.seed)}.branch(kOfLoads);
+  vms_.reserve(scenario.vms.size());
   for (const VmModel& model : scenario.vms) {
     const std::size_t vm = vms_.size();
     const std::size_t host = host_at_.at(model.on);
@@ -145,22 +151,20 @@ void World::bring_up_to_date(Host& host) {
   std::int64_t lacked_ns = 0;
   for (Domain& domain : host.domains) {
     host.cpu_ns += domain.rate * ms;
-    lacked_ns += serve(domain, host.sla, ms);
+    lacked_ns += serve(domain, ms);
   }
-  host.sla.awake += Duration{ms};
-  if (lacked_ns > 0) host.sla.lacking += Duration{ms};
+  totals_.sla.awake += Duration{ms};
+  if (lacked_ns > 0) totals_.sla.lacking += Duration{ms};
 }
 
 // Returns the CPU time that the VM lacked because its host was full. 0 while the VM migrates.
-std::int64_t World::serve(Domain& domain, Sla& sla, std::int64_t ms) {
+std::int64_t World::serve(Domain& domain, std::int64_t ms) {
   domain.cpu_ns += domain.rate * ms;
-  if (!executes(domain.state)) return 0;
-  domain.wait_ns += waits(domain) * ms;
-  Vm& vm = vms_[domain.vm];
-  const std::int64_t lacked_ns = (vm.wants - domain.rate) * ms;
-  vm.lost_ns += lacked_ns;
-  sla.asked_ns += vm.wants * ms;
-  if (domain.job) sla.lacked_migrating_ns += lacked_ns;
+  domain.wait_ns += domain.waits * ms;
+  const std::int64_t lacked_ns = (domain.wants - domain.rate) * ms;
+  totals_.lost_ns += lacked_ns;
+  totals_.sla.asked_ns += domain.wants * ms;
+  if (domain.job) totals_.sla.lacked_migrating_ns += lacked_ns;
   return domain.job ? 0 : lacked_ns;
 }
 
@@ -169,14 +173,14 @@ void World::share(Host& host) {
   const Ucores own = host.model.overhead + host.moving;
   const Ucores most = host.model.cores * kUcoresPerCore;
   host.used = own;
-  for (Domain& domain : host.domains)
-    host.used += domain.rate = executes(domain.state) ? asks(domain) : 0;
+  for (Domain& domain : host.domains) {
+    domain.wants = executes(domain.state) ? vms_[domain.vm].wants : 0;
+    host.used += domain.rate = asks(domain);
+  }
   if (host.used > most) host.used = own + squeeze(host, most - own);
+  for (Domain& domain : host.domains)
+    domain.waits = waits(domain);
   host.milliwatts = draws(host);
-}
-
-Ucores World::asks(const Domain& domain) const {
-  return vms_[domain.vm].wants * (kAllPct - domain.slow_pct) / kAllPct;
 }
 
 // Returns how much the vCPUs wait for a core. If a VM gets too little CPU, all its vCPUs count as
@@ -214,7 +218,7 @@ void World::follow_load(std::size_t vm) {
 void World::want(std::size_t vm, Ucores cpu) {
   for (const std::size_t host : vms_[vm].on)
     bring_up_to_date(hosts_[host]);
-  vms_[vm].wants = cpu;
+  totals_.wanted += cpu - std::exchange(vms_[vm].wants, cpu);
   for (const std::size_t host : vms_[vm].on)
     share(hosts_[host]);
 }
@@ -244,8 +248,18 @@ void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool 
   here->job = job;
   share(hosts_[host]);
   if (job || !runs_here(state)) return;
-  for (Host& other : hosts_)
-    if (&other != &hosts_[host] && other.defined.contains(vm)) other.defined.at(vm).outdated = true;
+  for (const std::size_t other : vms_[vm].defined_on)
+    if (other != host) hosts_[other].defined.at(vm).outdated = true;
+}
+
+void World::define(std::size_t host, std::size_t vm) {
+  hosts_[host].defined[vm] = {};
+  vms_[vm].defined_on.insert(host);
+}
+
+void World::undefine(std::size_t host, std::size_t vm) {
+  hosts_[host].defined.erase(vm);
+  vms_[vm].defined_on.erase(host);
 }
 
 void World::slow_down(std::size_t host, std::size_t vm, std::int64_t pct) {

@@ -34,6 +34,8 @@ struct Domain {
   bool busy = false;          ///< a save, snapshot, backup or block job is active
   std::int64_t slow_pct = 0;  ///< share of the wanted CPU that it loses by waiting for pages
   Ucores rate = 0;            ///< CPU that it gets now
+  Ucores wants = 0;           ///< Vm::wants, or 0 while the domain does not run
+  Ucores waits = 0;           ///< how much its vCPUs wait for a core now
   std::int64_t cpu_ns = 0;    ///< CPU time of this domain; starts at 0 on a migration's target
   std::int64_t wait_ns = 0;   ///< how long its vCPUs were ready, but had no core
   Instant since{};            ///< when this domain began
@@ -57,7 +59,6 @@ struct Host {
   Ucores used = 0;                              ///< CPU that the whole host uses now
   std::int64_t milliwatts = 0;                  ///< power now
   std::int64_t energy_uj = 0;  ///< energy since the beginning, in microjoules (mW times ms)
-  Sla sla{};                   ///< CPU that its VMs lacked; paused VMs are not counted
   Instant counted{};           ///< when all counters were last updated
 };
 
@@ -77,13 +78,20 @@ struct Vm {
   std::vector<std::size_t> on;  ///< hosts with a domain of this VM; two during a migration
   LeftBehind left{};
   Ucores wants = 0;
-  std::int64_t lost_ns = 0;  ///< CPU time that it wanted but did not get
-  bool lost = false;         ///< its memory, or a part of it, is gone
+  std::set<std::size_t> defined_on{};  ///< hosts with a Definition of this VM
+  bool lost = false;                   ///< its memory, or a part of it, is gone
   Wish wish = Wish::runs;
   bool end_forgotten = false;  ///< libvirt forgot in a host crash that the owner stopped the VM
   /// The snapshots that libvirt knows. An owner who moves the VM takes them along.
   actors::ports::VmSnapshots snapshots = actors::ports::VmSnapshots(model.has_snapshot ? 1 : 0);
   bool runs_nowhere() const { return lost || wish == Wish::off; }
+};
+
+/// Sums over all hosts. Each host counts until its counters were last updated.
+struct Totals {
+  Ucores wanted = 0;         ///< CPU that all VMs want now
+  std::int64_t lost_ns = 0;  ///< CPU time that VMs wanted but did not get
+  Sla sla;                   ///< paused VMs are not counted
 };
 
 /// The UUID of the VM at this index in the scenario's list. The first VM has
@@ -116,6 +124,7 @@ class World {
   actors::ports::DomainLook look(std::size_t host, std::size_t vm) const;
   /// Updates the counters of the host and returns it.
   const Host& counted(std::size_t host);
+  const Totals& totals() const { return totals_; }
 
   /// For tests: adds a VM that is not in the scenario. No host has it yet. Returns its index.
   std::size_t add_vm(const VmId& id, const VmModel& model);
@@ -134,8 +143,8 @@ class World {
   void vanish(std::size_t host, std::size_t vm);
   /// The VM ends on this host. If it is defined there, it can be started again.
   void end(std::size_t host, std::size_t vm, actors::ports::Ending how);
-  void define(std::size_t host, std::size_t vm) { hosts_[host].defined[vm] = {}; }
-  void undefine(std::size_t host, std::size_t vm) { hosts_[host].defined.erase(vm); }
+  void define(std::size_t host, std::size_t vm);
+  void undefine(std::size_t host, std::size_t vm);
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
   void set_busy(std::size_t host, std::size_t vm, bool busy);
@@ -153,9 +162,8 @@ class World {
 
  private:
   void bring_up_to_date(Host& host);
-  std::int64_t serve(Domain& domain, Sla& sla, std::int64_t ms);
+  std::int64_t serve(Domain& domain, std::int64_t ms);
   void share(Host& host);
-  Ucores asks(const Domain& domain) const;
   Ucores waits(const Domain& domain) const;
   /// Divides `most` among the host's VMs. Returns the sum that they get.
   Ucores squeeze(Host& host, Ucores most);
@@ -169,6 +177,7 @@ class World {
   const Duration loads_end_;
   std::vector<Host> hosts_;
   std::vector<Vm> vms_;
+  Totals totals_;
   std::map<HostId, std::size_t> host_at_;
   std::vector<WorldListener*> listeners_;
   std::int64_t runs_ = 0;  ///< domains that have begun

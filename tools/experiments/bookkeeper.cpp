@@ -57,15 +57,15 @@ void Bookkeeper::second_over(const Second& second) {
 }
 
 void Bookkeeper::book(Account& account, const HostSecond& host, HostPower before, Instant t) {
-  shares_.clear();
+  actors::VmShare all_vms;  // a summary has no figures for single VMs
   for (const VmCpu& vm : host.vms)
-    shares_.push_back({vm_id(vm.vm), {vm.got / kUcoresPerMcore}});
+    all_vms.cpu.count += vm.got / kUcoresPerMcore;
   account.book(t, host.milliwatts,
                {.state = state_of(before, host.power),
                 .idle_mw = host.idle_milliwatts,
                 .migration_mw = host.migration_milliwatts,
                 .own = {std::max(host.own - host.moving, Ucores{0}) / kUcoresPerMcore},
-                .vms = shares_});
+                .vms = {&all_vms, 1}});
 }
 
 void Bookkeeper::migration_over(const MigrationRecord& migration) {

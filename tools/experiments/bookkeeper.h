@@ -22,7 +22,6 @@ class Bookkeeper final : public Audience {
 
   std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
   std::vector<sim::HostPower> powers_;             ///< the power state of each host, a second ago
-  std::vector<actors::VmShare> shares_;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::vector<reactor::Duration> downtimes_;
   sim::Sla sla_;                ///< the sums up to the latest second

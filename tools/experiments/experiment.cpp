@@ -52,6 +52,8 @@ std::vector<std::string> run_controller(const Scenario& scenario, const RunWishe
   SimStream& stream = simulation.models().stream();
   if (wishes.on_entry)
     stream.read_by([&](const SimStream::Entry& entry) { wishes.on_entry(stream, entry); });
+  // Only a fault delays an entry, or makes a controller read samples again.
+  if (wishes.on_entry && scenario.faults.empty()) stream.keep_stats(Duration{1'000});
   std::vector<std::string> restless;
   if (wishes.must_settle) restless = come_to_rest(simulation, scenario);
   simulation.run_until(Instant{scenario.length});

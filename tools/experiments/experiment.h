@@ -10,7 +10,7 @@ namespace sim = drivers::sim;
 
 /// What the caller wants in addition to the sums. This does not change the run.
 struct RunWishes {
-  /// Gets each journal entry when it is written. The stream keeps its samples for an hour. Empty:
+  /// Gets each journal entry when it is written. The stream still has its samples then. Empty:
   /// no journal. Baselines never have one.
   std::function<void(const sim::SimStream&, const sim::SimStream::Entry&)> on_entry;
   std::vector<Audience*> audiences{};

@@ -39,9 +39,14 @@ void Recorder::look(Instant now) {
 }
 
 void Recorder::look_at_host(std::size_t place, std::int64_t ms) {
-  const Host& host = world_.counted(place);
+  const Host& host = world_.hosts()[place];
   HostSecond& out = second_.hosts[place];
   Counted& counted = counted_[place];
+  if (!is_on(host.power) && host.since + 2 * Duration{ms} < Instant{second_.at}) {
+    counted.energy_uj += out.milliwatts * ms;  // this second was like the last one
+    return;
+  }
+  world_.counted(place);
   const std::int64_t drawn = host.energy_uj - std::exchange(counted.energy_uj, host.energy_uj);
   out.power = host.power;
   out.milliwatts = ms > 0 ? drawn / ms : host.milliwatts;  // the mean, like a real meter
@@ -93,16 +98,10 @@ void Recorder::sum_up() {
       std::accumulate(second_.switches.begin(), second_.switches.end(), std::int64_t{0});
   for (const HostSecond& host : second_.hosts)
     second_.milliwatts += host.milliwatts;
-  second_.sla = {};
-  for (const Host& host : world_.hosts())
-    second_.sla += host.sla;
-  second_.wanted = 0;
-  std::int64_t lost_ns = 0;
-  for (const Vm& vm : world_.vms()) {
-    second_.wanted += vm.wants;
-    lost_ns += vm.lost_ns;
-  }
-  second_.lost_ns = lost_ns - std::exchange(lost_ns_, lost_ns);
+  const Totals& totals = world_.totals();
+  second_.sla = totals.sla;
+  second_.wanted = totals.wanted;
+  second_.lost_ns = totals.lost_ns - std::exchange(lost_ns_, totals.lost_ns);
   second_.migrations = static_cast<std::int64_t>(migrator_.under_way());
 }
 
