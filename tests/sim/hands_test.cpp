@@ -67,10 +67,10 @@ TEST_CASE("hands: the referee notices a printed command that destroys the only c
   line.reason.detail =
       commands_for(actors::ReasonCode::lost,
                    actors::Trouble{.vm = vm_id(0), .source_run = models.world().look(1, 0).run});
-  referee.check_advice(line);
+  referee.read(line);
   CHECK(referee.broken().size() == 1);
   models.world().lose(0);
-  referee.check_advice(line);
+  referee.read(line);
   CHECK(referee.broken().size() == 1);
 }
 

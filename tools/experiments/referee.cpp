@@ -31,6 +31,14 @@ bool lives_without(const World& world, std::size_t vm, std::size_t host) {
   return parts >= 2;
 }
 
+/// The host whose ticket the VM needs now. Migrations that this controller did not begin need none.
+std::optional<HostId> ticket_of(const actors::Pool& pool, const VmId& vm) {
+  if (!pool.in_state(VmState::waiting).contains(vm) && !pool.in_state(VmState::moving).contains(vm))
+    return std::nullopt;
+  const actors::VmActor& actor = pool.vms.at(vm).actor;
+  return actor.motive() == Motive::found ? std::nullopt : std::optional{actor.target()};
+}
+
 }  // namespace
 
 Referee::Referee(const reactor::Scheduler& loop, Models& models, const actors::Settings& settings)
@@ -144,6 +152,14 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
   if (act == DomainAct::abort) check_abort(host, vm);
 }
 
+// The tail has a line for each change of a VM's state.
+void Referee::read(const actors::Change& line) {
+  check_advice(line);
+  if (line.kind == actors::ActorKind::vm &&
+      (line.to == name_of(VmState::waiting) || line.to == name_of(VmState::moving)))
+    leaving_.push_back(VmId::parse(line.id).value());
+}
+
 // Rule 9 of design.md §8. It ignores the tests that a command makes before it destroys a domain.
 void Referee::check_advice(const actors::Change& line) {
   if (line.reason.detail.find(" destroy ") == std::string::npos) return;
@@ -184,8 +200,10 @@ void Referee::check_order(const HostId& host, const actors::ports::Order& order)
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
 void Referee::check(const actors::Director& director) {
-  for (const auto& [id, migration] : director.pool().migrations)
-    followed_.insert(*models_.world().find(migration.plan().vm));
+  for (const VmId& vm : std::exchange(leaving_, {})) {
+    if (director.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
+    check_ticket(director.pool(), vm);
+  }
   for (const std::size_t host : hosts_changed_)
     check_host(host);
   for (const std::size_t vm : vms_changed_)
@@ -193,18 +211,16 @@ void Referee::check(const actors::Director& director) {
   hear_of_stops();
   hosts_changed_.clear();
   vms_changed_.clear();
-  check_desks(director.pool());
 }
 
-// Migrations that this controller did not begin need no ticket.
-void Referee::check_desks(const actors::Pool& pool) {
-  std::map<HostId, std::int64_t> out;
-  for (const VmState state : {VmState::waiting, VmState::moving})
-    for (const VmId& vm : pool.in_state(state))
-      if (const actors::VmActor& actor = pool.vms.at(vm).actor; actor.motive() != Motive::found)
-        ++out[actor.target()];
-  for (const auto& [id, vms] : out)
-    if (vms > pool.hosts.at(id).terms.desk.tickets) broke("too many tickets out", id.text);
+void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
+  const auto host = ticket_of(pool, vm);
+  if (!host) return;
+  std::set<VmId>& holders = tickets_[*host];
+  std::erase_if(holders, [&](const VmId& other) { return ticket_of(pool, other) != host; });
+  holders.insert(vm);
+  if (std::ssize(holders) > pool.hosts.at(*host).terms.desk.tickets)
+    broke("too many tickets out", host->text);
 }
 
 // A host that is in use must be awake. A crashed host is no violation: its VMs are already gone.

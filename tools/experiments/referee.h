@@ -27,7 +27,7 @@ class Referee final : private sim::WorldListener {
   void check_order(const actors::HostId& host, const actors::ports::Order& order);
 
   /// Call this with each line of the tail.
-  void check_advice(const actors::Change& line);
+  void read(const actors::Change& line);
 
   /// Call this when a controller starts. It does not know of earlier migrations, so it may move
   /// their VMs without waiting for the hold time.
@@ -52,7 +52,8 @@ class Referee final : private sim::WorldListener {
   bool just_begun(std::size_t host) const;
   void check_host(std::size_t host);
   void check_vm(std::size_t vm);
-  void check_desks(const actors::Pool& pool);
+  void check_advice(const actors::Change& line);
+  void check_ticket(const actors::Pool& pool, const actors::VmId& vm);
 
   const reactor::Scheduler& loop_;
   sim::Models& models_;
@@ -63,6 +64,8 @@ class Referee final : private sim::WorldListener {
   std::map<std::size_t, reactor::Instant> stopped_;   ///< by VM: when its owner ended it
   std::set<std::size_t> unheard_;  ///< VMs stopped while migrating, on an unreachable host
   std::set<std::size_t> hosts_changed_, vms_changed_;
+  std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
+  std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
   std::vector<std::string> broken_;
   std::int64_t migrations_ = 0, suspends_ = 0;
 };
