@@ -142,7 +142,7 @@ std::optional<Reason> AdmissionDesk::misfit(const DeskLimits& limits, const Load
   const Load promise = promised();
   const Load& most = limits.most;
   const std::int64_t vms = vms_ + tickets_out();
-  if (limits.vms && vms >= *limits.vms) return why(host_taken, {vms, *limits.vms});
+  if (is_taken(limits)) return why(host_taken, {vms, *limits.vms});
   if (!used_cpu_) return why(no_window);
   if (vms > 0 && *used_cpu_ + promise.cpu + need.cpu > most.cpu)
     return why(cpu_does_not_fit,

@@ -86,6 +86,10 @@ class AdmissionDesk {
 
   /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
   std::optional<Reason> misfit(const DeskLimits& limits, const Load& need) const;
+  /// True if the host has as many VMs as it may have.
+  bool is_taken(const DeskLimits& limits) const {
+    return limits.vms && vms_ + tickets_out() >= *limits.vms;
+  }
   /// Like misfit(), but first checks whether the host accepts any VM now.
   std::optional<Reason> refusal(const DeskLimits& limits, const Load& need) const;
   /// When the next ticket expires; none: no ticket has a deadline now.

@@ -28,7 +28,7 @@ std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& 
   if (host.record.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  if (host.order && start_needs_room(rooms.of(host)))
+  if (host.order && !host.to_start.empty() && start_needs_room(rooms.of(host)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
   const auto rule = broken_rule(pool, vm, rooms.planned());
@@ -44,8 +44,9 @@ std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& 
 // True if this plan already moves a partner of the VM. The VM then queues at once, so that no other
 // VM takes its room.
 bool follows_partner(const Pool& pool, const Rooms& rooms, const VmId& vm) {
-  return std::ranges::any_of(with_partners(pool, vm),
-                             [&](const VmId& other) { return rooms.planned().contains(other); });
+  return std::ranges::any_of(with_partners(pool, vm), [&](const VmId& other) {
+    return rooms.planned().targets.contains(other);
+  });
 }
 
 }  // namespace

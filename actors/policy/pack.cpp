@@ -41,8 +41,8 @@ bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
 
 // Calls off the queued moves of a drain if another VM can no longer leave the host, for example
 // because its owner has paused it.
-void call_off_drains(const Pool& pool, std::vector<Proposal>& out) {
-  for (const VmId& vm : pool.in_state(VmState::asking)) {
+void call_off_drains(const Pool& pool, const Scope& scope, std::vector<Proposal>& out) {
+  for (const VmId& vm : leaving(pool, scope, VmState::asking)) {
     const Host& host = pool.hosts.at(pool.vms.at(vm).actor.host());
     const auto stays = std::ranges::find_if(host.use.residents, [&](const VmId& other) {
       return pool.in_state(VmState::unmanaged).contains(other);
@@ -74,7 +74,7 @@ class Packer {
   // Moves one VM in each turn, with those that a rule keeps together with it, until the host is no
   // longer full.
   void relieve(const Host& host) {
-    const Room& room = rooms_.of(host);
+    const Room room = rooms_.of(host);
     if (room.vms < 2 || room.fits({})) return;  // enough VMs are leaving already
     if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
     const std::vector<VmId> vms = cheapest_first(room);
@@ -171,19 +171,16 @@ class Packer {
   // Empties hosts whose VMs all fit on other hosts in use. The hosts with the least memory to copy
   // come first.
   void drain() {
-    const std::size_t most = std::max(awake() / kDrainsShare, kDrainsLeast);
-    std::size_t left = most - std::min(draining().size(), most), tries = kMostTries;
+    for (const Host* host : pool_.in_order())
+      if (host->actor.state() == HostState::awake) awake_.push_back(host);
+    if (pool_.settings.power.spare == 0) rooms_ = Rooms{pool_, awake_};
+    const std::size_t most = std::max(awake_.size() / kDrainsShare, kDrainsLeast);
+    std::size_t left = most - std::min(draining(), most), tries = kMostTries;
     for (const Host* host : by_memory())
       if (left > 0 && tries > 0 && all_may_leave(*host)) --(empty(*host) ? left : tries);
   }
 
-  std::size_t awake() const {
-    return static_cast<std::size_t>(std::ranges::count_if(rooms_.all(), [](const Room& room) {
-      return room.host->actor.state() == HostState::awake;
-    }));
-  }
-
-  std::set<HostId> draining() const {
+  std::size_t draining() const {
     std::set<HostId> out;
     for (const VmState state : {VmState::asking, VmState::waiting, VmState::moving})
       for (const VmId& vm : pool_.in_state(state)) {
@@ -191,21 +188,21 @@ class Packer {
         if (actor.motive() == Motive::drain || actor.motive() == Motive::evacuation)
           out.insert(actor.host());
       }
-    return out;
+    return out.size();
   }
 
   std::vector<const Host*> by_memory() const {
     std::vector<const Host*> out;
-    for (const Room& room : rooms_.all())
-      if (may_be_emptied(*room.host)) out.push_back(room.host);
+    for (const Host* host : awake_)
+      if (may_be_emptied(*host)) out.push_back(host);
     std::ranges::sort(out, {}, [](const Host* host) { return host->use.memory.count; });
     return out;
   }
 
   static bool may_be_emptied(const Host& host) {
-    return host.actor.state() == HostState::awake && host.plan.may_sleep && !host.reserve &&
-           !host.use.residents.empty() && host.passing.empty() && host.use.moves == 0 &&
-           host.desk.tickets_out() == 0 && host.desk.newcomers().empty();
+    return host.plan.may_sleep && !host.reserve && !host.use.residents.empty() &&
+           host.passing.empty() && host.use.moves == 0 && host.desk.tickets_out() == 0 &&
+           host.desk.newcomers().empty();
   }
 
   // False if this plan sends a VM there.
@@ -221,18 +218,18 @@ class Packer {
 
   // Moves all VMs of the host, or none. None if the host would then stay awake for power.spare.
   bool empty(const Host& host) {
-    const Rooms before = rooms_;
-    const std::ptrdiff_t proposed = std::ssize(proposals_);
+    const std::size_t moves = proposals_.size();
     const bool no_spare = pool_.settings.power.spare == 0;
-    if (move_all(host) && (no_spare || rooms_.hosts_needed() < before.hosts_needed())) return true;
-    rooms_ = before;
-    proposals_.erase(proposals_.begin() + proposed, proposals_.end());
+    const std::int64_t needed = no_spare ? 0 : rooms_.hosts_needed();
+    if (move_all(host) && (no_spare || rooms_.hosts_needed() < needed)) return true;
+    rooms_.undo(moves);
+    proposals_.resize(moves);
     return false;
   }
 
   bool move_all(const Host& host) {
     const Reason why{.code = ReasonCode::host_drained, .about = host.plan.name.text};
-    for (const VmId& vm : largest_first(host)) {
+    for (const auto& [size, vm] : largest_first(host)) {
       const Host* to = rooms_.place_in_use(vm);
       if (!to || is_better_to_empty(*to, host)) return false;
       move(vm, host, *to, Motive::drain, why);
@@ -256,17 +253,19 @@ class Packer {
   }
 
   // The largest VM comes first, because it is the hardest to place.
-  std::vector<VmId> largest_first(const Host& host) const {
-    const auto size = [&](const VmId& vm) {
-      return Room{.used = rooms_.need(vm), .most = host.terms.desk.most}.fullness();
-    };
-    std::vector<VmId> out(host.use.residents.begin(), host.use.residents.end());
-    std::ranges::stable_sort(out, std::ranges::greater{}, size);
+  std::multimap<std::int64_t, VmId, std::greater<>> largest_first(const Host& host) const {
+    std::multimap<std::int64_t, VmId, std::greater<>> out;
+    for (const VmId& vm : host.use.residents)
+      out.emplace(
+          Room{.used = {host.load.needed(vm), pool_.memory_of(vm)}, .most = host.terms.desk.most}
+              .fullness(),
+          vm);
     return out;
   }
 
   Instant now_;
   const Pool& pool_;
+  std::vector<const Host*> awake_;
   Rooms rooms_;
   std::vector<Proposal> proposals_;
 };
@@ -281,8 +280,9 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::vector<const Host*> full;
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
-  std::vector<Proposal> stays = needless_moves(pool, kOnAveragePct);
-  if (scope.rooms) call_off_drains(pool, stays);
+  std::vector<Proposal> stays = needless_moves(pool, scope, kOnAveragePct);
+  if (scope.rooms && !pool.in_state(VmState::unmanaged).empty())
+    call_off_drains(pool, scope, stays);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);
 }

@@ -23,7 +23,7 @@ class Planner {
       : now_(now), pool_(pool), scope_(scope) {}
 
   std::vector<Proposal> run() {
-    proposals_ = needless_moves(pool_, pool_.settings.distribution_threshold_pct);
+    proposals_ = needless_moves(pool_, scope_, pool_.settings.distribution_threshold_pct);
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
     for (const VmId& vm : pool_.asking(now_))
@@ -32,19 +32,18 @@ class Planner {
   }
 
  private:
-  // The warehouse nodes to check, in the order of conf.yaml: all of them if the room on some host
-  // has changed.
+  // The overloaded warehouse nodes to check, in the order of conf.yaml: all of them if the room on
+  // some host has changed.
   std::vector<const Host*> warehouses() const {
     std::vector<const Host*> out;
     for (const Host* host : scope_.rooms ? pool_.in_order() : scope_.hosts)
-      if (is_warehouse(*host) && host->order) out.push_back(host);
+      if (is_warehouse(*host) && pool_.overloaded(*host) && host->order) out.push_back(host);
     std::ranges::sort(out, {}, &Host::order);
     return out;
   }
 
   void distribute(const Host& warehouse) {
-    if (!pool_.overloaded(warehouse) || underway(warehouse) >= pool_.settings.distribution_parallel)
-      return;
+    if (underway(warehouse) >= pool_.settings.distribution_parallel) return;
     if (auto doubt = why_in_doubt(pool_, warehouse.plan.name))
       return say(warehouse, *std::move(doubt));
     const std::vector<VmId> vms = greediest_first(warehouse);
@@ -65,10 +64,9 @@ class Planner {
   }
 
   std::int64_t underway(const Host& warehouse) const {
-    return std::ranges::count_if(warehouse.use.residents, [&](const VmId& id) {
+    return std::ranges::count_if(warehouse.use.leaving, [&](const VmId& id) {
       const VmActor& vm = pool_.vms.at(id).actor;
-      const bool leaves = vm.state() == VmState::waiting || vm.state() == VmState::moving;
-      return leaves && vm.motive() == Motive::overload;
+      return vm.state() != VmState::asking && vm.motive() == Motive::overload;
     });
   }
 
@@ -93,10 +91,12 @@ class Planner {
 
   const Host* free_server_node(const VmId& vm) const {
     const Host* best = nullptr;
+    const VmActor& actor = pool_.vms.at(vm).actor;
     for (const Host* host : pool_.in_order()) {
-      if (is_warehouse(*host) || taken_.contains(host->plan.name)) continue;
-      if (why_not(pool_, *host, vm)) continue;
-      if (!best || merit(*host, vm) < merit(*best, vm)) best = host;
+      if (is_warehouse(*host) || host->desk.is_taken(host->terms.desk) || !wait_for(*host))
+        continue;
+      if (best && merit(*best, actor) <= merit(*host, actor)) continue;
+      if (!taken_.contains(host->plan.name) && !why_not(pool_, *host, vm)) best = host;
     }
     return best;
   }
@@ -104,10 +104,10 @@ class Planner {
   // Lower is better: awake hosts first, then those that wake more reliably, then the order of
   // conf.yaml. Hosts that the VM failed to reach come last. Just before them come hosts that refuse
   // to sleep: they are always awake, and would collect VMs.
-  std::array<std::int64_t, 5> merit(const Host& host, const VmId& vm) const {
+  std::array<std::int64_t, 5> merit(const Host& host, const VmActor& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
-    return {pool_.vms.at(vm).actor.failed_to_reach(host.plan.name) ? 1 : 0,
-            host.actor.refused_sleep() ? 1 : 0, *wait_for(host), awake ? 0 : host.record.grade(),
+    return {vm.failed_to_reach(host.plan.name) ? 1 : 0, host.actor.refused_sleep() ? 1 : 0,
+            *wait_for(host), awake ? 0 : host.record.grade(),
             !awake && pool_.settings.power.rotate ? host.record.sleeps() : 0};
   }
 
@@ -126,13 +126,14 @@ class Planner {
     const Host* best = nullptr;
     Reason why{.code = ReasonCode::nowhere_to_go, .values = {pool_.settings.return_retry.count()}};
     for (const Host* host : pool_.in_order()) {
-      if (!is_warehouse(*host)) continue;
+      if (!is_warehouse(*host) || !wait_for(*host) || (best && cost(*best) <= cost(*host)))
+        continue;
       if (auto no = why_not(pool_, *host, id)) {
         if (no->code == ReasonCode::end_in_doubt || no->code == ReasonCode::target_cannot_take ||
             no->code == ReasonCode::target_rejected || no->code == ReasonCode::forbidden ||
             no->code == ReasonCode::source_full)
           why = *std::move(no);
-      } else if (!best || cost(*host) < cost(*best)) {
+      } else {
         best = host;
       }
     }

@@ -36,9 +36,17 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
   return Reason{.code = ReasonCode::target_rejected, .about = there.text, .detail = rejection->why};
 }
 
-std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct) {
+std::set<VmId> leaving(const Pool& pool, const Scope& scope, VmState state) {
+  std::set<VmId> out;
+  for (const Host* host : scope.hosts)
+    for (const VmId& vm : host->use.leaving)
+      if (pool.in_state(state).contains(vm)) out.insert(vm);
+  return out;
+}
+
+std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::int64_t limit_pct) {
   std::vector<Proposal> out;
-  for (const VmId& id : pool.waiting()) {
+  for (const VmId& id : leaving(pool, scope, VmState::waiting)) {
     const VmActor& vm = pool.vms.at(id).actor;
     const auto to = pool.hosts.find(vm.target());
     const bool ready = to != pool.hosts.end() && to->second.actor.state() == HostState::awake;

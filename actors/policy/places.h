@@ -14,9 +14,12 @@ std::optional<int> wait_for(const Host& host);
 std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& vm,
                               Partners partners = Partners::stay, const Planned& planned = {});
 
+/// The VMs in this state that want to leave a host of the scope.
+std::set<VmId> leaving(const Pool& pool, const Scope& scope, VmState state);
+
 /// Calls off the moves of VMs that wait for a host to wake, if the load of their own host has
 /// fallen below the limit.
-std::vector<Proposal> needless_moves(const Pool& pool, std::int64_t limit_pct);
+std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::int64_t limit_pct);
 
 /// The earliest time at which it saves energy to empty this host. We estimate the length of its
 /// sleep as the time since its last VM arrived.

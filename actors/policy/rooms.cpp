@@ -20,6 +20,11 @@ Load minus(const Load& a, const Load& b) {
           {std::max(a.memory.count - b.memory.count, std::int64_t{0})}};
 }
 
+void take_out(Room& room, const Load& vm) {
+  room.used = minus(room.used, vm);
+  --room.vms;
+}
+
 // How many empty hosts the VMs need in addition to the `free` memory of other hosts.
 std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_empty_host) {
   const std::int64_t before = std::ssize(free);
@@ -34,10 +39,6 @@ std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_
 
 }  // namespace
 
-bool Room::is_in_use() const {
-  return host->actor.state() == HostState::awake && (vms > 0 || !host->plan.may_sleep);
-}
-
 bool Room::fits(const Load& need) const {
   const Load sum = used + need;
   return sum.memory <= most.memory && (vms == 0 || sum.cpu <= most.cpu);
@@ -48,28 +49,40 @@ std::int64_t Room::fullness(const Load& need) const {
   return std::max(share(sum.cpu.count, most.cpu.count), share(sum.memory.count, most.memory.count));
 }
 
-Rooms::Rooms(const Pool& pool) : pool_(&pool) {
-  for (const Host* host : pool.in_order()) {
-    const Load coming = host->desk.promised();
-    rooms_.push_back({.host = host,
-                      .used = Load{host->load.needed(), pool.memory_of(*host)} + coming,
-                      .most = host->terms.desk.most,
-                      .vms = std::ssize(host->use.residents) + std::ssize(host->to_start) +
-                             host->desk.tickets_out(),
-                      .coming = host->desk.tickets_out() + host->desk.waiting()});
-  }
-  note_leaving();
+Room Rooms::read(const Host& host) const {
+  const std::int64_t tickets = host.desk.tickets_out();
+  Room room{.host = &host,
+            .used = Load{host.load.needed(), pool_->memory_of(host)} + host.desk.promised(),
+            .most = host.terms.desk.most,
+            .vms = std::ssize(host.use.residents) + std::ssize(host.to_start) + tickets,
+            .free_tickets = host.terms.desk.tickets - tickets - host.desk.waiting(),
+            .wait = wait_for(host),
+            .awake = host.actor.state() == HostState::awake,
+            .may_sleep = host.plan.may_sleep,
+            .refused_sleep = host.actor.refused_sleep()};
+  for (const VmId& vm : host.use.leaving)
+    if (!pool_->in_state(VmState::asking).contains(vm))
+      take_out(room, {host.load.needed(vm), pool_->memory_of(vm)});
+  return room;
 }
 
-void Rooms::note_leaving() {
-  for (const VmState state : {VmState::waiting, VmState::moving})
-    for (const VmId& vm : pool_->in_state(state)) {
-      const auto host = pool_->hosts.find(pool_->vms.at(vm).actor.host());
-      if (host == pool_->hosts.end() || !host->second.order) continue;
-      Room& room = rooms_[*host->second.order];
-      room.used = minus(room.used, need(vm));
-      --room.vms;
-    }
+std::vector<Room>& Rooms::all() const {
+  rooms_.reserve(hosts_.size());
+  for (const Host* host : hosts_.subspan(rooms_.size()))
+    rooms_.push_back(read(*host));
+  return rooms_;
+}
+
+// Null: the host is no target. For example, it was removed from conf.yaml.
+Room* Rooms::find(const Host& host) const {
+  const auto found = std::ranges::lower_bound(all(), host.order, {},
+                                              [](const Room& room) { return room.host->order; });
+  return found != rooms_.end() && found->host == &host ? &*found : nullptr;
+}
+
+Room Rooms::of(const Host& host) const {
+  const Room* known = rooms_.empty() ? nullptr : find(host);
+  return known ? *known : read(host);
 }
 
 Load Rooms::need(const VmId& vm) const {
@@ -88,26 +101,39 @@ Load Rooms::need(const std::set<VmId>& vms) const {
 
 void Rooms::move(const VmId& vm, const Host& from, const Host& to) {
   const Load load = need(vm);
-  if (from.order) {  // a host that was removed from conf.yaml has no room
-    Room& left = rooms_[*from.order];
-    left.used = minus(left.used, load);
-    --left.vms;
+  Room& target = *find(to);
+  steps_.push_back({vm, of(from), target});
+  if (Room* source = find(from)) take_out(*source, load);
+  target.used = target.used + load;
+  ++target.vms;
+  --target.free_tickets;
+  planned_.targets[vm] = to.plan.name;
+  planned_.coming[to.plan.name].insert(vm);
+}
+
+void Rooms::undo(std::size_t kept) {
+  for (; steps_.size() > kept; steps_.pop_back()) {
+    const auto& [vm, from, to] = steps_.back();
+    if (Room* source = find(*from.host)) *source = from;
+    *find(*to.host) = to;
+    planned_.targets.erase(vm);
+    planned_.coming[to.host->plan.name].erase(vm);
   }
-  rooms_[*to.order].used = rooms_[*to.order].used + load;
-  ++rooms_[*to.order].vms;
-  ++rooms_[*to.order].coming;
-  planned_[vm] = to.plan.name;
 }
 
 template <class May>
-const Host* Rooms::best(const Load& need, const VmActor* vm, const May& may_go_to) const {
-  const Room* best = nullptr;
-  for (const Room& room : rooms_) {
-    if (!wait_for(*room.host) || !room.fits(need)) continue;
-    if (best && cost_of(*best, need, vm) <= cost_of(room, need, vm)) continue;
-    if (may_go_to(*room.host)) best = &room;
+const Host* Rooms::best(const Load& need, const VmActor* vm, bool only_in_use,
+                        const May& may_go_to) const {
+  const Host* best = nullptr;
+  Cost lowest{};
+  for (const Room& room : all()) {
+    if (!room.wait || (only_in_use && !room.is_in_use()) || !room.fits(need)) continue;
+    const Cost cost = cost_of(room, need, vm);
+    if ((best && lowest <= cost) || !may_go_to(room)) continue;
+    best = room.host;
+    lowest = cost;
   }
-  return best ? best->host : nullptr;
+  return best;
 }
 
 const Host* Rooms::place(const VmId& vm, Partners partners) const {
@@ -120,69 +146,61 @@ const Host* Rooms::place_in_use(const VmId& vm) const {
 
 const Host* Rooms::best_for(const VmId& vm, Partners partners, bool only_in_use) const {
   const std::set<VmId> group = group_of(vm);
-  const Load all = need(group);
-  return best(all, &pool_->vms.at(vm).actor, [&](const Host& host) {
-    if (only_in_use && !of(host).is_in_use()) return false;
-    if (group.size() > 1 && all.cpu > of(host).most.cpu) return false;  // even if the host is empty
-    return !why_not(*pool_, host, vm, partners, planned_);
+  const Load sum = need(group);
+  return best(sum, &pool_->vms.at(vm).actor, only_in_use, [&](const Room& room) {
+    if (group.size() > 1 && sum.cpu > room.most.cpu) return false;  // even if the host is empty
+    return !why_not(*pool_, *room.host, vm, partners, planned_);
   });
 }
 
 // Nobody knows yet how much CPU the VM needs. It gets a free core if a host has one.
 const Host* Rooms::place(const ports::VmNeeds& vm) const {
-  const auto may_go_to = [&](const Host& host) {
+  const auto may_go_to = [&](const Room& room) {
+    const Host& host = *room.host;
     const auto& most = host.terms.desk.vms;
-    return host.hello && (!most || of(host).vms < *most) && !why_in_doubt(*pool_, host.plan.name) &&
+    return host.hello && (!most || room.vms < *most) && !why_in_doubt(*pool_, host.plan.name) &&
            !rule_against(*pool_, vm, host);
   };
   const Kib memory = pool_->least_memory(vm.memory);
-  const Host* with_core = best({Mcores{1'000}, memory}, nullptr, may_go_to);
-  return with_core ? with_core : best({{}, memory}, nullptr, may_go_to);
+  const Host* with_core = best({Mcores{1'000}, memory}, nullptr, false, may_go_to);
+  return with_core ? with_core : best({{}, memory}, nullptr, false, may_go_to);
 }
 
 // Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.
 std::int64_t Rooms::hosts_needed() const {
   std::vector<Room> used;
   std::set<Kib> empty;
-  for (const Room& room : rooms_) {
-    if (!wait_for(*room.host) || !room.host->hello) continue;
+  for (const Room& room : all()) {
+    if (!room.wait || !room.host->hello) continue;
     if (room.vms > 0) used.push_back(room);
     if (room.vms == 0) empty.insert(room.most.memory);
   }
   if (empty.empty()) return std::ssize(used);
   std::ranges::stable_sort(used, std::ranges::greater{},
                            [](const Room& room) { return room.used.memory; });
-  std::set<HostId> failed;
-  std::vector<Kib> free;
-  for (const Room& room : used) {
-    if (std::ssize(failed) < pool_->settings.power.spare)
-      failed.insert(room.host->plan.name);
-    else
-      free.push_back(minus(room.most, room.used).memory);
-  }
-  const std::int64_t left = std::ssize(free) + more_hosts_for(vms_on(failed), free, *empty.begin());
+  const auto working = used.begin() + std::min(std::ssize(used), pool_->settings.power.spare);
+  std::vector<Kib> homeless, free;
+  for (const Room& failed : std::span{used.begin(), working})
+    for (const std::set<VmId>* vms : vms_around(*failed.host, planned_))
+      for (const VmId& vm : *vms)
+        if (host_of(*pool_, vm, planned_) == failed.host->plan.name)
+          homeless.push_back(pool_->memory_of(vm));
+  for (const Room& room : std::span{working, used.end()})
+    free.push_back(minus(room.most, room.used).memory);
+  const std::int64_t left = std::ssize(free) + more_hosts_for(homeless, free, *empty.begin());
   return left == 0 ? 0 : left + pool_->settings.power.spare;
 }
 
-std::vector<Kib> Rooms::vms_on(const std::set<HostId>& hosts) const {
-  std::vector<Kib> out;
-  for (const auto& [id, vm] : pool_->vms)
-    if (hosts.contains(host_of(*pool_, id, planned_))) out.push_back(pool_->memory_of(id));
-  return out;
-}
-
 // `vm` is null for a VM that does not exist yet.
-std::array<std::int64_t, 8> Rooms::cost_of(const Room& room, const Load& need,
-                                           const VmActor* vm) const {
+Rooms::Cost Rooms::cost_of(const Room& room, const Load& need, const VmActor* vm) const {
   const Host& host = *room.host;
-  const bool awake = host.actor.state() == HostState::awake;
-  const bool rotate = pool_->settings.power.rotate && !awake;
+  const bool rotate = pool_->settings.power.rotate && !room.awake;
   return {vm && vm->failed_to_reach(host.plan.name) ? 1 : 0,
           room.is_in_use() ? 0 : 1,
-          host.actor.refused_sleep() ? 1 : 0,  // it is always awake, and would collect VMs
+          room.refused_sleep ? 1 : 0,  // it is always awake, and would collect VMs
           room.has_ticket() ? 0 : 1,
-          *wait_for(host),
-          awake ? 0 : host.record.grade(),
+          *room.wait,
+          room.awake ? 0 : host.record.grade(),
           rotate ? host.record.sleeps() : 0,
           room.vms > 0 ? -room.fullness(need) : 0};
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <span>
 #include <vector>
 
 #include "actors/policy/rules.h"
@@ -15,11 +16,14 @@ struct Room {
   Load used;  ///< includes VMs that are coming, but not VMs that are leaving
   Load most;
   std::int64_t vms = 0;
-  std::int64_t coming = 0;  ///< VMs that have a ticket or wait for one
+  std::int64_t free_tickets = 0;  ///< negative if VMs wait for one
+  // Copies from the host, because a search for a target reads all rooms.
+  std::optional<int> wait{};  ///< see wait_for()
+  bool awake = false, may_sleep = false, refused_sleep = false;
 
   /// The host is awake anyway: other VMs run there, or it never sleeps.
-  bool is_in_use() const;
-  bool has_ticket() const { return coming < host->terms.desk.tickets; }
+  bool is_in_use() const { return awake && (vms > 0 || !may_sleep); }
+  bool has_ticket() const { return free_tickets > 0; }
   bool fits(const Load& need) const;
   /// The used share of CPU or memory, whichever is larger. 1000 is full; it can be more.
   std::int64_t fullness(const Load& need = {}) const;
@@ -27,15 +31,20 @@ struct Room {
 
 class Rooms {
  public:
-  explicit Rooms(const Pool& pool);
+  /// Costs nothing. The hosts are read when the first target is chosen.
+  explicit Rooms(const Pool& pool) : Rooms(pool, pool.in_order()) {}
+  /// Chooses targets only among `hosts`. They are in the order of conf.yaml, and must outlive this
+  /// object.
+  Rooms(const Pool& pool, std::span<const Host* const> hosts) : pool_(&pool), hosts_(hosts) {}
 
-  const std::vector<Room>& all() const { return rooms_; }  ///< in the order of conf.yaml
-  const Room& of(const Host& host) const { return rooms_[*host.order]; }
+  Room of(const Host& host) const;
   Load need(const VmId& vm) const;
   Load need(const std::set<VmId>& vms) const;
   const Planned& planned() const { return planned_; }
   std::set<VmId> group_of(const VmId& vm) const { return with_partners(*pool_, vm, planned_); }
   void move(const VmId& vm, const Host& from, const Host& to);
+  /// Takes back all moves except the first `kept` ones.
+  void undo(std::size_t kept);
   /// Chooses a target for the VM: the fullest host in use that has room, so that others can be
   /// emptied. Otherwise the empty host that is ready first. Hosts that the VM failed to reach come
   /// last. Null: no host can take the VM.
@@ -48,16 +57,26 @@ class Rooms {
   std::int64_t hosts_needed() const;
 
  private:
-  template <class May>
-  const Host* best(const Load& need, const VmActor* vm, const May& may_go_to) const;
-  const Host* best_for(const VmId& vm, Partners partners, bool only_in_use) const;
-  std::vector<Kib> vms_on(const std::set<HostId>& hosts) const;
-  void note_leaving();
-  std::array<std::int64_t, 8> cost_of(const Room& room, const Load& need, const VmActor* vm) const;
+  using Cost = std::array<std::int64_t, 8>;
+  struct Step {  ///< a move, with the rooms as they were before it
+    VmId vm;
+    Room from, to;
+  };
 
-  const Pool* pool_;  // a pointer, so that it can be copied
+  Room read(const Host& host) const;
+  std::vector<Room>& all() const;
+  Room* find(const Host& host) const;
+  template <class May>
+  const Host* best(const Load& need, const VmActor* vm, bool only_in_use,
+                   const May& may_go_to) const;
+  const Host* best_for(const VmId& vm, Partners partners, bool only_in_use) const;
+  Cost cost_of(const Room& room, const Load& need, const VmActor* vm) const;
+
+  const Pool* pool_;
+  std::span<const Host* const> hosts_;
   Planned planned_;
-  std::vector<Room> rooms_;
+  std::vector<Step> steps_;
+  mutable std::vector<Room> rooms_;  ///< of `hosts_`; empty until all() is called
 };
 
 }  // namespace actors

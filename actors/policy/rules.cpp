@@ -31,24 +31,22 @@ std::string together(const VmRule& rule) {
 
 // The VMs of the group that are on the host or on their way to it. For `at_most`, the first few are
 // enough. Both a group and a host can have thousands of VMs, so this reads the shorter list.
-std::set<VmId> members_on(const Pool& pool, const HostId& host, const Group& group,
+std::set<VmId> members_on(const Pool& pool, const Host& host, const Group& group,
                           const Planned& planned) {
   const std::int64_t enough = group.rule.together ? std::ssize(group.vms) : group.rule.at_most + 1;
   std::set<VmId> out;
-  const auto add_from = [&](const auto& vms, const auto& id_of) {
+  for (const std::set<VmId>* vms : vms_around(host, planned)) {
     std::int64_t found = 0;
-    const auto add = [&](const VmId& vm) {
-      if (!group.has(vm) || !vms.contains(vm) || host_of(pool, vm, planned) != host) return false;
-      out.insert(vm);
-      return ++found == enough;
+    const auto add_from = [&](const auto& list) {
+      for (auto vm = list.begin(); vm != list.end() && found < enough; ++vm) {
+        if (!group.has(*vm) || !vms->contains(*vm) || host_of(pool, *vm, planned) != host.plan.name)
+          continue;
+        out.insert(*vm);
+        ++found;
+      }
     };
-    return group.vms.size() < vms.size() ? std::ranges::any_of(group.vms, add)
-                                         : std::ranges::any_of(vms, add, id_of);
-  };
-  add_from(pool.residents(host), std::identity{});
-  add_from(pool.in_state(VmState::waiting), std::identity{});
-  add_from(pool.in_state(VmState::moving), std::identity{});
-  add_from(planned, &Planned::value_type::first);
+    group.vms.size() < vms->size() ? add_from(group.vms) : add_from(*vms);
+  }
   return out;
 }
 
@@ -66,8 +64,16 @@ const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners,
 
 }  // namespace
 
+std::array<const std::set<VmId>*, 3> vms_around(const Host& host, const Planned& planned) {
+  static const std::set<VmId> kNone;
+  const auto sent = planned.coming.find(host.plan.name);
+  return {&host.use.residents, &host.use.coming,
+          sent == planned.coming.end() ? &kNone : &sent->second};
+}
+
 const HostId& host_of(const Pool& pool, const VmId& vm, const Planned& planned) {
-  if (const auto moved = planned.find(vm); moved != planned.end()) return moved->second;
+  if (const auto moved = planned.targets.find(vm); moved != planned.targets.end())
+    return moved->second;
   const Place& place = pool.vms.at(vm).place;
   return place.target.text.empty() ? place.host : place.target;
 }
@@ -79,7 +85,7 @@ std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const 
     if (!group.has(vm)) continue;
     if (!allows(rule, to.plan)) return only_there(rule);
     if (rule.at_most > 0) {
-      std::set<VmId> others = members_on(pool, to.plan.name, group, planned);
+      std::set<VmId> others = members_on(pool, to, group, planned);
       others.erase(vm);
       if (std::ssize(others) >= rule.at_most) return at_most(rule);
     }
@@ -98,7 +104,7 @@ std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& 
   for (const Group& group : pool.rules.all()) {
     const VmRule& rule = group.rule;
     if (!is_named(rule.vms, vm.name, words)) continue;
-    const std::int64_t there = std::ssize(members_on(pool, to.plan.name, group, {}));
+    const std::int64_t there = std::ssize(members_on(pool, to, group, {}));
     if (!allows(rule, to.plan)) return only_there(rule);
     if (rule.at_most > 0 && there >= rule.at_most) return at_most(rule);
     if (rule.together && there == 0 && !group.vms.empty()) return together(rule);
@@ -110,7 +116,8 @@ std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& pl
   std::set<VmId> out{vm};
   for (const Group& group : pool.rules.all())
     if (group.rule.together && group.has(vm))
-      out.merge(members_on(pool, host_of(pool, vm, planned), group, planned));
+      if (const auto host = pool.hosts.find(host_of(pool, vm, planned)); host != pool.hosts.end())
+        out.merge(members_on(pool, host->second, group, planned));
   return out;
 }
 
@@ -128,7 +135,7 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
     if (!group.has(vm) || !pool.hosts.contains(here)) continue;
     if (!allows(rule, pool.hosts.at(here).plan)) return only_there(rule);
     if (rule.at_most > 0) {
-      const std::set<VmId> members = members_on(pool, here, group, planned);
+      const std::set<VmId> members = members_on(pool, pool.hosts.at(here), group, planned);
       if (std::distance(members.begin(), members.lower_bound(vm)) >= rule.at_most)
         return at_most(rule);
     }

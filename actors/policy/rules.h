@@ -9,7 +9,10 @@
 namespace actors {
 
 /// Where VMs will be after the moves of a plan. The others stay where they are.
-using Planned = std::map<VmId, HostId>;
+struct Planned {
+  std::map<VmId, HostId> targets;
+  std::map<HostId, std::set<VmId>> coming;  ///< the same moves, by target
+};
 
 /// What other VMs do if a rule keeps them together with a VM that leaves.
 enum class Partners {
@@ -19,6 +22,8 @@ enum class Partners {
 
 /// The host of a VM. A migrating VM counts as arrived.
 const HostId& host_of(const Pool& pool, const VmId& vm, const Planned& planned = {});
+/// Lists that contain all VMs whose host_of() is this host, and also VMs that leave it.
+std::array<const std::set<VmId>*, 3> vms_around(const Host& host, const Planned& planned);
 /// The rule that forbids this move; none: it is allowed.
 std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const Host& to,
                                         Partners partners, const Planned& planned = {});

@@ -86,7 +86,7 @@ void RuleGroups::join(const VmId& vm, const VmRule& rule_of_label) {
 
 void RuleGroups::leave_all(const VmId& vm) {
   for (Group& group : groups_)
-    if (group.has(vm)) std::erase(group.vms, vm);
+    if (group.has(vm)) group.vms.erase(std::ranges::lower_bound(group.vms, vm));
 }
 
 void RuleGroups::drop_unused_labels() {
