@@ -1,5 +1,4 @@
-// A scenario of any size for benchmarks. Every fifth host is a warehouse node, and there are ten
-// VMs for each host.
+// Pools of any size, for the benchmarks and for tests/sim/growth_test.py.
 #pragma once
 
 #include <string>
@@ -10,7 +9,6 @@ namespace fleet {
 
 using drivers::sim::Duration;
 
-inline constexpr int kHostsPerWarehouse = 5, kVmsPerWarehouse = 50;
 inline constexpr std::int64_t kGib = 1 << 20;  ///< in KiB
 
 /// Mostly idle, sometimes busy, for five minutes each, as PlanetLab's VMs are: 12 % of a core on
@@ -26,28 +24,28 @@ inline drivers::sim::LoadModes load() {
           .lasts_to = Duration{400'000}};
 }
 
-inline drivers::sim::HostModel host(int place) {
-  const bool warehouse = place % kHostsPerWarehouse == 0;
-  drivers::sim::HostModel out;
-  out.plan.name = {"host" + std::to_string(place)};
-  out.plan.role = warehouse ? actors::Role::warehouse : actors::Role::server;
-  out.cores = warehouse ? 8 : 2;
-  out.capacity = {out.cores * 1'000};
-  out.memory = {(warehouse ? 64 : 4) * kGib};
-  out.asleep = !warehouse;
-  return out;
-}
-
-inline drivers::sim::Scenario scenario(int hosts, Duration length) {
+/// With `pack`, all hosts are alike and half full. With `paper2011`, every fifth host is a
+/// warehouse node, and some of these are overloaded. The server nodes sleep.
+inline drivers::sim::Scenario scenario(const std::string& policy, int hosts, Duration length,
+                                       int vms_per_host = 20) {
   drivers::sim::Scenario out;
-  out.link.bytes_s = 125'000'000;
+  out.settings.policy = policy;
+  out.link.bytes_s = 1'250'000'000;
   out.length = length;
+  const bool equal = policy == "pack";
+  const int used_one_in = equal ? 1 : 5, vms = vms_per_host * used_one_in;
   for (int place = 0; place < hosts; ++place) {
-    out.hosts.push_back(host(place));
-    out.settings.hosts.push_back(out.hosts.back().plan);
-    for (int vm = 0; !out.hosts.back().asleep && vm < kVmsPerWarehouse; ++vm)
+    drivers::sim::HostModel& host = out.hosts.emplace_back();
+    host.plan.name = {"host" + std::to_string(place)};
+    host.asleep = place % used_one_in != 0;
+    host.plan.role = equal || host.asleep ? actors::Role::server : actors::Role::warehouse;
+    host.cores = equal ? vms / 5 : vms / 7;
+    host.capacity = {host.cores * 1'000};
+    host.memory = {2 * kGib * vms};
+    out.settings.hosts.push_back(host.plan);
+    for (int vm = 0; !host.asleep && vm < vms; ++vm)
       out.vms.push_back({.name = "vm" + std::to_string(out.vms.size()),
-                         .on = out.hosts.back().plan.name,
+                         .on = host.plan.name,
                          .memory = {kGib},
                          .load = load()});
   }

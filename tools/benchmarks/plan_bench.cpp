@@ -3,7 +3,7 @@
 //
 // An item is one plan, of process CPU. "relieve" is the plan of a turn in which these hosts
 // changed. "empty" also looks for hosts whose VMs all fit elsewhere, which happens once a minute.
-// "explain" is what `nemuri explain VM` asks for. Goal: 10 ms, 200 ms and 50 ms (bench.md).
+// "explain" is what `nemuri explain VM` asks for. Goal: 10 ms, 100 ms and 50 ms (bench.md).
 #include <benchmark/benchmark.h>
 
 #include <nlohmann/json.hpp>

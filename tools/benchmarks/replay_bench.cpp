@@ -35,7 +35,7 @@ void fill(actors::JournalEntry& entry, const drivers::sim::SimStream& stream) {
 }
 
 void replay(benchmark::State& state) {
-  Simulation simulation{fleet::scenario(kHosts, kLength)};
+  Simulation simulation{fleet::scenario("paper2011", kHosts, kLength, 10)};
   const auto journal = journal_of(simulation);
   for ([[maybe_unused]] auto _ : state) {
     actors::Replay again;

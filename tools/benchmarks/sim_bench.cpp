@@ -1,50 +1,122 @@
-// Measures the CPU time to simulate one VM for one second. This includes the models, the actors and
-// the checks after each turn, but not the journal. Goal: below 1 us, for any number of hosts.
+// What whole simulations cost, with their start: the models, the controller, the referee and the
+// energy books. An item is one VM for one second. bench.md has the goals.
 #include <benchmark/benchmark.h>
 #include <malloc.h>
 
+#include <cstdlib>
+#include <ctime>
 #include <fstream>
-#include <memory>
 
+#include "actors/controller/replay.h"
 #include "tools/benchmarks/fleet.h"
-#include "tools/experiments/simulation.h"
+#include "tools/experiments/experiment.h"
 
 namespace {
 
-using drivers::sim::Duration;
-using experiments::Simulation;
-using reactor::Instant;
+using namespace std::chrono_literals;
+using drivers::sim::Scenario;
+using drivers::sim::SimStream;
 
-constexpr Duration kWarm{30'000};  // windows full, all VMs at rest, unused hosts asleep
-constexpr Duration kMeasured{10'000};
-constexpr Duration kLength{3'600'000};
-constexpr std::int64_t kPageBytes = 4'096;
-
-std::int64_t resident_bytes() {
-  std::int64_t all = 0, resident = 0;
-  std::ifstream{"/proc/self/statm"} >> all >> resident;
-  return resident * kPageBytes;
+void reset_peak_memory() {
+  malloc_trim(0);
+  std::ofstream{"/proc/self/clear_refs"} << 5;  // see proc(5)
 }
 
-void day(benchmark::State& state) {
-  const auto hosts = static_cast<int>(state.range(0));
-  malloc_trim(0);  // do not count memory that an earlier run has freed
-  const std::int64_t before = resident_bytes();
-  const auto scenario = fleet::scenario(hosts, kLength);
-  Simulation simulation{scenario, {.journal = false}};
-  Instant end{kWarm};
-  simulation.run_until(end);
+double peak_mib() {
+  std::ifstream status{"/proc/self/status"};
+  for (std::string word; status >> word && word != "VmHWM:";) {
+  }
+  double kib = 0;
+  status >> kib;
+  return kib / 1'024;
+}
+
+void measure(benchmark::State& state, const Scenario& scenario,
+             const experiments::RunWishes& wishes = {}) {
+  reset_peak_memory();
+  experiments::Outcome outcome;
   for ([[maybe_unused]] auto _ : state)
-    simulation.run_until(end += kMeasured);
-  const auto vms = static_cast<std::int64_t>(scenario.vms.size());
-  state.SetItemsProcessed(state.iterations() * vms * kMeasured.count() / 1'000);
-  state.counters["bytes_per_vm"] =
-      static_cast<double>(resident_bytes() - before) / static_cast<double>(vms);
-  state.counters["migrations"] = static_cast<double>(simulation.referee().migrations());
-  if (!simulation.referee().broken().empty())
-    state.SkipWithError(simulation.referee().broken().front().c_str());
+    outcome = experiments::run(scenario, drivers::sim::RunKind::postcopy, wishes);
+  if (!outcome.broken.empty()) return state.SkipWithError(outcome.broken.front().c_str());
+  state.SetItemsProcessed(state.iterations() * std::ssize(scenario.vms) * (scenario.length / 1s));
+  state.counters["peak_MiB"] = peak_mib();
+  state.counters["migrations"] = static_cast<double>(outcome.summary.migrations);
 }
-BENCHMARK(day)->Arg(100)->Arg(1'000)->Arg(10'000)->Unit(benchmark::kMillisecond);
+
+void two_minutes(benchmark::State& state, const char* policy) {
+  measure(state, fleet::scenario(policy, static_cast<int>(state.range(0)), 2min));
+}
+BENCHMARK_CAPTURE(two_minutes, pack, "pack")
+    ->Arg(100)
+    ->Arg(1'600)
+    ->Arg(5'000)
+    ->Unit(benchmark::kSecond);
+BENCHMARK_CAPTURE(two_minutes, paper2011, "paper2011")
+    ->Arg(100)
+    ->Arg(1'600)
+    ->Arg(5'000)
+    ->Unit(benchmark::kSecond);
+
+/// A journal entry as Redis has it, and the samples of its inputs.
+struct Written {
+  actors::ports::JournalFields fields;
+  std::vector<std::vector<actors::ports::HostSample>> samples{};
+};
+
+void replay(benchmark::State& state, std::vector<Written> journal) {
+  reset_peak_memory();
+  const std::clock_t began = std::clock();
+  actors::Replay again;
+  for (Written& written : journal) {
+    auto entry = actors::read_entry(written.fields).value();
+    auto samples = written.samples.begin();
+    for (actors::Input& input : entry.inputs)
+      if (auto* stats = std::get_if<actors::input::Stats>(&input))
+        stats->samples = std::move(*samples++);
+    if (again.feed(entry).value()) return state.SkipWithError("the replay differs");
+  }
+  if (again.states() != 1 || again.holes() > 0) return state.SkipWithError("the replay has a hole");
+  state.counters["replay_s"] = static_cast<double>(std::clock() - began) / CLOCKS_PER_SEC;
+  state.counters["replay_peak_MiB"] = peak_mib();
+}
+
+// Writes a journal with two snapshots, and then replays it from the first one to the second one.
+void snapshots(benchmark::State& state) {
+  Scenario scenario = fleet::scenario("pack", static_cast<int>(state.range(0)), 21s);
+  scenario.settings.snapshot_every = 10s;
+  std::vector<Written> journal;
+  const auto keep = [&](const SimStream& stream, const SimStream::Entry& stored) {
+    const auto is = [&](const char* kind) {
+      return std::ranges::count(stored.second, std::pair<std::string, std::string>{"kind", kind}) >
+             0;
+    };
+    if (is("gap")) state.SkipWithError("an entry is too long for Redis");
+    if (journal.empty() && !is("snapshot")) return;
+    journal.push_back({stored.second});
+    if (is("snapshot"))
+      state.counters["snapshot_bytes"] = static_cast<double>(actors::length_of(stored.second));
+    if (!is("turn")) return;
+    const auto entry = actors::read_entry(stored.second).value();
+    for (const actors::Input& input : entry.inputs)
+      if (const auto* stats = std::get_if<actors::input::Stats>(&input))
+        journal.back().samples.push_back(stream.samples(stats->host, stats->first, stats->last));
+  };
+  measure(state, scenario, {.on_entry = keep});
+  replay(state, std::move(journal));
+}
+BENCHMARK(snapshots)->Arg(5'000)->Iterations(1)->Unit(benchmark::kSecond);
+
+// Runs in the root of the repository.
+void planetlab_day(benchmark::State& state) {
+  const char* traces = std::getenv("NEMURI_TRACES");
+  if (!traces) return state.SkipWithError("NEMURI_TRACES names no folder");
+  const auto read =
+      drivers::sim::load_scenario("tests/scenarios/planetlab_equal/scenario.yaml",
+                                  {{"trace", traces + std::string{"/20110303.csv.gz"}}});
+  if (const auto* scenario = std::get_if<Scenario>(&read)) return measure(state, *scenario);
+  state.SkipWithError("the scenario or its trace cannot be read");
+}
+BENCHMARK(planetlab_day)->Iterations(1)->Unit(benchmark::kSecond);
 
 }  // namespace
 
