@@ -83,7 +83,7 @@ endif()
 # their system headers clash with others.
 set_source_files_properties(
   actors/controller/journal.cpp actors/director/state.cpp drivers/agent/power_keeper.cpp
-  drivers/agent/incoming.cpp reactor/compression.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  drivers/agent/incoming.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 
 # Compiles the files of a folder together, in equal groups of at most ten. This halves the build time.
@@ -137,7 +137,6 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-target_link_libraries(reactor PRIVATE PkgConfig::ZLIB OpenSSL::Crypto)
 set(ROOMS ports inventory messages vm host migration pool energy policy director controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "actors/ports/json.h"
-#include "reactor/compression.h"
 
 namespace actors {
 
@@ -15,21 +14,14 @@ using reactor::Result;
 
 namespace {
 
-constexpr std::size_t kMostIdle = 600;          // one minute of ticks
-constexpr std::string_view kCompressed = ".z";  // at the end of a field's name
+constexpr std::size_t kMostIdle = 600;  // one minute of ticks
 
 /// Reads the fields of an entry, and remembers the first wrong one.
 class FieldReader {
  public:
-  explicit FieldReader(ports::JournalFields fields) : fields_(std::move(fields)) {
-    for (auto& [name, text] : fields_) {
-      if (!name.ends_with(kCompressed)) continue;
-      name.resize(name.size() - kCompressed.size());
-      text = reactor::uncompressed(text).value_or("");  // an empty field does not parse
-    }
-  }
+  explicit FieldReader(const ports::JournalFields& fields) : fields_(fields) {}
 
-  std::string* find(std::string_view name) {
+  const std::string* find(std::string_view name) const {
     const auto found = std::ranges::find(fields_, name, [](const auto& f) { return f.first; });
     return found == fields_.end() ? nullptr : &found->second;
   }
@@ -54,7 +46,7 @@ class FieldReader {
   const std::string& wrong() const { return wrong_; }
 
  private:
-  ports::JournalFields fields_;
+  const ports::JournalFields& fields_;
   std::string wrong_;
 };
 
@@ -100,14 +92,7 @@ std::size_t length_of(const ports::JournalFields& fields) {
 ports::JournalFields to_writable_fields(const JournalEntry& entry, std::size_t longest) {
   ports::JournalFields fields = to_fields(entry);
   const std::size_t length = length_of(fields);
-  for (auto& [name, text] : fields) {
-    if (length <= longest || text.size() < longest / fields.size() ||
-        length > reactor::kLongestCompressible)
-      continue;
-    name += kCompressed;
-    text = reactor::compressed(text);
-  }
-  if (length_of(fields) <= longest) return fields;
+  if (length <= longest) return fields;
   return to_fields({.kind = EntryKind::gap,
                     .run = entry.run,
                     .turn = entry.turn,
@@ -135,7 +120,10 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   in.json("inputs", entry.inputs);
   in.json("changes", entry.changes);
   in.json("effects", entry.effects);
-  if (std::string* state = in.find("state")) entry.state = std::move(*state);  // Replay checks it
+  if (const std::string* state = in.find("state")) {
+    entry.state = *state;
+    if (!Reader{ParsedJson{*state}.tree()}.complete()) in.fail("state");
+  }
   if (in.wrong().empty()) return entry;
   return Error{Errc::malformed, "journal entry: field '" + in.wrong() + "' does not parse"};
 }

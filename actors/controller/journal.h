@@ -38,8 +38,7 @@ struct JournalEntry {
 ports::JournalFields to_fields(const JournalEntry& entry);
 /// The total size of all field names and values, in bytes.
 std::size_t length_of(const ports::JournalFields& fields);
-/// Returns the entry's fields. If the entry is too long for Redis, compresses its long fields. If
-/// it is still too long, returns a gap entry instead.
+/// Returns the entry's fields. If the entry is too long for Redis, returns a gap entry instead.
 ports::JournalFields to_writable_fields(const JournalEntry& entry,
                                         std::size_t longest = ports::kLongestEntry);
 /// Errors: malformed, naming the field.

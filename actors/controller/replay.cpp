@@ -85,9 +85,10 @@ std::optional<Difference> Replay::run(const JournalEntry& entry) {
 
 std::optional<Difference> Replay::compare_state(const JournalEntry& entry) {
   ++states_;
+  const std::string there = entry.state.value_or("");
   const std::string here = director_->snapshot();
-  if (entry.state == here) return std::nullopt;
-  return Difference{entry.turn, "state", entry.state.value_or(""), here};
+  if (there == here) return std::nullopt;
+  return Difference{entry.turn, "state", there, here};
 }
 
 }  // namespace actors

@@ -278,7 +278,8 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
   std::vector<const Host*> full;
   std::ranges::copy_if(scope.hosts, std::back_inserter(full),
                        [&](const Host* host) { return is_full(pool, *host); });
-  std::vector<Proposal> stays = needless_moves(pool, scope, pool.settings.pack_overload_average_pct);
+  std::vector<Proposal> stays =
+      needless_moves(pool, scope, pool.settings.pack_overload_average_pct);
   if (scope.rooms && !pool.in_state(VmState::unmanaged).empty())
     call_off_drains(pool, scope, stays);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;

@@ -44,21 +44,6 @@ TEST_CASE("replay: all of it is there: no holes") {
   CHECK(whole.passed_over() == 0);
 }
 
-TEST_CASE("replay: a state that is too long for Redis is compressed") {
-  const JournalEntry start = journal_of_a_minute().front();
-  ports::JournalFields fields = to_writable_fields(start, start.state->size());
-  CHECK(length_of(fields) < start.state->size());
-  CHECK(read_entry(fields).value().state == start.state);
-  std::string& state = fields.back().second;
-  SUBCASE("cut off") {
-    state.resize(state.size() - 8);
-  }
-  SUBCASE("with an impossible length") {
-    state.insert(0, "99999999");
-  }
-  CHECK_FALSE(Replay{}.feed(read_entry(fields).value()).ok());
-}
-
 TEST_CASE("replay: Redis lost an entry, or a sample: goes on at the next state, and says so") {
   std::vector<JournalEntry> entries = journal_of_a_minute();
   const Replay whole = replayed(entries);
