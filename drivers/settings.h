@@ -32,7 +32,6 @@ struct RedisSettings {
 };
 
 struct LibvirtSettings {
-  std::int64_t migrate_calls = 8;  ///< most migration calls at a time; they have their own threads
   std::int64_t control_calls = 4;  ///< most short calls at a time; they have their own threads
   reactor::Duration call_limit{10'000};
   reactor::Duration reconnect_longest{10'000};

@@ -1,11 +1,12 @@
 #include "reactor/pool.h"
 
+#include <system_error>
+
 namespace reactor {
 
 Pool::Pool(Scheduler& loop, std::size_t threads, std::size_t most_waiting)
-    : loop_(loop), most_waiting_(most_waiting) {
-  for (std::size_t i = 0; i < threads; ++i)
-    threads_.emplace_back([this] { serve(); });
+    : loop_(loop), most_threads_(threads), most_waiting_(most_waiting) {
+  threads_.emplace_back([this] { serve(); });
 }
 
 Pool::~Pool() {
@@ -23,11 +24,21 @@ bool Pool::enqueue(Call call) {
   {
     const std::lock_guard lock{mutex_};
     // Idle threads add to the limit, because they may not have taken their calls yet.
-    if (ending_ || waiting_.size() + at_work_ >= most_waiting_ + threads_.size()) return false;
+    if (ending_ || waiting_.size() + at_work_ >= most_waiting_ + most_threads_) return false;
     waiting_.push_back(std::move(call));
+    if (threads_.size() < std::min(waiting_.size() + at_work_, most_threads_)) add_thread();
   }
   changed_.notify_one();
   return true;
+}
+
+// If the system allows no more threads, the call waits for a busy one.
+void Pool::add_thread() {
+  try {
+    threads_.emplace_back([this] { serve(); });
+  } catch (const std::system_error&) {
+    return;
+  }
 }
 
 // A thread counts as free before its result is posted, so that `done` can submit the next call.

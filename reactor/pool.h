@@ -19,6 +19,7 @@ namespace reactor {
 
 class Pool {
  public:
+  /// Starts up to `threads` threads, when calls need them.
   Pool(Scheduler& loop, std::size_t threads, std::size_t most_waiting);
   /// Waits for the work that has begun; work still waiting is dropped and its `done` never runs.
   ~Pool();
@@ -38,10 +39,11 @@ class Pool {
   using Call = std::function<Work()>;  ///< runs on a thread; its result runs on the loop
 
   bool enqueue(Call call);
+  void add_thread();
   void serve();
 
   Scheduler& loop_;
-  std::size_t most_waiting_;
+  std::size_t most_threads_, most_waiting_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::deque<Call> waiting_;  ///< under mutex_

@@ -34,6 +34,8 @@ using reactor::Unit;
 
 namespace {
 
+constexpr std::size_t kMostMigrationCalls = 20'000;  // the core has the real limit
+
 constexpr Duration kSwitchRetry{40};
 constexpr Duration kSwitchRetryLongest{250};  // for a migration that begins slowly
 constexpr int kTriesUntilSlower = 80;
@@ -65,8 +67,7 @@ Hypervisor::Hypervisor(reactor::Loop& loop, const LibvirtSettings& settings,
       scope_(loop),
       links_(loop, scope_, events_, settings_, last_owner_, link_events()),
       lane_(scope_, settings_, [this](Owner owner) { events_.cut(owner); }),
-      migrate_pool_(scope_, static_cast<std::size_t>(settings.migrate_calls),
-                    static_cast<std::size_t>(settings.migrate_calls)) {}
+      migrate_pool_(scope_, kMostMigrationCalls, 0) {}
 
 Hypervisor::~Hypervisor() {
   while (!events_.cut_all())
@@ -203,19 +204,14 @@ void Hypervisor::resume_postcopy(const MigrateCall& call, Done<Unit> done) {
     migrations_.at(*id).asked = true;
 }
 
-// A host can keep its calls from ending, as source or as target. So it gets at most about 3/4 of
-// the calls. Two hosts get about half, so that one of them cannot use up the share of the other.
+// A host can keep its calls from ending, even after their migrations. Working hosts never reach
+// this limit, because a target has only 64 ports for migrations.
 bool Hypervisor::has_room_for(const MigrateCall& call) const {
-  std::int64_t of_source = 0, of_target = 0, of_both = 0;
-  for (const auto& [id, known] : migrations_) {
-    const bool source = known.call.source == call.source || known.call.target == call.source;
-    const bool target = known.call.source == call.target || known.call.target == call.target;
-    of_source += source ? 1 : 0;
-    of_target += target ? 1 : 0;
-    of_both += source && target ? 1 : 0;
-  }
-  const std::int64_t kept_for_others = std::max({of_source / 3, of_target / 3, of_both - 1});
-  return std::ssize(migrations_) + kept_for_others < settings_.migrate_calls;
+  constexpr std::int64_t kMostOfPair = 64;
+  return std::ranges::count_if(migrations_, [&](const auto& known) {
+           return known.second.call.source == call.source &&
+                  known.second.call.target == call.target;
+         }) < kMostOfPair;
 }
 
 std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind, Done<Unit> done) {
@@ -226,8 +222,9 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
   const auto link = links_.find(call.source);
   const std::string what = std::string{verb_of(kind)} + " VM " + call.vm.text();
   if (!link) return fail(no_link(what, call.source));
-  if (!has_room_for(call))
-    return fail({Errc::busy, what + ": as many migrations as libvirt.migrate_calls run already"});
+  if (kind != MigrateKind::resume && !has_room_for(call))
+    return fail(
+        {Errc::busy, what + ": too many calls between these hosts hang; restart libvirt there"});
   const Owner id = ++last_owner_;
   const auto job = std::make_shared<OwnJob>();
   const bool begun = migrate_pool_.submit(

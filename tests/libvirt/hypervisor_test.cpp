@@ -432,7 +432,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can
   int open = 0;
   const auto try_all = [&](const HostId& source, const HostId& target) {
     int& count = begun.emplace_back();
-    for (int i = 0; i < 8; ++i, ++open)  // as many as migration.max_parallel
+    for (int i = 0; i < 65; ++i, ++open)
       hypervisor.migrate({.vm = kTestVm,
                           .source = source,
                           .target = target,
@@ -444,11 +444,9 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can
                          });
   };
   try_all(kHost, one);
-  try_all(kHost, two);
-  try_all(two, kHost);
   try_all(two, one);
   REQUIRE(world.until([&] { return open == 0; }));
-  CHECK(begun == std::deque{5, 1, 0, 1});
+  CHECK(begun == std::deque{64, 64});
 }
 
 TEST_CASE("hypervisor: libvirtds that hang: others are linked, and it still ends at once") {
