@@ -41,10 +41,9 @@ room director $below pool policy
 room energy $below pool
 room controller $below pool policy director energy
 room views $below pool policy director energy controller
-# What an actor says is put on record where it is told, so nobody else tells it.
-forbid actors/director '(actor|vm|desk|migration)\.on\(' 'by Vms::tell(), Hosts::tell(), Migrations::tell()' \
-  '^actors/director/(vms|hosts|migrations)\.cpp:'
-
+# Only one class tells each kind of actor, so that no change misses the tail or an index.
+forbid actors/director '(actor|vm|desk|migration)\.on\(stage_' 'use Vms::tell() or Migrations::tell()' \
+  '^actors/director/(vms|migrations)\.cpp:'
 forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' \
   '"actors/ports/|drivers/(config|settings\.h|sim/scenario).*"actors/'
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'

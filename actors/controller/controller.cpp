@@ -279,7 +279,7 @@ void Controller::carry_out(const effect::ReadRecord& effect) {
     const bool none = !result.ok() && result.error().code == Errc::refused;
     // A record that does not parse counts as missing, so the host is tested again.
     put(input::RecordRead{
-        host, result.ok() ? HostRecord::read(result.value(), since_1970()) : std::nullopt,
+        host, result.ok() ? SavedHost::read(result.value(), since_1970()) : std::nullopt,
         none ? std::nullopt : failure_of(result)});
   });
 }

@@ -4,8 +4,6 @@
 
 #include "actors/director/surveys.h"
 #include "actors/director/vms.h"
-#include "actors/messages/input.h"
-#include "actors/pool/passing.h"
 
 namespace actors {
 

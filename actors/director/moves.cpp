@@ -74,8 +74,8 @@ void Moves::plan() {
 void Moves::clear_out(std::vector<const Host*> hosts) {
   std::erase_if(hosts, [this](const Host* host) {
     const bool any_reason =
-        host->record.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
-    return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->plan.name);
+        host->actor.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
+    return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->name());
   });
   if (!hosts.empty()) follow_all(evacuate(stage_.now, pool_, hosts));
 }
@@ -136,8 +136,9 @@ void Moves::follow(const Say& say) {
 
 // Forgets the last message about a host that has no problem now, so the next one is reported.
 void Moves::forget_said(Host& host) const {
-  const bool wrong = pool_.overloaded(host) || host.record.in_maintenance() || !host.linked;
-  if (!wrong && !told_.contains(host.plan.name)) host.said.reset();
+  const bool wrong =
+      pool_.overloaded(host) || host.actor.in_maintenance() || !host.actor.connected();
+  if (!wrong && !told_.contains(host.name())) host.said.reset();
 }
 
 void Moves::choose_reserve() {
@@ -198,7 +199,7 @@ void Moves::start_or_refuse(const VmId& id) {
   const HostId target = vm.target();
   auto why = why_must_stay(pool_, id);
   if (!why) why = why_in_doubt(pool_, target);
-  if (!why && pool_.hosts.at(target).record.in_maintenance())
+  if (!why && pool_.hosts.at(target).actor.in_maintenance())
     why = Reason{.code = host_unusable, .about = target.text};
   const Host& there = pool_.hosts.at(target);
   if (const auto no = pool_.obstacle(there, id); no && !why) why = cannot_take(target, *no);

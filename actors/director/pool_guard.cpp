@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/pool/passing.h"
-
 namespace actors {
 
 using enum ReasonCode;

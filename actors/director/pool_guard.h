@@ -4,7 +4,6 @@
 #pragma once
 
 #include "actors/director/stage.h"
-#include "actors/messages/input.h"
 
 namespace actors {
 

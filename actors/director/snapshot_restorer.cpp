@@ -1,6 +1,5 @@
 #include "actors/director/snapshot_restorer.h"
 
-#include "actors/pool/passing.h"
 #include "actors/pool/shut_off.h"
 
 namespace actors {
@@ -24,9 +23,9 @@ void SnapshotRestorer::take(const input::Leading& event) {
 void SnapshotRestorer::tick() {
   for (auto& [vm, restore] : pool_.restores) {
     if (pool_.settings.dry_run || !restore.due || stage_.now < *restore.due) continue;
-    if (const Host* host = only_host_of(vm); host && host->known) {
+    if (const Host* host = only_host_of(vm); host && host->actor.connected()) {
       restore.due.reset();
-      stage_.ask(effect::RestoreSnapshots{host->plan.name, vm});
+      stage_.ask(effect::RestoreSnapshots{host->name(), vm});
     } else if (!pool_.vms.contains(vm)) {
       restore.due = stage_.now + kRestorePause;  // may_run_on() reads all hosts
     }

@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "actors/pool/passing.h"
 #include "actors/ports/json_text.h"
 
 namespace actors {
@@ -35,7 +34,7 @@ bool is_on(const Vm& vm, const HostId& host) {
 }  // namespace
 
 void Surveys::ask(Host& host, const std::vector<ports::DomainLook>& domains) {
-  ports::SurveyCall call{host.plan.name, {}, {}};
+  ports::SurveyCall call{host.name(), {}, {}};
   for (const ports::DomainLook& look : domains)
     if (!is_gone(look.state)) call.vms.push_back(look.vm);
   for (const auto& [id, cpu] : pool_.cpus)
@@ -59,7 +58,7 @@ void Surveys::send(Host& host) {
 
 void Surveys::refresh(Host& host) {
   send(host);
-  if (!host.linked) return;
+  if (!host.actor.connected()) return;
   stage_.queue.set_deadline(host, host.capabilities.refresh(stage_.now, host.use.unread));
   send(host);
 }
@@ -82,7 +81,7 @@ void Surveys::learn(Host& host, const ports::Survey& survey) {
   const bool changed = host.capabilities.learn(survey);
   for (const ports::VmNeeds& needs : survey.vms)
     if (const auto known = pool_.vms.find(needs.vm);
-        known != pool_.vms.end() && is_on(known->second, host.plan.name)) {
+        known != pool_.vms.end() && is_on(known->second, host.name())) {
       known->second.needs = needs;
       pool_.regroup(needs.vm);
       pool_.index(needs.vm);
@@ -105,7 +104,7 @@ void Surveys::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus) {
     if (!vm.needs || !vm.needs->cpu) continue;
     const CpuId& cpu = *vm.needs->cpu;
     used.insert(cpu);
-    if (vm.actor.host() == from.plan.name && pool_.cpus.contains(cpu)) known_there.insert(cpu);
+    if (vm.actor.host() == from.name() && pool_.cpus.contains(cpu)) known_there.insert(cpu);
   }
   const auto is_unused = [&](const auto& known) { return !used.contains(known.first); };
   std::vector<ports::GuestCpu> fresh;
@@ -120,7 +119,7 @@ void Surveys::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus) {
   std::erase_if(pool_.cpus, is_unused);
   for (auto& [id, host] : pool_.hosts) {
     host.capabilities.keep_only(used);
-    if (!host.linked || &host == &from) continue;
+    if (!host.actor.connected() || &host == &from) continue;
     host.capabilities.ask(fresh);
     send(host);
   }
@@ -197,7 +196,7 @@ void Surveys::judge_around(const Host& host) {
 }
 
 void Surveys::judge_listed(const Host& host) {
-  for (const ports::InventoryVm& listed : host.hello->vms)
+  for (const ports::InventoryVm& listed : host.actor.info()->vms)
     if (host.use.residents.contains(listed.vm) && take_listing(pool_.vms.at(listed.vm), listed))
       judge(listed.vm);
 }

@@ -119,7 +119,7 @@ bool TargetChecks::may_pass_soon(const Check& check, const Finding& no) const {
 
 void TargetChecks::record(const Check& check, const std::optional<Finding>& no) {
   Host& host = pool_.hosts.at(check.target);
-  Rejections next = host.rejections;
+  Rejections next = host.actor.rejections();
   if (no)
     next.add({check.vm, with_fix(*no), no->backend, stage_.now, stage_.now});
   else
@@ -134,12 +134,12 @@ void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
 
 // Checks one VM at a time. While a check is due, the host stays in the work queue.
 void TargetChecks::recheck(Host& host) {
-  if (host.rejections.all().empty()) return;
-  const Rejection first = std::ranges::min(host.rejections.all(), {}, &Rejection::due);
+  if (host.actor.rejections().all().empty()) return;
+  const Rejection first = std::ranges::min(host.actor.rejections().all(), {}, &Rejection::due);
   const auto vm = pool_.vms.find(first.vm);
   const Host* source = vm == pool_.vms.end() ? nullptr : pool_.find(vm->second.actor.host());
   if (!source || source == &host || stage_.now >= first.expires()) {
-    Rejections next = host.rejections;
+    Rejections next = host.actor.rejections();
     next.remove(first.vm);
     return set(host, std::move(next), host_tried_again);
   }
@@ -148,11 +148,11 @@ void TargetChecks::recheck(Host& host) {
   if (stage_.now < first.due() || !host.actor.answers()) return;
   stage_.touch(host);
   if (!rests || !source->actor.answers()) return;
-  Check& check = find_or_begin(first.vm, host.plan.name);
+  Check& check = find_or_begin(first.vm, host.name());
   const auto verdict = advance(check);
   if (!verdict) return;
   if (check.at_target) return record(check, verdict->no);
-  Rejections next = host.rejections;  // the check said nothing about this host
+  Rejections next = host.actor.rejections();  // the check said nothing about this host
   next.add({first.vm, first.why, first.backend, first.since, stage_.now});
   set(host, std::move(next), host_tried_again);
 }

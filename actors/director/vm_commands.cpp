@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/pool/passing.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/text.h"
 
@@ -63,7 +62,7 @@ void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
 // create` or `virsh restore`. These need no definition, and libvirt sends no event until they end.
 void VmCommands::ask_hosts(const VmId& vm) {
   for (auto& [id, host] : pool_.hosts) {
-    if (!host.linked) continue;
+    if (!host.actor.connected()) continue;
     stage_.may_run(vm, host);
     stage_.ask(effect::LookAt{id, vm});
   }
@@ -82,7 +81,7 @@ void VmCommands::go_on(Host& host) {
   const HostState state = host.actor.state();
   const bool comes =
       state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  if (host.to_start.empty() || (comes && !host.record.in_maintenance())) return;
+  if (host.to_start.empty() || (comes && !host.actor.in_maintenance())) return;
   const std::map<VmId, Start> all = host.to_start;
   for (const auto& [vm, start] : all)
     if (start.step > StartStep::ordered) {
@@ -97,13 +96,13 @@ void VmCommands::go_on(Host& host) {
 // Somebody else may have started the VM since the operator asked, or removed its saved memory. A
 // host that has woken meanwhile may show another definition. So we check again before the start.
 void VmCommands::step(Host& host, const VmId& vm, Start& start) {
-  if (host.record.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
-  if (host.actor.state() != HostState::awake || !host.linked)
+  if (host.actor.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
+  if (host.actor.state() != HostState::awake || !host.actor.connected())
     return refuse(host, vm, "the host does not answer");
   if (const auto other = may_run_on(pool_, vm, start.is_new)) {
     if (!is_asked(pool_, *other, vm)) return refuse(host, vm, why_it_may_run(pool_, vm, *other));
     if (start.step == StartStep::checked) return wait_for_answer(host, vm, start, *other);
-    if (!pool_.hosts.at(*other).linked) return;
+    if (!pool_.hosts.at(*other).actor.connected()) return;
   }
   const std::string why = start.step == StartStep::checked ? why_not_boot(pool_, host, vm) : "";
   if (!why.empty()) return refuse(host, vm, why);
@@ -120,7 +119,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
 // Delays the start until the host `other` says whether the VM runs there. If `other` is still
 // waking, all hosts are asked again after its wake. If it is connected but silent, the start fails.
 void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other) {
-  if (!pool_.hosts.at(other).linked)
+  if (!pool_.hosts.at(other).actor.connected())
     start.step = StartStep::wanted;
   else if (stage_.now < start.until)
     stage_.queue.set_deadline(host, start.until);
@@ -146,8 +145,8 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
 
 void VmCommands::order(const Host& host, const VmId& vm, Start& start) {
   start.step = StartStep::ordered;
-  if (start.is_new) return stage_.ask(effect::Create{host.plan.name, vm});
-  stage_.ask(effect::Act{{host.plan.name, vm, DomainAct::start, start.name}});
+  if (start.is_new) return stage_.ask(effect::Create{host.name(), vm});
+  stage_.ask(effect::Act{{host.name(), vm, DomainAct::start, start.name}});
 }
 
 void VmCommands::take(const input::ActDone& event) {
@@ -168,7 +167,7 @@ void VmCommands::answered(Host& host, const VmId& vm,
   if (failure && failure->code != reactor::Errc::outcome_unknown) {
     // Somebody may have moved the VM's definition unnoticed, so ask all hosts.
     for (const auto& [id, other] : pool_.hosts)
-      if (other.linked) stage_.ask(effect::LookAt{id, vm});
+      if (other.actor.connected()) stage_.ask(effect::LookAt{id, vm});
     return refuse(host, vm, in_quotes(failure->detail));
   }
   Start& start = host.to_start.at(vm);
@@ -181,7 +180,7 @@ void VmCommands::look_if_started(Host& host, const VmId& vm, const Start& start)
   if (host.use.residents.contains(vm)) {
     say(host, vm, {.code = ReasonCode::start_done});
     host.to_start.erase(vm);
-  } else if (start.step == StartStep::started && !host.passing.contains(vm)) {
+  } else if (start.step == StartStep::started && !host.watched().contains(vm)) {
     refuse(host, vm, "it ended right after its start");
   } else if (stage_.now >= start.until) {
     refuse(host, vm, "libvirt has not started it in time, and still may");

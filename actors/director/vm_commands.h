@@ -5,7 +5,6 @@
 #pragma once
 
 #include "actors/director/vms.h"
-#include "actors/messages/input.h"
 
 namespace actors {
 

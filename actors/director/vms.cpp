@@ -84,7 +84,7 @@ void Vms::tell_desk(const HostId& id, const DeskEvent& event) {
 void Vms::tell_desk(Host& host, const DeskEvent& event) {
   for (const RequestChanged& change : host.desk.on(stage_.now, host.terms.desk, event)) {
     stage_.touch(host);
-    answer(host.plan.name, change);
+    answer(host.name(), change);
   }
 }
 

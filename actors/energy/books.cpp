@@ -122,8 +122,8 @@ void EnergyBooks::book_switch(Instant now, const std::string& name) {
 // even if it is off, because nemuri did not put it to sleep.
 void EnergyBooks::book(Instant now, const Second& second) {
   const Host& host = second.host;
-  Book& book = books_[host.plan.name.text];
-  const auto meter = measured(now, host.plan.name.text, is_awake(host));
+  Book& book = books_[host.name().text];
+  const auto meter = measured(now, host.name().text, is_awake(host));
   book.is_metered = meter.has_value();
   book.milliwatts = meter ? meter : estimate(book, second);
   if (!book.milliwatts) return;
@@ -173,8 +173,8 @@ std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second
 // sleep.
 void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
   constexpr std::int64_t kIdleWeight = 1'000, kHalfWeightAt = 50;  // thousandths of the capacity
-  const Duration every = meters_.at(second.host.plan.name.text).last.meter.every;
-  const bool woke = second.host.record.woke_at() >= now - every * 2;
+  const Duration every = meters_.at(second.host.name().text).last.meter.every;
+  const bool woke = second.host.actor.record().woke_at() >= now - every * 2;
   const std::int64_t load = second.used * 1'000 / second.capacity;
   const std::int64_t expected = awake_power(model(book), load, 1'000);
   if (!is_awake(second.host) || woke || *book.milliwatts <= model(book).asleep || expected <= 0)

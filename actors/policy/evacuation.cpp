@@ -23,9 +23,9 @@ bool start_needs_room(const Room& room) {
 
 std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& host,
                               const VmId& vm) {
-  const std::string& there = host.plan.name.text;
+  const std::string& there = host.name().text;
   const std::string name = as_name(pool.name_of_vm(vm));
-  if (host.record.in_maintenance())
+  if (host.actor.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
   if (host.order && !host.to_start.empty() && start_needs_room(rooms.of(host)))
@@ -60,17 +60,17 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
   for (const Host* host : hosts)
     for (const VmId& vm : host->use.residents) {
       const VmActor& actor = pool.vms.at(vm).actor;
-      const bool stays = actor.state() == VmState::unmanaged && !host->record.in_maintenance();
+      const bool stays = actor.state() == VmState::unmanaged && !host->actor.in_maintenance();
       const bool has_target = !actor.target().text.empty();
       if (!stays && (has_target || actor.fixed(now))) continue;
       auto need = why_leave(pool, rooms, *host, vm);
       if (!need) continue;
       const Host* to = stays ? nullptr : rooms.place(vm, need->partners);
       if (!to) {
-        in_vain.emplace_back(Say{host->plan.name, why_must_stay(pool, vm).value_or(need->stays)});
+        in_vain.emplace_back(Say{host->name(), why_must_stay(pool, vm).value_or(need->stays)});
       } else if (rooms.of(*to).has_ticket() || follows_partner(pool, rooms, vm)) {
         rooms.move(vm, *host, *to);
-        out.emplace_back(Move{vm, to->plan.name, Motive::evacuation, std::move(need->leaves)});
+        out.emplace_back(Move{vm, to->name(), Motive::evacuation, std::move(need->leaves)});
       }
     }
   return out.empty() ? in_vain : out;

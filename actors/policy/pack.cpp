@@ -33,7 +33,7 @@ bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
   const auto binds = [&](const RuleGroups::Group& group) {
     return group.rule.together && group.has(vm);
   };
-  return pool.vms.at(vm).actor.motive() == Motive::drain && !host.record.in_maintenance() &&
+  return pool.vms.at(vm).actor.motive() == Motive::drain && !host.actor.in_maintenance() &&
          host.to_start.empty() && std::ranges::none_of(pool.rules.all(), binds);
 }
 
@@ -48,7 +48,7 @@ void call_off_drains(const Pool& pool, const Scope& scope, std::vector<Proposal>
     if (stays == host.use.residents.end() || !leaves_only_to_save(pool, vm, host)) continue;
     out.emplace_back(Stay{vm,
                           {.code = ReasonCode::drain_useless,
-                           .about = host.plan.name.text,
+                           .about = host.name().text,
                            .detail = as_name(pool.name_of_vm(*stays))}});
   }
 }
@@ -74,7 +74,7 @@ class Packer {
   void relieve(const Host& host) {
     const Room room = rooms_.of(host);
     if (room.vms < 2 || room.fits({})) return;  // enough VMs are leaving already
-    if (auto doubt = why_in_doubt(pool_, host.plan.name)) return say(host, *std::move(doubt));
+    if (auto doubt = why_in_doubt(pool_, host.name())) return say(host, *std::move(doubt));
     const std::vector<VmId> vms = cheapest_first(room);
     for (const VmId& vm : vms)
       if (const Host* to = place_with_partners(vm)) return send_away(vm, host, *to);
@@ -102,25 +102,25 @@ class Packer {
 
   Reason memory_left(const Host& host, const VmId& vm) const {
     return {.code = ReasonCode::memory_short,
-            .values = {host.hello->memory.count - host.load.memory().count,
+            .values = {host.actor.info()->memory.count - host.load.memory().count,
                        pool_.settings.memory_reserve.count, host.load.memory(vm).count},
-            .about = host.plan.name.text};
+            .about = host.name().text};
   }
 
   Reason figures(ReasonCode code, const Host& host) const {
     return {.code = code,
             .values = {pool_.load_pct(host).value_or(0), pool_.settings.window.count(),
                        pool_.settings.pack_overload_average_pct},
-            .about = host.plan.name.text};
+            .about = host.name().text};
   }
 
   void say(const Host& host, Reason why) {
-    proposals_.emplace_back(Say{host.plan.name, std::move(why)});
+    proposals_.emplace_back(Say{host.name(), std::move(why)});
   }
 
   void move(const VmId& vm, const Host& from, const Host& to, Motive motive, Reason why) {
     rooms_.move(vm, from, to);
-    proposals_.emplace_back(Move{vm, to.plan.name, motive, std::move(why)});
+    proposals_.emplace_back(Move{vm, to.name(), motive, std::move(why)});
   }
 
   std::vector<VmId> cheapest_first(const Room& room) const {
@@ -198,8 +198,8 @@ class Packer {
   }
 
   static bool may_be_emptied(const Host& host) {
-    return host.plan.may_sleep && !host.reserve && !host.use.residents.empty() &&
-           host.passing.empty() && host.use.moves == 0 && host.desk.tickets_out() == 0 &&
+    return host.actor.may_sleep() && !host.reserve && !host.use.residents.empty() &&
+           host.watched().empty() && host.use.moves == 0 && host.desk.tickets_out() == 0 &&
            host.desk.newcomers().empty();
   }
 
@@ -226,7 +226,7 @@ class Packer {
   }
 
   bool move_all(const Host& host) {
-    const Reason why{.code = ReasonCode::host_drained, .about = host.plan.name.text};
+    const Reason why{.code = ReasonCode::host_drained, .about = host.name().text};
     for (const auto& [size, vm] : largest_first(host)) {
       const Host* to = rooms_.place_in_use(vm);
       if (!to || is_better_to_empty(*to, host)) return false;
@@ -239,7 +239,7 @@ class Packer {
   // soon, so all the other VMs should not follow them.
   bool is_better_to_empty(const Host& small, const Host& host) const {
     const std::int64_t more = std::ssize(host.use.residents) - std::ssize(small.use.residents);
-    if (more < 2 || !small.plan.may_sleep || small.use.memory >= host.use.memory) return false;
+    if (more < 2 || !small.actor.may_sleep() || small.use.memory >= host.use.memory) return false;
     const auto free_at = [&](const VmId& vm) {
       const VmActor& actor = pool_.vms.at(vm).actor;
       return actor.state() == VmState::resting ? actor.free_at() : Instant::max();

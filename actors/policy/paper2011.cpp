@@ -13,7 +13,7 @@ using reactor::Instant;
 namespace {
 
 bool is_warehouse(const Host& host) {
-  return host.plan.role == Role::warehouse;
+  return host.actor.config().role == Role::warehouse;
 }
 
 /// The work of one plan() call.
@@ -44,14 +44,14 @@ class Planner {
 
   void distribute(const Host& warehouse) {
     if (underway(warehouse) >= pool_.settings.distribution_parallel) return;
-    if (auto doubt = why_in_doubt(pool_, warehouse.plan.name))
+    if (auto doubt = why_in_doubt(pool_, warehouse.name()))
       return say(warehouse, *std::move(doubt));
     const std::vector<VmId> vms = greediest_first(warehouse);
     for (const VmId& vm : vms) {
       const Host* target = free_server_node(vm);
       if (!target) continue;
-      taken_.insert(target->plan.name);
-      proposals_.emplace_back(Move{vm, target->plan.name, Motive::overload,
+      taken_.insert(target->name());
+      proposals_.emplace_back(Move{vm, target->name(), Motive::overload,
                                    overload(ReasonCode::host_overloaded, warehouse, vm)});
       return;
     }
@@ -60,7 +60,7 @@ class Planner {
   }
 
   void say(const Host& host, Reason why) {
-    proposals_.emplace_back(Say{host.plan.name, std::move(why)});
+    proposals_.emplace_back(Say{host.name(), std::move(why)});
   }
 
   std::int64_t underway(const Host& warehouse) const {
@@ -96,7 +96,7 @@ class Planner {
       if (is_warehouse(*host) || host->desk.is_taken(host->terms.desk) || !wait_for(*host))
         continue;
       if (best && merit(*best, actor) <= merit(*host, actor)) continue;
-      if (!taken_.contains(host->plan.name) && !why_not(pool_, *host, vm)) best = host;
+      if (!taken_.contains(host->name()) && !why_not(pool_, *host, vm)) best = host;
     }
     return best;
   }
@@ -106,16 +106,16 @@ class Planner {
   // to sleep: they are always awake, and would collect VMs.
   std::array<std::int64_t, 5> merit(const Host& host, const VmActor& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
-    return {vm.failed_to_reach(host.plan.name) ? 1 : 0, host.actor.refused_sleep() ? 1 : 0,
-            *wait_for(host), awake ? 0 : host.record.grade(),
-            !awake && pool_.settings.power.rotate ? host.record.sleeps() : 0};
+    return {vm.failed_to_reach(host.name()) ? 1 : 0, host.actor.power().refused_sleep() ? 1 : 0,
+            *wait_for(host), awake ? 0 : host.actor.record().grade(),
+            !awake && pool_.settings.power.rotate ? host.actor.record().sleeps() : 0};
   }
 
   Reason overload(ReasonCode code, const Host& warehouse, const std::optional<VmId>& vm) const {
     Reason why{.code = code,
                .values = {pool_.load_pct(warehouse).value_or(0), pool_.settings.window.count(),
                           pool_.settings.distribution_threshold_pct},
-               .about = warehouse.plan.name.text};
+               .about = warehouse.name().text};
     if (vm) why.values.push_back(pool_.average(*vm).value_or(Mcores{}).count);
     return why;
   }
@@ -138,12 +138,12 @@ class Planner {
       }
     }
     if (!best) return proposals_.emplace_back(Stay{id, std::move(why)}), void();
-    ++asked_[best->plan.name];
-    proposals_.emplace_back(Move{id, best->plan.name, Motive::idle, {}});
+    ++asked_[best->name()];
+    proposals_.emplace_back(Move{id, best->name(), Motive::idle, {}});
   }
 
   std::pair<int, bool> cost(const Host& host) const {
-    const auto asked = asked_.find(host.plan.name);
+    const auto asked = asked_.find(host.name());
     const std::int64_t out = host.desk.tickets_out() + (asked == asked_.end() ? 0 : asked->second);
     return {*wait_for(host), out >= host.terms.desk.tickets};
   }

@@ -7,7 +7,7 @@
 namespace actors {
 
 std::optional<int> wait_for(const Host& host) {
-  if (host.record.in_maintenance() || host.shunned_until) return std::nullopt;
+  if (host.actor.in_maintenance() || host.actor.quarantined_until()) return std::nullopt;
   switch (host.actor.state()) {
     case HostState::awake: return 0;
     case HostState::waking: return 1;
@@ -21,9 +21,9 @@ std::optional<int> wait_for(const Host& host) {
 
 std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& vm,
                               Partners partners, const Planned& planned) {
-  const HostId& there = target.plan.name;
+  const HostId& there = target.name();
   const Vm& known = pool.vms.at(vm);
-  if (there == known.actor.host() || !target.order || !target.hello || !wait_for(target))
+  if (there == known.actor.host() || !target.order || !target.actor.info() || !wait_for(target))
     return Reason{.code = ReasonCode::host_unusable, .about = there.text};
   if (auto misfit = target.desk.misfit(target.terms.desk, pool.need_of(vm))) return misfit;
   if (auto stays = why_must_stay(pool, vm)) return stays;
@@ -31,7 +31,7 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
   if (auto rule = rule_against(pool, vm, target, partners, planned))
     return Reason{.code = ReasonCode::forbidden, .about = there.text, .detail = *std::move(rule)};
   if (const auto obstacle = pool.obstacle(target, vm)) return cannot_take(there, *obstacle);
-  const Rejection* rejection = target.rejections.against(vm, known.attachments.backends);
+  const Rejection* rejection = target.actor.rejections().against(vm, known.attachments.backends);
   if (!rejection) return std::nullopt;
   return Reason{.code = ReasonCode::target_rejected, .about = there.text, .detail = rejection->why};
 }
@@ -69,13 +69,13 @@ reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
   reactor::Instant last_came{};
   for (const VmId& vm : host.use.residents)
     last_came = std::max(last_came, pool.vms.at(vm).actor.free_at() - host.terms.stay.hold);
-  const Duration wake = host.record.percentile(50).value_or(Duration{});
+  const Duration wake = host.actor.record().percentile(50).value_or(Duration{});
   return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * wake;
 }
 
 DeskLimits desk_limits(const Pool& pool, const Host& host) {
   const Settings& settings = pool.settings;
-  const Kib ram = host.hello ? host.hello->memory : Kib{};
+  const Kib ram = host.actor.info() ? host.actor.info()->memory : Kib{};
   return {.tickets = settings.tickets,
           .queue_limit = 1'000,
           .most = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},

@@ -18,7 +18,7 @@ constexpr std::size_t kRemembered = 1'024;
 Duration longest_wake(const Pool& pool) {
   Duration longest{};
   for (const Host* host : pool.in_order())
-    longest = std::max(longest, host->record.percentile(95).value_or(Duration{}));
+    longest = std::max(longest, host->actor.record().percentile(95).value_or(Duration{}));
   return longest > Duration{} ? longest : pool.settings.power.wake_each;
 }
 
@@ -67,8 +67,8 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   for (const Host* host : pool.in_order())
     if (const auto place = wait_for(*host);
         place && Pool::needed_by(*host) == 0 && host->terms.spare)
-      ranked.emplace_back(Rank{*place, host->plan.may_sleep, host->record.grade(),
-                               rotate ? -host->record.sleeps() : 0, *host->order},
+      ranked.emplace_back(Rank{*place, host->actor.may_sleep(), host->actor.record().grade(),
+                               rotate ? -host->actor.record().sleeps() : 0, *host->order},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
   if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));

@@ -58,8 +58,8 @@ Room Rooms::read(const Host& host) const {
             .free_tickets = host.terms.desk.tickets - tickets - host.desk.waiting(),
             .wait = wait_for(host),
             .awake = host.actor.state() == HostState::awake,
-            .may_sleep = host.plan.may_sleep,
-            .refused_sleep = host.actor.refused_sleep()};
+            .may_sleep = host.actor.may_sleep(),
+            .refused_sleep = host.actor.power().refused_sleep()};
   for (const VmId& vm : host.use.leaving)
     if (!pool_->in_state(VmState::asking).contains(vm))
       take_out(room, {host.load.needed(vm), pool_->memory_of(vm)});
@@ -107,8 +107,8 @@ void Rooms::move(const VmId& vm, const Host& from, const Host& to) {
   target.used = target.used + load;
   ++target.vms;
   --target.free_tickets;
-  planned_.targets[vm] = to.plan.name;
-  planned_.coming[to.plan.name].insert(vm);
+  planned_.targets[vm] = to.name();
+  planned_.coming[to.name()].insert(vm);
 }
 
 void Rooms::undo(std::size_t kept) {
@@ -117,7 +117,7 @@ void Rooms::undo(std::size_t kept) {
     if (Room* source = find(*from.host)) *source = from;
     *find(*to.host) = to;
     planned_.targets.erase(vm);
-    planned_.coming[to.host->plan.name].erase(vm);
+    planned_.coming[to.host->name()].erase(vm);
   }
 }
 
@@ -158,7 +158,7 @@ const Host* Rooms::place(const ports::VmNeeds& vm) const {
   const auto may_go_to = [&](const Room& room) {
     const Host& host = *room.host;
     const auto& most = host.terms.desk.vms;
-    return host.hello && (!most || room.vms < *most) && !why_in_doubt(*pool_, host.plan.name) &&
+    return host.actor.info() && (!most || room.vms < *most) && !why_in_doubt(*pool_, host.name()) &&
            !rule_against(*pool_, vm, host);
   };
   const Kib memory = pool_->least_memory(vm.memory);
@@ -171,7 +171,7 @@ std::int64_t Rooms::hosts_needed() const {
   std::vector<Room> used;
   std::set<Kib> empty;
   for (const Room& room : all()) {
-    if (!room.wait || !room.host->hello) continue;
+    if (!room.wait || !room.host->actor.info()) continue;
     if (room.vms > 0) used.push_back(room);
     if (room.vms == 0) empty.insert(room.most.memory);
   }
@@ -183,7 +183,7 @@ std::int64_t Rooms::hosts_needed() const {
   for (const Room& failed : std::span{used.begin(), working})
     for (const std::set<VmId>* vms : vms_around(*failed.host, planned_))
       for (const VmId& vm : *vms)
-        if (host_of(*pool_, vm, planned_) == failed.host->plan.name)
+        if (host_of(*pool_, vm, planned_) == failed.host->name())
           homeless.push_back(pool_->memory_of(vm));
   for (const Room& room : std::span{working, used.end()})
     free.push_back(minus(room.most, room.used).memory);
@@ -195,13 +195,13 @@ std::int64_t Rooms::hosts_needed() const {
 Rooms::Cost Rooms::cost_of(const Room& room, const Load& need, const VmActor* vm) const {
   const Host& host = *room.host;
   const bool rotate = pool_->settings.power.rotate && !room.awake;
-  return {vm && vm->failed_to_reach(host.plan.name) ? 1 : 0,
+  return {vm && vm->failed_to_reach(host.name()) ? 1 : 0,
           room.is_in_use() ? 0 : 1,
           room.refused_sleep ? 1 : 0,  // it is always awake, and would collect VMs
           room.has_ticket() ? 0 : 1,
           *room.wait,
-          room.awake ? 0 : host.record.grade(),
-          rotate ? host.record.sleeps() : 0,
+          room.awake ? 0 : host.actor.record().grade(),
+          rotate ? host.actor.record().sleeps() : 0,
           room.vms > 0 ? -room.fullness(need) : 0};
 }
 

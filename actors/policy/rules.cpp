@@ -5,8 +5,6 @@
 
 #include <algorithm>
 
-#include "actors/pool/passing.h"
-
 namespace actors {
 
 namespace {
@@ -39,7 +37,7 @@ std::set<VmId> members_on(const Pool& pool, const Host& host, const Group& group
     std::int64_t found = 0;
     const auto add_from = [&](const auto& list) {
       for (auto vm = list.begin(); vm != list.end() && found < enough; ++vm) {
-        if (!group.has(*vm) || !vms->contains(*vm) || host_of(pool, *vm, planned) != host.plan.name)
+        if (!group.has(*vm) || !vms->contains(*vm) || host_of(pool, *vm, planned) != host.name())
           continue;
         out.insert(*vm);
         ++found;
@@ -66,7 +64,7 @@ const HostId* meeting_place(const Pool& pool, const VmId& vm, Partners partners,
 
 std::array<const std::set<VmId>*, 3> vms_around(const Host& host, const Planned& planned) {
   static const std::set<VmId> kNone;
-  const auto sent = planned.coming.find(host.plan.name);
+  const auto sent = planned.coming.find(host.name());
   return {&host.use.residents, &host.use.coming,
           sent == planned.coming.end() ? &kNone : &sent->second};
 }
@@ -83,14 +81,14 @@ std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const 
   for (const Group& group : pool.rules.all()) {
     const VmRule& rule = group.rule;
     if (!group.has(vm)) continue;
-    if (!allows(rule, to.plan)) return only_there(rule);
+    if (!allows(rule, to.actor.config())) return only_there(rule);
     if (rule.at_most > 0) {
       std::set<VmId> others = members_on(pool, to, group, planned);
       others.erase(vm);
       if (std::ssize(others) >= rule.at_most) return at_most(rule);
     }
     const HostId* all = rule.together ? meeting_place(pool, vm, partners, group, planned) : nullptr;
-    if (all && *all != to.plan.name) return together(rule);
+    if (all && *all != to.name()) return together(rule);
   }
   return std::nullopt;
 }
@@ -98,14 +96,15 @@ std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const 
 std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm,
                                         const Host& to) {
   for (const std::string& label : vm.labels)
-    if (const auto rule = rule_of(label); rule && !allows(*rule, to.plan)) return only_there(*rule);
+    if (const auto rule = rule_of(label); rule && !allows(*rule, to.actor.config()))
+      return only_there(*rule);
   std::vector<std::string> words = vm.labels;
   words.push_back(vm.vm.text());
   for (const Group& group : pool.rules.all()) {
     const VmRule& rule = group.rule;
     if (!is_named(rule.vms, vm.name, words)) continue;
     const std::int64_t there = std::ssize(members_on(pool, to, group, {}));
-    if (!allows(rule, to.plan)) return only_there(rule);
+    if (!allows(rule, to.actor.config())) return only_there(rule);
     if (rule.at_most > 0 && there >= rule.at_most) return at_most(rule);
     if (rule.together && there == 0 && !group.vms.empty()) return together(rule);
   }
@@ -133,7 +132,7 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
   for (const Group& group : pool.rules.all()) {
     const VmRule& rule = group.rule;
     if (!group.has(vm) || !pool.hosts.contains(here)) continue;
-    if (!allows(rule, pool.hosts.at(here).plan)) return only_there(rule);
+    if (!allows(rule, pool.hosts.at(here).actor.config())) return only_there(rule);
     if (rule.at_most > 0) {
       const std::set<VmId> members = members_on(pool, pool.hosts.at(here), group, planned);
       if (std::distance(members.begin(), members.lower_bound(vm)) >= rule.at_most)
@@ -142,7 +141,8 @@ std::optional<std::string> broken_rule(const Pool& pool, const VmId& vm, const P
     // The VMs of a `together` rule move to the host of the rule's first VM. They wait while a host
     // has an incomplete copy of that VM, because its host is not certain then.
     const VmId& first = group.vms.front();
-    if (rule.together && host_of(pool, first, planned) != here && !passes(pool, first))
+    if (rule.together && host_of(pool, first, planned) != here &&
+        is_settled(pool.inventory.at(first)))
       return together(rule);
   }
   return std::nullopt;

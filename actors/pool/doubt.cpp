@@ -27,7 +27,7 @@ std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
   constexpr std::int64_t kForQemu = 128 << 10;
   constexpr Duration kSampleTakes{1'000};
   if (host.filled_at && host.load.sampled_at() < *host.filled_at + kSampleTakes) return 0;
-  std::int64_t free = host.hello->memory.count - host.load.memory().count - kForQemu;
+  std::int64_t free = host.actor.info()->memory.count - host.load.memory().count - kForQemu;
   for (const VmId& id : host.use.residents) {
     const Vm& other = pool.vms.at(id);
     if (id != vm && (!other.needs || grows(other)) && pool.migration_of(id))
@@ -64,7 +64,7 @@ std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm) {
   if (auto doubt = why_in_doubt(pool, here)) return doubt;
   if (!grows(known)) return std::nullopt;
   const auto host = pool.hosts.find(here);
-  if (host == pool.hosts.end() || !host->second.hello) return std::nullopt;
+  if (host == pool.hosts.end() || !host->second.actor.info()) return std::nullopt;
   const std::int64_t more = unused_kib(host->second, vm, known.max_memory);
   if (more == 0) return std::nullopt;
   const std::int64_t free = left_for(pool, host->second, vm);
@@ -83,24 +83,25 @@ std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {
 }
 
 std::optional<Reason> why_may_be_on(const Host& host) {
-  if (host.actor.state() != HostState::asleep || !host.record.may_be_on()) return std::nullopt;
+  if (host.actor.state() != HostState::asleep || !host.actor.record().may_be_on())
+    return std::nullopt;
   return Reason{.code = ReasonCode::may_be_on,
-                .about = host.plan.name.text,
-                .detail = host.record.in_maintenance() ? "is in maintenance, and " : ""};
+                .about = host.name().text,
+                .detail = host.actor.in_maintenance() ? "is in maintenance, and " : ""};
 }
 
 std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) {
   if (pool.settings.dry_run) return "this is a dry run";
   if (pool_state != PoolState::leading)
     return "nothing is put to sleep while the pool is " + std::string{name_of(pool_state)};
-  if (const std::string duties = duties_of(host); !host.plan.may_sleep && !duties.empty())
+  if (const std::string duties = host.actor.duties(); !host.actor.may_sleep() && !duties.empty())
     return "it is never put to sleep, because other machines need it: " + duties;
-  if (!host.plan.may_sleep) return "it is never put to sleep (may_sleep, power.never_sleep)";
-  if (host.record.in_maintenance()) return "it is in maintenance";
-  if (const auto doubt = why_in_doubt(pool, host.plan.name)) return to_text(*doubt);
+  if (!host.actor.may_sleep()) return "it is never put to sleep (may_sleep, power.never_sleep)";
+  if (host.actor.in_maintenance()) return "it is in maintenance";
+  if (const auto doubt = why_in_doubt(pool, host.name())) return to_text(*doubt);
   if (host.use.moves > 0) return "needed by a migration";
   if (const auto vms = Pool::needed_by(host); vms > 0)
-    return to_text({.code = host_needed, .values = {vms}});
+    return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();
   if (state == HostState::silent || state == HostState::faulty)
     return "it is " + std::string{name_of(state)};

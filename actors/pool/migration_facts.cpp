@@ -8,8 +8,8 @@ namespace {
 
 /// The source address of the host's migrations. Empty: not known.
 std::string address_of(const Host& host) {
-  if (!host.hello) return {};
-  const ports::HostHello& hello = *host.hello;
+  if (!host.actor.info()) return {};
+  const ports::HostHello& hello = *host.actor.info();
   return ports::in_uri(hello.migration_address.empty() ? hello.address : hello.migration_address);
 }
 
@@ -39,7 +39,7 @@ Trouble trouble_of(const Pool& pool, const Migration& migration) {
 /// Only the agent knows the boot. After a reboot, it reports a little later than libvirt answers.
 Rebooted rebooted_since(const BootId& old, const Host& host, reactor::Instant now) {
   constexpr Duration kAgentFollows{30'000};
-  if (!old.text.empty() && host.hello && host.actor.boot() != old) return Rebooted::yes;
+  if (!old.text.empty() && host.actor.info() && host.actor.boot() != old) return Rebooted::yes;
   const bool silent = host.actor.state() == HostState::silent;
   return silent && now < host.actor.connection().since + kAgentFollows ? Rebooted::unknown
                                                                        : Rebooted::no;
@@ -60,7 +60,7 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
 
 ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
   const Host& target = pool.hosts.at(plan.target);
-  const auto& hello = target.hello;
+  const auto& hello = target.actor.info();
   const MigrationSettings& settings = pool.settings.migration;
   return {.vm = plan.vm,
           .source = plan.source,
@@ -99,7 +99,7 @@ std::optional<NotCleared> why_not_destroy(const Pool& pool, const MigrationPlan&
   const auto third = completed_by(pool, plan, end);
   if (!third) return std::nullopt;
   const Host& host = pool.hosts.at(*third);
-  if (!host.linked && host.order) no.silent = third;
+  if (!host.actor.connected() && host.order) no.silent = third;
   return no;
 }
 

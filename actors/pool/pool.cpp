@@ -49,9 +49,9 @@ Domains running_as(const std::string& name, const Host& host) {
 
 // `silent_port` and `clock_ahead` stay empty, because only `nemuri doctor` measures them.
 preflight::HostSide side_of(const Host& host) {
-  return {.host = host.plan.name,
-          .offers = host.offers ? &*host.offers : nullptr,
-          .hello = host.hello ? &*host.hello : nullptr,
+  return {.host = host.name(),
+          .offers = host.capabilities.offers() ? &*host.capabilities.offers() : nullptr,
+          .hello = host.actor.info() ? &*host.actor.info() : nullptr,
           .silent_port = {},
           .clock_ahead = {}};
 }
@@ -141,7 +141,7 @@ std::set<VmId> Pool::asking(reactor::Instant now) const {
 }
 
 std::int64_t Pool::needed_by(const Host& host) {
-  return static_cast<std::int64_t>(host.use.residents.size() + host.passing.size() +
+  return static_cast<std::int64_t>(host.use.residents.size() + host.watched().size() +
                                    host.to_start.size()) +
          std::ssize(host.use.coming) + host.use.moves;
 }
@@ -202,8 +202,8 @@ Kib Pool::beyond_reserve(const Host& host) const {
 }
 
 bool Pool::short_of_memory(const Host& host) const {
-  return settings.memory_overcommit_pct > 100 && host.hello &&
-         host.load.memory().count > host.hello->memory.count - settings.memory_reserve.count;
+  return settings.memory_overcommit_pct > 100 && host.actor.info() &&
+         host.load.memory().count > host.actor.info()->memory.count - settings.memory_reserve.count;
 }
 
 Load Pool::need_of(const VmId& id) const {
@@ -215,19 +215,19 @@ ports::MigrationMode Pool::mode_of(const VmId& id) const {
 }
 
 Mcores Pool::capacity(const Host& host) const {
-  return host.hello ? host.hello->capacity : Mcores{};
+  return host.actor.info() ? host.actor.info()->capacity : Mcores{};
 }
 
 // A host that is not awake has no CPU load.
 Measured Pool::measure(const Host& host) const {
   const HostState state = host.actor.state();
-  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.passing),
+  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
                .awake = state == HostState::awake,
                .usable = host.order && state != HostState::silent && state != HostState::faulty,
-               .refuses = why_in_doubt(*this, host.plan.name)};
+               .refuses = why_in_doubt(*this, host.name())};
   auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
   if (!load) load = load_by_vms(*this, host);
-  if (load && host.hello) out.used = Load{*load, memory_of(host)};
+  if (load && host.actor.info()) out.used = Load{*load, memory_of(host)};
   for (const VmId& vm : host.desk.newcomers())
     out.newcomers.push_back(newcomer(*this, host, vm));
   return out;
@@ -366,7 +366,7 @@ bool Pool::consistent() const {
         !std::ranges::all_of(vm.copies, known, &std::pair<const HostId, Copy>::first))
       return false;
   }
-  const auto named = [](const auto& host) { return host.first == host.second.plan.name; };
+  const auto named = [](const auto& host) { return host.first == host.second.name(); };
   return settings.memory_overcommit_pct >= 100 && std::ranges::all_of(hosts, named) &&
          std::ranges::all_of(vms, [&](const auto& v) { return consistent(v.first, v.second); }) &&
          std::ranges::all_of(migrations,

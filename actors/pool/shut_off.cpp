@@ -6,7 +6,6 @@
 
 #include "actors/migration/operator_commands.h"
 #include "actors/pool/doubt.h"
-#include "actors/pool/passing.h"
 #include "actors/ports/text.h"
 
 namespace actors {
@@ -15,18 +14,19 @@ namespace {
 
 /// True if the last report of the host's agent lists the VM.
 bool lists(const Host& host, const VmId& vm) {
-  return host.hello && std::ranges::count(host.hello->vms, vm, &ports::InventoryVm::vm) > 0;
+  return host.actor.info() &&
+         std::ranges::count(host.actor.info()->vms, vm, &ports::InventoryVm::vm) > 0;
 }
 
 // True if the VM (or any) may run on a host whose libvirt does not answer. A host that a person has
 // woken counts as asleep until libvirt answers, but its agent already lists its VMs.
 bool may_run_unseen(const Host& host, const std::optional<VmId>& vm) {
   const HostState state = host.actor.state();
-  const bool sleeps =
-      state == HostState::suspending || (state == HostState::asleep && !host.record.may_be_on());
-  if (host.linked) return false;
-  return !host.hello || !sleeps ||
-         (host.hello->state == ports::AgentState::up && (!vm || lists(host, *vm)));
+  const bool sleeps = state == HostState::suspending ||
+                      (state == HostState::asleep && !host.actor.record().may_be_on());
+  if (host.actor.connected()) return false;
+  return !host.actor.info() || !sleeps ||
+         (host.actor.info()->state == ports::AgentState::up && (!vm || lists(host, *vm)));
 }
 
 std::vector<const Host*> unseen_hosts(const Pool& pool) {
@@ -39,8 +39,9 @@ std::vector<const Host*> unseen_hosts(const Pool& pool) {
 // True if nemuri assumes that the VM is not on this host, although it cannot ask the host.
 bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
   const HostState state = host.actor.state();
-  const bool away = state == HostState::silent || (state != HostState::awake && !host.linked);
-  return away && (host.record.in_maintenance() || (is_new && host.hello)) && !lists(host, vm);
+  const bool away =
+      state == HostState::silent || (state != HostState::awake && !host.actor.connected());
+  return away && (host.actor.in_maintenance() || (is_new && host.actor.info())) && !lists(host, vm);
 }
 
 std::optional<HostId> find_host(const Pool& pool, const VmId& id, bool is_new,
@@ -85,7 +86,8 @@ std::string how_to_destroy(const Pool& pool, const Host& host, const VmId& vm) {
 bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there) {
   using enum SavedMemory;
   if (starts_there) return saved != old_file;
-  return saved == fresh || (saved == outdated && (host.linked || !host.record.in_maintenance()));
+  return saved == fresh ||
+         (saved == outdated && (host.actor.connected() || !host.actor.in_maintenance()));
 }
 
 struct Outdated {
@@ -125,7 +127,7 @@ std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, 
   return Outdated{"it has probably run on another host since, and may still run there",
                   fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "
                               "{0}`, then `virsh start --force-boot {1}` on {0}",
-                              host.plan.name.text, vm_word(copy.name, vm))};
+                              host.name().text, vm_word(copy.name, vm))};
 }
 
 // nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
@@ -154,15 +156,17 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
 
 std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm,
                                    const std::optional<HostId>& other) {
-  if (host.record.in_maintenance())
-    return "its host is in maintenance; `nemuri maintenance --end " + host.plan.name.text +
+  if (host.actor.in_maintenance())
+    return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
            "` ends that";
   if (host.to_start.contains(vm) && host.to_start.at(vm).step == StartStep::late)
     return "libvirt has not answered the command to start it, and may still start it; nemuri "
            "waits two minutes; if libvirt hangs there, restart it";
-  if (host.refused) return "the name of its host leads to the wrong machine; see nemuri tail";
-  if (!host.linked && host.actor.state() == HostState::silent) return "its host does not answer";
-  const bool is_woken = other == host.plan.name && host.actor.state() == HostState::asleep;
+  if (host.actor.connection().rejected)
+    return "the name of its host leads to the wrong machine; see nemuri tail";
+  if (!host.actor.connected() && host.actor.state() == HostState::silent)
+    return "its host does not answer";
+  const bool is_woken = other == host.name() && host.actor.state() == HostState::asleep;
   if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
   return {};
 }
@@ -215,7 +219,7 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
            "docs/failures.md";
   const Host& host = pool.hosts.at(on);
   const Copy& copy = pool.inventory.at(vm).on(on);
-  if (host.linked && is_useless(pool, vm, copy))
+  if (host.actor.connected() && is_useless(pool, vm, copy))
     return "an incomplete copy of it is left on " + name + "; to remove it, type " +
            how_to_destroy(pool, host, vm);
   if (is_part(copy.state))
@@ -223,12 +227,12 @@ std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
            " has a copy of it that is starting, migrating or incomplete; type `virsh domstate "
            "--reason " +
            vm.text() + "` there";
-  if (host.record.in_maintenance() && lists(host, vm))
+  if (host.actor.in_maintenance() && lists(host, vm))
     return "it ran on " + name + " when that host last reported; if " + name +
            " is off, type `virsh start` on another host";
-  if (host.refused)
+  if (host.actor.connection().rejected)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
-  if (host.linked) return "it may run on " + name;
+  if (host.actor.connected()) return "it may run on " + name;
   const bool in_doubt = why_may_be_on(host).has_value();
   return fmt::format(
       "it may run on {0}, which {1}; if {0} is off, type `nemuri maintenance --no-wait {0}`, then "
@@ -244,19 +248,19 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
   if (!host.watched().contains(vm)) return state == HostState::waking;
   const bool comes =
       state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  return is_gone(pool.inventory.at(vm).on(id).state) && (comes || host.linked);
+  return is_gone(pool.inventory.at(vm).on(id).state) && (comes || host.actor.connected());
 }
 
 std::string why_not_stop(const Pool& pool, const VmId& vm) {
   const HostId& here = pool.vms.at(vm).actor.host();
-  if (const auto other = also_runs_on(pool, vm))
+  if (const auto other = duplicate_on(pool.inventory.at(vm)))
     return "it runs on " + here.text + " and on " + other->text +
            "; decide which copy is wrong, and type `virsh destroy` on its host";
-  if (pool.migration_of(vm) || ends_of(pool, vm))
+  if (pool.migration_of(vm) || ends_of(pool.inventory.at(vm)))
     return "the VM migrates, or its migration broke; see nemuri explain " +
            vm_word(pool.name_of_vm(vm), vm);
   const auto host = pool.hosts.find(here);
-  const bool answers = host != pool.hosts.end() && host->second.linked;
+  const bool answers = host != pool.hosts.end() && host->second.actor.connected();
   return answers ? "" : "its host " + here.text + " does not answer";
 }
 
@@ -275,8 +279,9 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
       if (other == vm || its_name == name)
         return (its_name == name ? as_name(name) : "a VM with this UUID") + " exists already on " +
                id.text;
-    const bool unseen = !host.linked && host.actor.state() != HostState::asleep && host.hello;
-    if (unseen && std::ranges::count(host.hello->vms, name, &ports::InventoryVm::name) > 0)
+    const bool unseen =
+        !host.actor.connected() && host.actor.state() != HostState::asleep && host.actor.info();
+    if (unseen && std::ranges::count(host.actor.info()->vms, name, &ports::InventoryVm::name) > 0)
       return "a VM with this name ran on " + id.text + ", which does not answer any more";
   }
   return {};

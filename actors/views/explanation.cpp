@@ -6,7 +6,6 @@
 #include "actors/policy/places.h"
 #include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
-#include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "actors/views/status.h"
@@ -35,16 +34,18 @@ class Explanation {
 
   Json of(const Host& host) {
     why_awake_now(host);
-    if (const Rejection* why = host.rejections.why_not_ready())
+    if (const Rejection* why = host.actor.rejections().why_not_ready())
       say("now", to_text({.code = ReasonCode::host_not_ready, .detail = why->why}));
     const Instant pays_at = drain_pays_at(pool_, host);
-    if (pool_.settings.policy == "pack" && host.plan.may_sleep && host.linked && now_ < pays_at)
+    if (pool_.settings.policy == "pack" && host.actor.may_sleep() && host.actor.connected() &&
+        now_ < pays_at)
       say("now", Reason{.code = ReasonCode::drain_too_early, .clears_at = pays_at});
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
-    for (const auto& [vm, part] : host.passing)
-      if (part.alone_since) say(part.name, "only an incomplete copy; see nemuri status");
-    return whole(host.plan.name.text, name_of(host.actor.state()), host.actor.since());
+    for (const VmId& vm : host.watched())
+      if (const Copy& part = pool_.inventory.at(vm).on(host.name()); part.alone_since)
+        say(part.name, "only an incomplete copy; see nemuri status");
+    return whole(host.name().text, name_of(host.actor.state()), host.actor.since());
   }
 
   Json of(const VmId& id, const Vm& vm) {
@@ -53,7 +54,7 @@ class Explanation {
       say("now", to_text(pool_.migration_of(id)->reason()));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
-    if (const auto ends = ends_of(pool_, id))
+    if (const auto ends = ends_of(pool_.inventory.at(id)))
       say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
     else if (const auto why = why_fixed(actor))
       say("now", *why);
@@ -61,9 +62,9 @@ class Explanation {
     if (vm.last_error) say("earlier", *vm.last_error);
     if (vm.needs) say_labels(id, vm.needs->labels);
     for (const Host* host : pool_.in_order())
-      say(host->plan.name.text, host->plan.name == actor.host()     ? "runs here"
-                                : host->plan.name == actor.target() ? "it moves here"
-                                                                    : room_on(*host, id));
+      say(host->name().text, host->name() == actor.host()     ? "runs here"
+                             : host->name() == actor.target() ? "it moves here"
+                                                              : room_on(*host, id));
     return whole(vm.name, name_of(actor.state()), actor.since());
   }
 
@@ -86,7 +87,7 @@ class Explanation {
       return no(to_text(*why) + "; check the host and its agent");
     if (wanted.text.empty()) {
       const Host* best = rooms_.place(id, Partners::stay);
-      return best ? Result{Destination{id, best->plan.name}}
+      return best ? Result{Destination{id, best->name()}}
                   : no("no other host can take it now; see nemuri explain " +
                        vm_word(pool_.name_of_vm(id), id));
     }
@@ -131,21 +132,22 @@ class Explanation {
     if (const auto why = why_may_be_on(host)) return say("now", *why);
     if (host.actor.state() == HostState::asleep) return say("now", "no VM needs it");
     if (host.actor.state() == HostState::silent)
-      return say("now", host.record.in_maintenance()
+      return say("now", host.actor.in_maintenance()
                             ? "is in maintenance, and does not answer"
                             : "does not answer; check the host, its libvirt and its agent");
-    if (host.actor.state() == HostState::faulty && host.plan.verify == SuspendProof::watts)
+    if (host.actor.state() == HostState::faulty &&
+        host.actor.config().verify == SuspendProof::watts)
       return say("now",
                  "did not sleep or wake, or its watt meter is wrong; see nemuri status --meters");
     const auto& power = pool_.settings.power;
     if (const std::string why = why_awake(pool_, director_.pool_state(), host); !why.empty())
       return say("now", why + about_residents(host));
-    if (const auto why = host.actor.left_awake(now_, host.plan, power)) return say("now", *why);
-    if (now_ < host.rejections.awake_until(host.actor.since()))
+    if (const auto why = host.actor.left_awake(now_, power)) return say("now", *why);
+    if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
     if (host.reserve)
       return say("now", "stays awake as a reserve (power.reserve_hosts, power.failover_hosts)");
-    if (power.proof == Proof::required && !host.record.proven(now_, power))
+    if (power.proof == Proof::required && !host.actor.record().proven(now_, power))
       return say("now", "may sleep after a test has shown that it wakes (power.wake_test.mode)");
     say("now", "is empty, and goes to sleep soon");
   }
@@ -166,20 +168,20 @@ class Explanation {
   Why why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
     if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
-    if (const Host* to = rooms_.place_in_use(vm)) return "has a place on " + to->plan.name.text;
+    if (const Host* to = rooms_.place_in_use(vm)) return "has a place on " + to->name().text;
     if (const Host* to = rooms_.place(vm, Partners::follow))
-      return "has a place only on an empty host: " + to->plan.name.text;
+      return "has a place only on an empty host: " + to->name().text;
     return "has no place on another host; for details: nemuri explain " +
            vm_word(pool_.name_of_vm(vm), vm);
   }
 
   std::optional<Why> obstacle(const Host& host, const VmId& vm, Partners partners) const {
-    if (host.record.in_maintenance()) return "is in maintenance";
-    if (host.shunned_until)
-      return Reason{.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until};
+    if (host.actor.in_maintenance()) return "is in maintenance";
+    if (host.actor.quarantined_until())
+      return Reason{.code = ReasonCode::host_lost_vm, .clears_at = host.actor.quarantined_until()};
     if (!wait_for(host)) return "is " + std::string{name_of(host.actor.state())};
     std::optional<Why> why = why_not(pool_, host, vm, partners);
-    const std::string about = host.plan.name.text + " ";  // the line already begins with the name
+    const std::string about = host.name().text + " ";  // the line already begins with the name
     if (why && why->text.starts_with(about)) why->text.erase(0, about.size());
     return why;
   }
@@ -263,7 +265,7 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
   if (const std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return no(why);
   if (host.text.empty()) {
-    if (const Host* best = Rooms{pool}.place(vm)) return best->plan.name;
+    if (const Host* best = Rooms{pool}.place(vm)) return best->name();
     return no(
         "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
         "room there");
@@ -271,7 +273,8 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
   const auto named = pool.hosts.find(host);
   if (named == pool.hosts.end() || !wait_for(named->second))
     return no(host.text + " is not in the pool, or cannot be used now");
-  if (named->second.hello && pool.least_memory(vm.memory) > named->second.terms.desk.most.memory)
+  if (named->second.actor.info() &&
+      pool.least_memory(vm.memory) > named->second.terms.desk.most.memory)
     return no(host.text + " has too little memory for this VM, even without other VMs");
   if (const auto rule = rule_against(pool, vm, named->second))
     return no("a rule forbids " + host.text + " (" + *rule + ")");

@@ -24,26 +24,26 @@ Json vm_view(const Pool& pool, const Host& host, const VmId& id) {
 }
 
 std::string why(Instant now, const Pool& pool, const EnergyBooks& books, const Host& host) {
-  if (host.record.in_maintenance()) return "in maintenance";
-  const auto reason = host.actor.left_awake(now, host.plan, pool.settings.power);
+  if (host.actor.in_maintenance()) return "in maintenance";
+  const auto reason = host.actor.left_awake(now, pool.settings.power);
   if (reason) return to_text(*reason);
-  const auto meter = books.meters().find(host.plan.name.text);
+  const auto meter = books.meters().find(host.name().text);
   if (meter != books.meters().end() && !meter->second.refused.empty())
     return "its watt meter fails; see nemuri status --meters";
-  const std::string duties = duties_of(host);
-  return host.plan.may_sleep || duties.empty() ? "" : "never sleeps: " + duties;
+  const std::string duties = host.actor.duties();
+  return host.actor.may_sleep() || duties.empty() ? "" : "never sleeps: " + duties;
 }
 
 Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Host& host) {
-  Json out{{"n", host.plan.name.text},
+  Json out{{"n", host.name().text},
            {"s", name_of(host.actor.state())},
            {"f", (now - host.actor.since()).count()},
            {"c", host.load.latest().count},
            {"m", pool.capacity(host).count},
-           {"k", host.hello ? host.hello->memory.count : 0},
+           {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
            {"v", Json::array()}};
-  if (const auto power = books.power_of(host.plan.name)) out["w"] = *power;
-  if (!books.is_metered(host.plan.name)) out["e"] = true;
+  if (const auto power = books.power_of(host.name())) out["w"] = *power;
+  if (!books.is_metered(host.name())) out["e"] = true;
   if (std::string text = why(now, pool, books, host); !text.empty()) out["y"] = std::move(text);
   for (const VmId& id : host.use.residents)
     out["v"].push_back(vm_view(pool, host, id));

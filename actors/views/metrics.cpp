@@ -41,7 +41,7 @@ std::string label(const char* name, std::string_view value) {
 }
 
 std::string label(const Host& host) {
-  return label("host", host.plan.name.text);
+  return label("host", host.name().text);
 }
 
 template <class Enum, class Count>
@@ -60,8 +60,8 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
     text.line(label(*host) + ',' + label("state", name_of(host->actor.state())), "1");
   text.metric("nemuri_host_power_watts", "gauge", "Power of the host, by its meter or estimated.");
   for (const Host* host : pool.in_order())
-    if (const auto power = books.power_of(host->plan.name)) {
-      const bool metered = books.is_metered(host->plan.name);
+    if (const auto power = books.power_of(host->name())) {
+      const bool metered = books.is_metered(host->name());
       text.line(label(*host) + ',' + label("source", metered ? "meter" : "estimate"),
                 thousandths(*power));
     }
@@ -82,13 +82,14 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
   text.metric("nemuri_host_tickets_wanted", "gauge", "VMs that wait for such a ticket.");
   for_hosts([](const Host& host) { return std::to_string(host.desk.waiting()); });
   text.metric("nemuri_host_wakes_total", "counter", "Attempts to wake the host.");
-  for_hosts([](const Host& host) { return std::to_string(host.record.tried()); });
+  for_hosts([](const Host& host) { return std::to_string(host.actor.record().tried()); });
   text.metric("nemuri_host_wakes_failed_total", "counter", "Attempts that did not wake the host.");
-  for_hosts(
-      [](const Host& host) { return std::to_string(host.record.tried() - host.record.woken()); });
+  for_hosts([](const Host& host) {
+    return std::to_string(host.actor.record().tried() - host.actor.record().woken());
+  });
   text.metric("nemuri_host_wake_seconds", "gauge", "Median time of the host's last 32 wakes.");
   for (const Host* host : pool.in_order())
-    if (const auto took = host->record.percentile(50))
+    if (const auto took = host->actor.record().percentile(50))
       text.line(label(*host), thousandths(took->count()));
 }
 

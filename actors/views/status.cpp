@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/pool/doubt.h"
-#include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 
@@ -48,9 +47,9 @@ Json way_status(const WayRecord& way) {
 
 // How reliably the host wakes (power.proof).
 Json power_status(Instant now, const Pool& pool, const Host& host) {
-  const HostRecord& wakes = host.record;
-  Json out{{"may_sleep", host.plan.may_sleep}};
-  if (const std::string duties = duties_of(host); !duties.empty()) out["duties"] = duties;
+  const HostRecord& wakes = host.actor.record();
+  Json out{{"may_sleep", host.actor.may_sleep()}};
+  if (const std::string duties = host.actor.duties(); !duties.empty()) out["duties"] = duties;
   out["wake_tested"] = wakes.proven(now, pool.settings.power);
   if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
   out["sleeps"] = wakes.sleeps();
@@ -73,8 +72,8 @@ Json maintenance_status(Instant now, const HostRecord& record) {
 }
 
 Json host_status(Instant now, const Pool& pool, const Host& host) {
-  Json out{{"name", host.plan.name.text}};
-  if (pool.settings.policy == "paper2011") out["role"] = name_of(host.plan.role);
+  Json out{{"name", host.name().text}};
+  if (pool.settings.policy == "paper2011") out["role"] = name_of(host.actor.config().role);
   out["state"] = name_of(host.actor.state());
   out["for_ms"] = age(now, host.actor.since());
   out["capacity_mcores"] = pool.capacity(host).count;
@@ -82,23 +81,25 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["cpu_wait_mcores"] = host.load.cpu_wait().count;
   add_io(out, host, host.load.io());
   if (const auto pct = pool.load_pct(host)) out["load_pct"] = *pct;
-  out["memory_kib"] = host.hello ? host.hello->memory.count : 0;
+  out["memory_kib"] = host.actor.info() ? host.actor.info()->memory.count : 0;
   out["allocated_kib"] = host.use.memory.count;
   out["vms"] = host.use.residents.size();
   out["needed_by"] = Pool::needed_by(host);
-  out["maintenance"] = host.record.in_maintenance();
+  out["maintenance"] = host.actor.in_maintenance();
   out["uri"] = pool.libvirt_uri(host);
-  out["libvirt"] = host.linked ? "connected" : host.link_uri.empty() ? "closed" : "connecting";
+  out["libvirt"] = name_of(host.actor.connection().state);
   out["power"] = power_status(now, pool, host);
-  if (const auto& why = host.refused ? host.refused : host.said) out["waits"] = to_text(*why);
+  if (const auto& why =
+          host.actor.connection().rejected ? host.actor.connection().rejected : host.said)
+    out["waits"] = to_text(*why);
   if (auto doubt = why_may_be_on(host))
     out["waits"] = wait_of(now, *doubt);
-  else if (host.record.in_maintenance())
-    out["waits"] = maintenance_status(now, host.record);
-  else if (host.shunned_until)
-    out["waits"] =
-        wait_of(now, {.code = ReasonCode::host_lost_vm, .clears_at = host.shunned_until});
-  else if (const auto why = host.actor.left_awake(now, host.plan, pool.settings.power))
+  else if (host.actor.in_maintenance())
+    out["waits"] = maintenance_status(now, host.actor.record());
+  else if (host.actor.quarantined_until())
+    out["waits"] = wait_of(
+        now, {.code = ReasonCode::host_lost_vm, .clears_at = host.actor.quarantined_until()});
+  else if (const auto why = host.actor.left_awake(now, pool.settings.power))
     out["waits"] = wait_of(now, *why);
   out["admission"] = desk_status(host);
   return out;
@@ -106,7 +107,7 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
 
 Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
   Json out{{"id", id.text()}, {"name", vm.name}, {"host", vm.actor.host().text}};
-  if (const auto other = also_runs_on(pool, id)) out["also_on"] = other->text;
+  if (const auto other = duplicate_on(pool.inventory.at(id))) out["also_on"] = other->text;
   out["state"] = name_of(vm.actor.state());
   out["for_ms"] = age(now, vm.actor.since());
   if (vm.last_error) out["last_error"] = *vm.last_error;
@@ -119,18 +120,18 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
   if (known) add_io(out, host->second, host->second.load.io(id));
   if (!vm.actor.target().text.empty())
     out["target"] = vm.actor.target().text;
-  else if (const auto ends = ends_of(pool, id))  // somebody else migrates it
+  else if (const auto ends = ends_of(pool.inventory.at(id)))  // somebody else migrates it
     out["target"] = ends->target.text;
   if (known && host->second.actor.state() == HostState::silent)
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (vm.actor.state() == VmState::stranded)
     out["waits"] = {{"why", "the repair of its broken migration"}};
-  else if (const auto left = left_over_on(pool, id))
+  else if (const auto left = superseded_on(pool.inventory.at(id)))
     out["waits"] = {{"why", "an incomplete copy is left on " + left->text +
                                 "; if it stays, nemuri tail says what to do"}};
   else if (const auto reason = vm.actor.waits(now))
     out["waits"] = wait_of(now, *reason);
-  else if (known && host->second.record.in_maintenance() && vm.last_error)
+  else if (known && host->second.actor.in_maintenance() && vm.last_error)
     out["waits"] = {{"why", *vm.last_error}};
   return out;
 }
@@ -172,11 +173,12 @@ Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
 // The list of VMs lacks a VM that has been migrating since nemuri first saw it.
 void add_migrations_by_hand(const Pool& pool, Json& out) {
   for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, part] : host.passing) {
-      const auto ends = pool.vms.contains(vm) ? std::nullopt : ends_of(pool, vm);
-      if (!ends || ends->target != id || moved_by_us(pool, vm, *ends)) continue;
-      const bool works = hosts_where(pool, vm, ports::is_failed).empty();
-      out.push_back(other_migration("manual", part.name, *ends,
+    for (const VmId& vm : host.watched()) {
+      const VmEntry& entry = pool.inventory.at(vm);
+      const auto ends = entry.runs() ? std::nullopt : ends_of(entry);
+      if (!ends || ends->target != id || is_ours(entry, *ends, true)) continue;
+      const bool works = !host_where(entry, ports::is_failed);
+      out.push_back(other_migration("manual", entry.on(id).name, *ends,
                                     works ? "you or another program began it"
                                           : to_text({.code = ReasonCode::broken_by_owner})));
     }
@@ -206,11 +208,12 @@ std::vector<InactiveVm> inactive_vms(const Pool& pool) {
   std::vector<InactiveVm> out;
   const std::map<VmId, Defined> defined = shut_off(pool);
   for (const auto& [vm, where] : defined)
-    out.push_back({vm, where.last->record.shut_off().at(vm), where.last->plan.name, where});
+    out.push_back({vm, pool.name_of_vm(vm), where.last->name(), where});
   for (const auto& [id, host] : pool.hosts)
-    for (const auto& [vm, part] : host.passing) {
+    for (const VmId& vm : host.watched()) {
+      const Copy& part = pool.inventory.at(vm).on(id);
       if (!is_part(part.state) || pool.vms.contains(vm) || defined.contains(vm)) continue;
-      if (part.alone_since || !ends_of(pool, vm))
+      if (part.alone_since || !ends_of(pool.inventory.at(vm)))
         out.push_back({vm, part.name.empty() ? vm.text() : part.name, id, std::nullopt});
     }
   return out;
@@ -220,7 +223,7 @@ std::vector<InactiveVm> inactive_vms(const Pool& pool) {
 std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
   if (vm.defined) return why_not_start(pool, vm.id, *vm.defined);
   const char* what =
-      has_both_parts(pool, vm.id)
+      has_both_parts(pool.inventory.at(vm.id))
           ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
           : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
             "see docs/failures.md";
@@ -269,9 +272,9 @@ Json status_of(Instant now, const Director& director) {
     out["vms"].push_back(vm_status(now, pool, id, vm));
   for (const auto& [id, migration] : pool.migrations)
     out["migrations"].push_back(migration_status(now, pool, migration));
-  for (const auto& [vm, kept] : pool.kept)
-    if (!is_over(kept.move.stage))
-      out["migrations"].push_back(saved_migration_status(pool, kept.move));
+  for (const VmId& id : pool.inventory.unfollowed())
+    if (const VmEntry& vm = pool.inventory.at(id); vm.is_inherited())
+      out["migrations"].push_back(saved_migration_status(pool, vm.operation->saved));
   add_migrations_by_hand(pool, out["migrations"]);
   for (const Alert& alert : director.alerts().open())
     out["alerts"].push_back(alert_status(now, alert));

@@ -21,7 +21,7 @@ std::vector<std::string> taken(Agenda& agenda, const std::function<void()>& whil
   if (while_looking) while_looking();
   std::vector<std::string> out;
   for (const Host* each : agenda.take_hosts())
-    out.push_back(each->plan.name.text);
+    out.push_back(each->name().text);
   return out;
 }
 

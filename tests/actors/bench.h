@@ -28,9 +28,9 @@ struct Bench {
     const HostPlan plan{.name = id, .role = role};
     pool.settings.hosts.push_back(plan);
     Host& host = pool.hosts[id];
-    host.plan = plan;
+    host.actor.config() = plan;
     host.desk = AdmissionDesk{id};
-    host.hello = ports::HostHello{.host = id, .capacity = {1'000}, .memory = {16LL << 20}};
+    host.actor.info() = ports::HostHello{.host = id, .capacity = {1'000}, .memory = {16LL << 20}};
     pool.order_hosts();
     host.terms = policy->terms(pool, host);
     bring(host, state);
@@ -51,7 +51,7 @@ struct Bench {
 
   void bring(Host& host, HostState state) {
     const auto on = [&](Instant now, const HostEvent& event) {
-      host.actor.on(now, host.plan, pool.settings.power, event);
+      host.actor.on(now, host.actor.config(), pool.settings.power, event);
     };
     if (state == HostState::silent) return;
     if (state == HostState::asleep) return on(kNow, SaidDown{});

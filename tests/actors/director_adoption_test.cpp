@@ -119,7 +119,7 @@ TEST_CASE(
   REQUIRE(world.run_until(settled, 30s));
   world.move("a", "s1", ports::MigrationMode::postcopy);
   world.run(1s);
-  CHECK_FALSE(world.seen("wh1").passing.empty());
+  CHECK_FALSE(world.seen("wh1").watched().empty());
   CHECK(record(world) == nullptr);
   CHECK(world.run_until([&] { return world.count("a", ReasonCode::moved_by_operator) == 1; }, 5s));
   world.check_replays();

@@ -111,9 +111,9 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   life.read(KeptStage::moving);
   life.run(80s);
   CHECK(life.alerts.empty());
-  const HostRecord& target = life.seen().hosts.at(kTarget).record;
+  const HostRecord& target = life.seen().hosts.at(kTarget).actor.record();
   CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
-  CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).record.last_end(kVm));
+  CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).actor.record().last_end(kVm));
   life.check_replays();
 }
 
@@ -123,8 +123,8 @@ TEST_CASE("director: a maintenance begins before the host's record is read: neit
   CHECK(life.records == 0);
   life.recall_old_definition();
   CHECK(life.records == 1);
-  CHECK(life.seen().hosts.at(kOther).record.in_maintenance());
-  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) == kOldDefinition);
+  CHECK(life.seen().hosts.at(kOther).actor.in_maintenance());
+  CHECK(life.seen().hosts.at(kOther).actor.record().last_end(kVm) == kOldDefinition);
 }
 
 }  // namespace restarted

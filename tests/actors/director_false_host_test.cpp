@@ -125,7 +125,7 @@ TEST_CASE(
   settings.hosts.back().name = {"s9"};
   names.turn({input::NewSettings{settings, ""}});
   names.meet({"s9"}, "pc1", {});
-  CHECK(names.pool().hosts.at({"s9"}).passing.contains(vm_id("a")));
+  CHECK(names.pool().hosts.at({"s9"}).watched().contains(vm_id("a")));
   CHECK_FALSE(names.pool().hosts.contains({"s1"}));
 }
 
@@ -140,7 +140,7 @@ TEST_CASE("director: a host that other machines need gets another name: it still
   names.turn({input::NewSettings{settings, ""}});
   names.meet({"s9"}, "pc1", {vm_id("a")});
   names.meet({"s9"}, "pc1", {vm_id("a")});
-  CHECK_FALSE(names.pool().hosts.at({"s9"}).plan.may_sleep);
+  CHECK_FALSE(names.pool().hosts.at({"s9"}).actor.may_sleep());
 }
 
 // Somebody has copied agent.ini.
@@ -162,9 +162,9 @@ TEST_CASE("director: a machine outside of the pool has the name of a host: no VM
   names.meet({"wh1"}, "pc2", {vm_id("a")});
   names.meet({"wh1"}, "stranger", {});
   CHECK(names.pool().vms.contains(vm_id("a")));
-  CHECK(names.pool().hosts.at({"wh1"}).refused);
+  CHECK(names.pool().hosts.at({"wh1"}).actor.connection().rejected);
   names.meet({"wh1"}, "pc2", {vm_id("a")});
-  CHECK(names.pool().hosts.at({"wh1"}).linked);
+  CHECK(names.pool().hosts.at({"wh1"}).actor.connected());
 }
 
 TEST_CASE("director: after a restart, a machine keeps its name as long as its agent reports") {
@@ -176,7 +176,7 @@ TEST_CASE("director: after a restart, a machine keeps its name as long as its ag
   names.turn({input::RecordRead{{"wh1"}, record, std::nullopt}});
   const auto stranger_is_linked = [&] {
     names.meet({"wh1"}, "stranger", {});
-    return names.pool().hosts.at({"wh1"}).linked;
+    return names.pool().hosts.at({"wh1"}).actor.connected();
   };
   CHECK_FALSE(stranger_is_linked());  // the right agent may not have connected yet
   for (std::int64_t seq = 1; seq <= 20; ++seq) {
@@ -224,7 +224,8 @@ TEST_CASE("director: a false host: after a restart, a silent host keeps its mach
   before.turn({input::RecordRead{{"s1"}, std::nullopt, std::nullopt}});
   before.meet({"s1"}, "its boot", {});
   before.turn({input::Linked{{"s1"}, {}, "its machine"}});
-  after.turn({input::RecordRead{{"s1"}, before.pool().hosts.at({"s1"}).record, std::nullopt}});
+  after.turn(
+      {input::RecordRead{{"s1"}, before.pool().hosts.at({"s1"}).actor.record(), std::nullopt}});
   for (int second = 0; second < 90; ++second)
     after.turn({});
   for (const char* claim : {"its boot", "its machine"}) {
@@ -306,7 +307,7 @@ TEST_CASE("director: a false host: its agent hides a copy that came first: repor
   says("wh1", real, ReasonCode::runs_on_both);
   says("s1", junk, ReasonCode::runs_on_both);
   CHECK(says("wh1", real, ReasonCode::runs_on_both));
-  CHECK(names.pool().hosts.at({"wh1"}).passing.at(real.vm).name == "a");  // for `nemuri create`
+  CHECK(names.pool().hosts.at({"wh1"}).watched().at(real.vm).name == "a");  // for `nemuri create`
   CHECK(says("wh1", {.vm = real.vm, .state = ports::DomainState::absent},
              ReasonCode::not_in_samples));
 }
@@ -332,7 +333,7 @@ TEST_CASE("director: a false host: after it has refused a migration, the target 
   CHECK(world.pool().obstacle(world.seen("s1"), vm_id("a")));  // until it has answered
   world.run(2s);
   CHECK(world.effects<effect::LookAt>("s1").size() == 1);
-  CHECK_FALSE(world.seen("s1").passing.contains(vm_id("a")));
+  CHECK_FALSE(world.seen("s1").watched().contains(vm_id("a")));
 }
 
 TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when it is over") {
@@ -405,7 +406,7 @@ TEST_CASE(
       if (const auto* look = std::get_if<effect::LookAt>(&effect))
         sought += look->host.text == "wh1" ? 1 : 0;
   }
-  CHECK(names.pool().hosts.at({"s1"}).passing.size() == 50);
+  CHECK(names.pool().hosts.at({"s1"}).watched().size() == 50);
   CHECK(sought > 0);
   CHECK(sought < 1'300);
 }
@@ -485,7 +486,7 @@ TEST_CASE("director: a false host: each short answer changes all its VMs: few su
   std::size_t changes = 0;
   for (int second = 0; second < 60; ++second) {
     std::string& uuid = names.answer->offers.uuid;  // with that of wh1, no VM can go there
-    uuid = names.pool().hosts.at({"s1"}).offers->uuid == "pc1" ? "pc2" : "pc1";
+    uuid = names.pool().hosts.at({"s1"}).capabilities.offers()->uuid == "pc1" ? "pc2" : "pc1";
     changes += names.turn({input::News{{{"s1"}, vms[0], ports::News::changed}}}).changes.size();
   }
   CHECK(changes >= 2 * 4'000);

@@ -207,7 +207,7 @@ TEST_CASE("director: put to sleep by somebody else: asleep after its silence, wo
   world.host("s1").refuses = RefusalKind::in_use;
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::suspend_in_use) == 1; }));
   world.host("s1").refuses.reset();
-  ports::HostHello hello = *world.seen("s1").hello;
+  ports::HostHello hello = *world.seen("s1").actor.info();
   hello.state = ports::AgentState::down;
   world.fail("s1", FaultKind::agent_dead);
   world.sim().suspend(world.host_at("s1"));

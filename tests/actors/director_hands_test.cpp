@@ -60,9 +60,9 @@ TEST_CASE("hands: a maintenance with an end, also if another controller runs by 
     world.run_without_controller(1s);
   }
   world.run(18min);
-  CHECK(world.seen("s1").record.in_maintenance());
+  CHECK(world.seen("s1").actor.in_maintenance());
   world.run(2min);
-  CHECK_FALSE(world.seen("s1").record.in_maintenance());
+  CHECK_FALSE(world.seen("s1").actor.in_maintenance());
   CHECK(world.run_until([&] { return asleep(world); }, 15min));
   world.check_replays();
 }

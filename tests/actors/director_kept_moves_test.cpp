@@ -62,7 +62,7 @@ TEST_CASE("director: killed, then its target crashed, as its boot shows: started
   CHECK(life.seen().vms.at(kVm).actor.host() == kSource);
   CHECK_FALSE(wait_for(life.seen().hosts.at(kTarget)));  // it gets no other VM for a while
   life.turn({input::MaintenanceAsked{kTarget, false}});
-  CHECK_FALSE(life.seen().hosts.at(kTarget).shunned_until);
+  CHECK_FALSE(life.seen().hosts.at(kTarget).actor.quarantined_until());
   life.check_replays();
 }
 
@@ -117,10 +117,11 @@ TEST_CASE("director: killed, then its source died: half a guest at its target: l
   CHECK(life.alerts == std::map<AlertKind, int>{{AlertKind::lost, 1}});
   CHECK(life.marks == std::vector{KeptStage::vanished});  // only the target showed the switch
   CHECK(life.destroyed == 0);
-  CHECK(life.seen().hosts.at(kTarget).passing.contains(kVm));
+  CHECK(life.seen().hosts.at(kTarget).watched().contains(kVm));
   life.run(20min);
-  CHECK(life.said(ReasonCode::other_end_missing) == 0);      // that is known
-  CHECK_FALSE(life.seen().hosts.at(kTarget).shunned_until);  // it was not the target's fault
+  CHECK(life.said(ReasonCode::other_end_missing) == 0);  // that is known
+  CHECK_FALSE(
+      life.seen().hosts.at(kTarget).actor.quarantined_until());  // it was not the target's fault
   life.check_replays();
 }
 
@@ -448,8 +449,8 @@ TEST_CASE(
   life.endings[kTarget] = ports::Ending::shut_down;
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
   life.run(1min);
-  CHECK(life.seen().hosts.at(kTarget).record.last_end(kVm) >
-        life.seen().hosts.at(kSource).record.last_end(kVm));
+  CHECK(life.seen().hosts.at(kTarget).actor.record().last_end(kVm) >
+        life.seen().hosts.at(kSource).actor.record().last_end(kVm));
 }
 
 TEST_CASE("director: saved on its target, while its source still has a part: it ran last there") {
@@ -460,9 +461,9 @@ TEST_CASE("director: saved on its target, while its source still has a part: it 
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}},
              input::News{{kTarget, kVm, ports::News::saved}}});
   life.run(1min);
-  const HostRecord& target = life.seen().hosts.at(kTarget).record;
+  const HostRecord& target = life.seen().hosts.at(kTarget).actor.record();
   CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
-  CHECK(target.last_end(kVm) > life.seen().hosts.at(kSource).record.last_end(kVm));
+  CHECK(target.last_end(kVm) > life.seen().hosts.at(kSource).actor.record().last_end(kVm));
 }
 
 TEST_CASE("director: killed, then paused, saved and restored on its target: it has arrived") {

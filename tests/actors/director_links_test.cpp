@@ -7,7 +7,7 @@ using namespace actors;
 
 TEST_CASE("links: an agent gives an address; what kind of URI it is only conf.yaml says") {
   World world = quiet_world();
-  CHECK(world.seen("wh1").link_uri == "qemu+tls://wh1/system");
+  CHECK(world.seen("wh1").actor.connection().uri == "qemu+tls://wh1/system");
   CHECK(libvirt_uri({}, {}, "fd00::1") == "qemu+tls://[fd00::1]/system");
   CHECK(libvirt_uri({}, {.libvirt_uri = "qemu+ssh://x/system"}, "wh1") == "qemu+ssh://x/system");
 }
@@ -18,12 +18,12 @@ TEST_CASE("links: a URI that was changed in conf.yaml is used at once") {
   settings.hosts[0].libvirt_uri = "qemu+tls://storage.wh1/system";
   world.set(settings);
   world.run(500ms);
-  CHECK(world.seen("wh1").link_uri == "qemu+tls://storage.wh1/system");
-  CHECK(world.seen("wh1").linked);
+  CHECK(world.seen("wh1").actor.connection().uri == "qemu+tls://storage.wh1/system");
+  CHECK(world.seen("wh1").actor.connected());
   settings.hosts[0].libvirt_uri.clear();
   settings.libvirt_uri = "qemu+tcp://ADDRESS/system";
   world.set(settings);
   world.run(500ms);
-  CHECK(world.seen("wh1").link_uri == "qemu+tcp://wh1/system");
+  CHECK(world.seen("wh1").actor.connection().uri == "qemu+tcp://wh1/system");
   CHECK(world.parked("a"));
 }

@@ -19,7 +19,7 @@ TEST_CASE("director: half of somebody's migration, whose other end does not show
     CHECK(life.said(ReasonCode::other_end_missing) == 1);
     CHECK(life.record() == nullptr);
     CHECK(life.destroyed + life.starts == 0);
-    CHECK(life.seen().hosts.at(kTarget).passing.contains(kVm));
+    CHECK(life.seen().hosts.at(kTarget).watched().contains(kVm));
     life.check_replays();
   }
 }
@@ -32,7 +32,7 @@ TEST_CASE("director: a target reports the address of another host: no printed co
   life.meet_all();
   life.read(KeptStage::moving);
   life.run(1s);
-  ports::HostHello hello = *life.seen().hosts.at(kTarget).hello;
+  ports::HostHello hello = *life.seen().hosts.at(kTarget).actor.info();
   hello.address = kOther.text;
   life.turn({input::Hello{kTarget, hello}});
   life.there.erase(kSource);
@@ -48,10 +48,10 @@ TEST_CASE("director: a second copy that was seen while it started is not called 
   life.meet_all();
   life.read(std::vector<ports::KeptMove>{});
   life.run(3s);
-  REQUIRE(left_over_on(life.seen(), kVm) == kOther);
+  REQUIRE(superseded_on(life.seen().inventory.at(kVm)) == kOther);
   life.there[kOther] = running;
   life.run(60s);
-  CHECK_FALSE(left_over_on(life.seen(), kVm));
+  CHECK_FALSE(superseded_on(life.seen().inventory.at(kVm)));
   CHECK(life.tail().find("which can destroy its disk") != std::string::npos);
   life.check_replays();
 }
@@ -72,7 +72,7 @@ TEST_CASE("director: half of a VM that runs elsewhere again: told once, and how 
   life.run(pool().migration.resume_limit * 3);
   CHECK(life.record() == nullptr);
   CHECK(life.said(ReasonCode::part_left_over) == 1);
-  CHECK(left_over_on(life.seen(), kVm) == part);
+  CHECK(superseded_on(life.seen().inventory.at(kVm)) == part);
   CHECK(life.seen().obstacle(life.seen().hosts.at(part), kVm).has_value());
   CHECK_FALSE(life.seen().obstacle(life.seen().hosts.at(kOther), kVm));
   CHECK(why_it_may_run(life.seen(), kVm, part).find("to remove it, type virsh") !=
@@ -320,7 +320,7 @@ TEST_CASE("director: shut down on its target: saved at once for the next control
   life.read(KeptStage::moving);
   life.meet_all();
   life.run(1s);
-  const HostRecord& record = life.seen().hosts.at(kTarget).record;
+  const HostRecord& record = life.seen().hosts.at(kTarget).actor.record();
   REQUIRE(record.last_end(kVm) < 0);
   life.turn({});
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
@@ -515,7 +515,7 @@ TEST_CASE("director: our source lies that it has all of the VM, and ends: nothin
   life.read(KeptStage::moving);
   life.meet_all({kOther, kTarget, kSource});
   life.run(1s);
-  REQUIRE(left_over_on(life.seen(), kVm));
+  REQUIRE(superseded_on(life.seen().inventory.at(kVm)));
   life.there[kSource] = shut_off;
   life.endings[kSource] = ports::Ending::saved;
   life.turn({});

@@ -4,7 +4,6 @@
 #include <chrono>
 
 #include "actors/director/director.h"
-#include "actors/pool/passing.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -297,13 +296,13 @@ TEST_CASE(
   life.machine = "m1";
   life.turn({input::Linked{kHost, {Life::look(running)}, "m1"}});
   life.meet({"wh1"}, {Life::look(running)});
-  CHECK_FALSE(life.host({"wh1"}).linked);
+  CHECK_FALSE(life.host({"wh1"}).actor.connected());
   CHECK(life.vm().host() == kHost);
   SUBCASE("conf.yaml is mended") {
     life.run(61s);
     life.machine = "m2";
     life.meet({"wh1"}, {});
-    CHECK(life.host({"wh1"}).linked);
+    CHECK(life.host({"wh1"}).actor.connected());
   }
 }
 
@@ -335,7 +334,7 @@ TEST_CASE("director: started elsewhere beside a part of it: it does not run twic
   life.turn({input::LookDone{{"wh1"}, kVm, starts}});
   life.turn({input::LookDone{{"wh1"}, kVm, Life::look(running)}});
   CHECK(life.vm().host() == HostId{"wh1"});
-  CHECK_FALSE(also_runs_on(life.seen(), kVm));
+  CHECK_FALSE(duplicate_on(life.seen().inventory.at(kVm)));
 }
 
 TEST_CASE("director: a VM that came here has left where it was: found, and then no more looks") {

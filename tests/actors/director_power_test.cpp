@@ -63,8 +63,8 @@ TEST_CASE("drill: a fresh pool: each empty host shows that it wakes, one at a ti
   CHECK(most_before_all_passed == 1);
   for (const char* host : {"s1", "s2", "s3"}) {
     CHECK(world.count(host, ReasonCode::drill_passed) == 1);
-    CHECK(world.seen(host).record.woken() == 1);
-    CHECK(world.seen(host).record.sleeps() == 2);
+    CHECK(world.seen(host).actor.record().woken() == 1);
+    CHECK(world.seen(host).actor.record().sleeps() == 2);
     CHECK(world.kept_record(host).woken() == 1);
   }
   world.check_replays();
@@ -91,7 +91,7 @@ TEST_CASE("drill: it does not wake: faulty, and never put to sleep for good; the
   World world = with_vm(proving(2));
   world.fail("s1", FaultKind::wake_never);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::faulty; }, 10min));
-  CHECK(world.seen("s1").record.reliability_pct() == 0);
+  CHECK(world.seen("s1").actor.record().reliability_pct() == 0);
   REQUIRE(world.run_until(
       [&] {
         return world.state("s2") == HostState::asleep &&
@@ -105,7 +105,7 @@ TEST_CASE("drill: a VM that needs the host meanwhile: it is woken for it, which 
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
-  CHECK(world.seen("s1").record.proven(world.now(), world.settings().power));
+  CHECK(world.seen("s1").actor.record().proven(world.now(), world.settings().power));
 }
 
 TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who can't says why") {
@@ -171,7 +171,7 @@ TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled a
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   boots_when_woken(world);
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::drill_failed) == 1; }, 60s));
-  CHECK_FALSE(world.seen("s1").record.proven(world.now(), world.settings().power));
+  CHECK_FALSE(world.seen("s1").actor.record().proven(world.now(), world.settings().power));
   world.run(world.settings().power.backoff_longest - 1s);
   CHECK(world.count("s1", ReasonCode::host_drilled) == 1);
   CHECK(world.state("s1") == HostState::awake);
@@ -375,7 +375,7 @@ TEST_CASE("a host stays awake while its storage service is down, until conf.yaml
     world.run(60s);
   }
   CHECK(world.state("s1") == HostState::asleep);
-  CHECK(world.pool().hosts.at({"s1"}).plan.may_sleep);
+  CHECK(world.pool().hosts.at({"s1"}).actor.may_sleep());
 }
 
 TEST_CASE(

@@ -63,8 +63,10 @@ TEST_CASE("preflight: unmanaged: the line says how to mend it") {
 
 TEST_CASE("preflight: saved memory or a transient domain goes away: noticed without an event") {
   World world = choosy_world({"s1"});
-  const auto is_listed = [&] { return !world.pool().hosts.at({"wh1"}).offers->defined.empty(); };
-  ports::Survey survey{.offers = *world.pool().hosts.at({"wh1"}).offers};
+  const auto is_listed = [&] {
+    return !world.pool().hosts.at({"wh1"}).capabilities.offers()->defined.empty();
+  };
+  ports::Survey survey{.offers = *world.pool().hosts.at({"wh1"}).capabilities.offers()};
   SUBCASE("saved memory") {
     survey.offers.defined = {{.vm = vm_id("c"), .name = "c", .saved = true}};
   }
@@ -89,7 +91,7 @@ TEST_CASE("preflight: a host answers the same as before: not all VMs are checked
   world.run(5s);
   REQUIRE(world.pool().vms.size() == 300);
   const auto cost = [&](int newer_each_time) {
-    ports::Survey survey{.offers = *world.seen("s1").offers};
+    ports::Survey survey{.offers = *world.seen("s1").capabilities.offers()};
     std::vector<Input> answers;
     for (int i = 0; i < 1'000; ++i) {
       survey.offers.qemu_version += newer_each_time;

@@ -43,7 +43,7 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
   world.run(1s);
   world.shut_off("a");
   world.run(1s);
-  REQUIRE(world.pool().hosts.at({"s1"}).record.is_shut_off(vm_id("a")));
+  REQUIRE(world.pool().hosts.at({"s1"}).actor.record().is_shut_off(vm_id("a")));
   const Json off = status(world)["shut_off"];
   REQUIRE(off.size() == 1);
   CHECK(off[0]["host"] == "wh1");
@@ -62,8 +62,10 @@ TEST_CASE("hands: when a migration begins, the definitions on other hosts are ma
   world.define("a", "wh1");
   world.give(input::News{{{"wh1"}, vm_id("a"), ports::News::changed}});
   world.run(1s);
-  const auto end = [&] { return world.pool().hosts.at({"wh1"}).record.last_end(vm_id("a")); };
-  REQUIRE(world.pool().hosts.at({"wh1"}).record.is_shut_off(vm_id("a")));
+  const auto end = [&] {
+    return world.pool().hosts.at({"wh1"}).actor.record().last_end(vm_id("a"));
+  };
+  REQUIRE(world.pool().hosts.at({"wh1"}).actor.record().is_shut_off(vm_id("a")));
   CHECK(end() != kOldDefinition);
   world.load("a", 50);
   CHECK(world.run_until([&] { return end() == kOldDefinition; }));
@@ -265,7 +267,7 @@ TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is
   CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
   world.sim().undefine(world.host_at("s1"), world.vm_at("a"));
   world.cut_off("s1", false);
-  REQUIRE(world.run_until([&] { return world.pool().hosts.at({"s1"}).linked; }, 2min));
+  REQUIRE(world.run_until([&] { return world.pool().hosts.at({"s1"}).actor.connected(); }, 2min));
   world.run(100ms);
   CHECK_FALSE(world.kept_record("s1").saved_memory(vm_id("a")));
 }
@@ -398,7 +400,7 @@ TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs 
   world.shut_off("a");
   world.run(1s);
   world.fail("s1", FaultKind::link_lost);
-  ports::HostHello hello = *world.seen("s1").hello;
+  ports::HostHello hello = *world.seen("s1").actor.info();
   hello.state = ports::AgentState::up;
   hello.vms = {{.vm = vm_id("a"), .name = "a"}};
   world.give(input::Hello{{"s1"}, hello});

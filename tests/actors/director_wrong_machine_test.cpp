@@ -19,8 +19,8 @@ TEST_CASE("hands: a host claims the boot of one that sleeps: the sleeping one ke
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   world.give(input::HostReleased{{"s1"}});
   REQUIRE(world.run_until([&] { return asleep(world); }));
-  ports::HostHello claim = *world.seen("wh1").hello;
-  claim.boot = world.seen("s1").hello->boot;
+  ports::HostHello claim = *world.seen("wh1").actor.info();
+  claim.boot = world.seen("s1").actor.info()->boot;
   world.give(input::Hello{{"wh1"}, claim});
   world.run(100ms);
   CHECK(world.count("wh1", ReasonCode::same_machine) == 1);
@@ -45,8 +45,8 @@ TEST_CASE("hands: an agent has the name of another host for a while: both hosts 
 
 TEST_CASE("hands: a host whose hello names the boot of another host does not count as linked") {
   World world = quiet_world(1);
-  ports::HostHello claim = *world.seen("wh1").hello;
-  claim.boot = world.seen("s1").hello->boot;
+  ports::HostHello claim = *world.seen("wh1").actor.info();
+  claim.boot = world.seen("s1").actor.info()->boot;
   world.give(input::Hello{{"wh1"}, claim});
   world.run(4s);
   CHECK(world.state("wh1") == HostState::silent);
@@ -60,12 +60,12 @@ TEST_CASE("hands: an outdated hello has too few cores for the samples: it is rea
   world.add("a", "wh1", 900);
   world.add("b", "wh1", 900);
   REQUIRE(world.run_until([&] { return world.parked("a") && world.parked("b"); }));
-  ports::HostHello old = *world.seen("wh1").hello;
+  ports::HostHello old = *world.seen("wh1").actor.info();
   old.cores = 1;
   old.revision = 0;
   world.give(input::Hello{{"wh1"}, old});
   world.run(30s);
-  CHECK(world.seen("wh1").hello->cores == 4);
+  CHECK(world.seen("wh1").actor.info()->cores == 4);
   CHECK(world.state("wh1") == HostState::awake);
 }
 
@@ -86,14 +86,14 @@ TEST_CASE("hands: the list of a wrong machine does not replace what is known of 
   world.run(1s);
   world.give(input::Linked{{"wh1"}, {}, "a machine outside of the pool"});
   world.run(1s);
-  CHECK(world.seen("wh1").record.is_shut_off(vm_id("a")));
+  CHECK(world.seen("wh1").actor.record().is_shut_off(vm_id("a")));
 }
 
 TEST_CASE("hands: another agent said goodbye under the name of a host: its samples correct this") {
   World world = world_of_people();
   world.give(input::HostWanted{{"s1"}});
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
-  ports::HostHello goodbye = *world.seen("s1").hello;
+  ports::HostHello goodbye = *world.seen("s1").actor.info();
   goodbye.state = ports::AgentState::down;
   world.give(input::Hello{{"s1"}, goodbye});
   world.run(30s);
@@ -102,12 +102,12 @@ TEST_CASE("hands: another agent said goodbye under the name of a host: its sampl
 
 TEST_CASE("hands: an agent on another machine says hello while the host is linked: left alone") {
   World world = quiet_world(1);
-  ports::HostHello copy = *world.seen("wh1").hello;
+  ports::HostHello copy = *world.seen("wh1").actor.info();
   copy.facts->machine = "a machine with a copy of agent.ini";
   world.give(input::Hello{{"wh1"}, copy});
   world.run(1s);
   CHECK(world.count("wh1", ReasonCode::other_machine) == 1);
-  CHECK(world.run_until([&] { return world.seen("wh1").linked; }, 15s));
+  CHECK(world.run_until([&] { return world.seen("wh1").actor.connected(); }, 15s));
 }
 
 }  // namespace people

@@ -74,13 +74,13 @@ TEST_CASE("wake record: grade: what fails is last; chance in the times changes n
 TEST_CASE("wake record: kept and read by a controller on another clock: as old as it is") {
   HostRecord record = with_wakes(3, 1, 4s);
   record.slept();
-  const auto again = HostRecord::read(record.kept(1'000h), 998h);
+  const auto again = SavedHost::read(record.kept(1'000h), 998h);
   REQUIRE(again);
   CHECK(again->woke_at() == Instant{3h});
   CHECK(again->woken() == 3);
   CHECK(again->sleeps() == 1);
-  CHECK_FALSE(HostRecord::read("{}", 0h));
-  CHECK_FALSE(HostRecord::read("not JSON", 0h));
+  CHECK_FALSE(SavedHost::read("{}", 0h));
+  CHECK_FALSE(SavedHost::read("not JSON", 0h));
 }
 
 TEST_CASE("host record: saved memory of a VM: when a start would lose it, or load an old one") {

@@ -11,8 +11,8 @@ struct TwoHosts {
   TwoHosts() {
     Bench bench{std::make_unique<Pack>()};
     bench.pool.settings.policy = "pack";
-    bench.vm("a", bench.add({"h1"}).plan.name, 300);
-    bench.vm("b", bench.add({"h2"}).plan.name, 800);
+    bench.vm("a", bench.add({"h1"}).name(), 300);
+    bench.vm("b", bench.add({"h2"}).name(), 800);
     stage.pool = std::move(bench.pool);
     stage.begin(kNow);
     moves.use_policy();

@@ -3,7 +3,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"

@@ -5,7 +5,6 @@
 
 #include "actors/director/director.h"
 #include "actors/policy/places.h"
-#include "actors/pool/passing.h"
 #include "actors/ports/json.h"
 #include "actors/views/status.h"
 #include "tests/actors/witness.h"

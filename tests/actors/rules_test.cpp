@@ -145,7 +145,7 @@ TEST_CASE("rules: together: nobody follows a VM that two hosts show") {
   Bench bench = pool_with({.vms = {"db1", "web"}, .together = true});
   REQUIRE_FALSE(evacuated(bench).empty());
   for (const char* vm : {"db1", "web"})
-    bench.pool.hosts.at(kThird).passing[vm_id(vm)].state = ports::DomainState::running;
+    bench.pool.hosts.at(kThird).watched()[vm_id(vm)].state = ports::DomainState::running;
   CHECK(evacuated(bench).empty());
 }
 

@@ -127,7 +127,7 @@ TEST_CASE("start: if other programs leave no room for the VM, no VM moves away i
 
 TEST_CASE("start: huge pages do not count as other programs, even after their VM has stopped") {
   World world = small_hosts(2);
-  ports::Survey survey{.offers = *world.seen("h1").offers};
+  ports::Survey survey{.offers = *world.seen("h1").capabilities.offers()};
   survey.vms = {{.vm = vm_id("stopped"), .page_sizes = {Kib{2'048}}}};
   world.give(input::Surveyed{{"h1"}, survey});
   world.host("h1").programs = {4 * 1024 * 1024};

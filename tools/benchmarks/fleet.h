@@ -36,16 +36,17 @@ inline drivers::sim::Scenario scenario(const std::string& policy, int hosts, Dur
   const int used_one_in = equal ? 1 : 5, vms = vms_per_host * used_one_in;
   for (int place = 0; place < hosts; ++place) {
     drivers::sim::HostModel& host = out.hosts.emplace_back();
-    host.plan.name = {"host" + std::to_string(place)};
+    host.name() = {"host" + std::to_string(place)};
     host.asleep = place % used_one_in != 0;
-    host.plan.role = equal || host.asleep ? actors::Role::server : actors::Role::warehouse;
+    host.actor.config().role =
+        equal || host.asleep ? actors::Role::server : actors::Role::warehouse;
     host.cores = equal ? vms / 5 : vms / 7;
     host.capacity = {host.cores * 1'000};
     host.memory = {2 * kGib * vms};
-    out.settings.hosts.push_back(host.plan);
+    out.settings.hosts.push_back(host.actor.config());
     for (int vm = 0; !host.asleep && vm < vms; ++vm)
       out.vms.push_back({.name = "vm" + std::to_string(out.vms.size()),
-                         .on = host.plan.name,
+                         .on = host.name(),
                          .memory = {kGib},
                          .load = load()});
   }

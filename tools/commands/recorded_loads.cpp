@@ -106,12 +106,12 @@ void RecordedLoads::look(reactor::Instant now, const Pool& pool) {
 void RecordedLoads::note_hosts(const Pool& pool) {
   settings_ = pool.settings;
   for (const auto& [id, host] : pool.hosts) {
-    if (!host.hello) continue;
+    if (!host.actor.info()) continue;
     HostSeen& seen = hosts_[id];
-    seen.role = host.plan.role;
+    seen.role = host.actor.config().role;
     seen.cores = std::max(pool.capacity(host).count / kMcoresPerCore, std::int64_t{1});
-    seen.memory = host.hello->memory;
-    seen.may_sleep = host.plan.may_sleep;
+    seen.memory = host.actor.info()->memory;
+    seen.may_sleep = host.actor.may_sleep();
     if (host.actor.state() != actors::HostState::awake) continue;
     seen.own_mcores.push_back(own_mcores(pool, host));
   }

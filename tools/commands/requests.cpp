@@ -124,7 +124,7 @@ Requests::Answer Requests::maintain(const Request& request) {
   Json out{{"type", "maintenance"}, {"longer", Json::array()}};
   std::vector<actors::Input> all;  // in one turn, so that no VM moves from one of them to the next
   for (const HostId& host : hosts)
-    if (on && lasts_longer(director.pool().hosts.at(host).record, until))
+    if (on && lasts_longer(director.pool().hosts.at(host).actor.record(), until))
       out["longer"].push_back(host.text);
     else
       all.emplace_back(input::MaintenanceAsked{host, on, until});
@@ -138,8 +138,8 @@ Requests::Answer Requests::drill(const Request& request) {
   const auto named = request.hosts.value_or(std::vector<HostId>{});
   std::set<HostId> hosts{named.begin(), named.end()};
   if (request.all_empty.value_or(false))
-    for (HostId& host : actors::Drills::empty_hosts(pool))
-      hosts.insert(std::move(host));
+    for (const auto& [id, host] : pool.hosts)
+      if (host.actor.may_sleep() && actors::Pool::needed_by(host) == 0) hosts.insert(id);
   Json out{{"type", "drill"}, {"hosts", Json::array()}};
   for (const HostId& host : hosts) {
     if (!pool.hosts.contains(host)) return no_host(host);

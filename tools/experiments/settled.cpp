@@ -100,7 +100,7 @@ class Look {
     const auto has_newest = [vm](const Host& host) {
       return host.defined.contains(vm) && !host.defined.at(vm).outdated;
     };
-    const Host& host = world_.hosts()[*world_.find(chosen.last->plan.name)];
+    const Host& host = world_.hosts()[*world_.find(chosen.last->name())];
     if (host.defined.contains(vm) && !has_newest(host) &&
         std::ranges::any_of(world_.hosts(), has_newest) &&
         actors::why_not_start(director_.pool(), id, chosen).empty())
@@ -160,8 +160,8 @@ class Look {
       wrong("thought to be " + std::string{name_of(state)}, name);
     const auto& power = director_.pool().settings.power;
     const bool to_prove = power.proof == actors::Proof::required &&
-                          !known.record.woke_at();  // still waits for its test
-    if (awake && !used && known.plan.may_sleep && !known.reserve && !to_prove &&
+                          !known.actor.record().woke_at();  // still waits for its test
+    if (awake && !used && known.actor.may_sleep() && !known.reserve && !to_prove &&
         !is_tried_again(known))
       wrong("awake for nothing", name);
     look_at_desk(known);
@@ -172,14 +172,15 @@ class Look {
   bool is_tried_again(const actors::Host& host) const {
     const actors::Pool& pool = director_.pool();
     const auto cools = [&](const auto& vm) { return vm.second.actor.free_at() > now_; };
-    const reactor::Instant sleeps = host.actor.idle_at(host.plan, pool.settings.power);
+    const reactor::Instant sleeps =
+        host.actor.power().idle_at(host.actor.config(), pool.settings.power);
     return pool.settings.migration.mode == actors::ports::MigrationMode::precopy && sleeps > now_ &&
            sleeps != reactor::Instant::max() && std::ranges::any_of(pool.vms, cools);
   }
 
   // Reports admission tickets and requests of this host that belong to no VM, and a stuck queue.
   void look_at_desk(const actors::Host& host) {
-    const std::string& name = host.plan.name.text;
+    const std::string& name = host.name().text;
     const std::int64_t out = host.desk.tickets_out(), waiting = host.desk.waiting();
     if (out > coming(host, VmState::waiting) + coming(host, VmState::moving))
       wrong("a ticket nobody holds", name);
