@@ -542,7 +542,7 @@ TEST_CASE_FIXTURE(Linked,
   CHECK_FALSE(survey.fits[0].why.empty());
 }
 
-TEST_CASE("survey: no link: unreachable, and the reason why there is none is saved") {
+TEST_CASE("survey: no link: unreachable, and the reason why there is none is kept") {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
