@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/controller/tables.h"
 #include "actors/ports/text.h"
 
 namespace actors {
 
+using ports::Table;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -15,6 +17,12 @@ using reactor::Unit;
 namespace {
 
 constexpr std::size_t kLongestBacklog = 64 << 20;
+
+template <class... Calls>
+struct Overloaded : Calls... {
+  explicit Overloaded(Calls... calls) : Calls(calls)... {}
+  using Calls::operator()...;
+};
 
 template <class T>
 std::optional<input::Failure> failure_of(const Result<T>& result) {
@@ -25,6 +33,11 @@ std::optional<input::Failure> failure_of(const Result<T>& result) {
 template <class T>
 std::string detail_of(const Result<T>& result) {
   return result.ok() ? std::string{} : result.error().detail;
+}
+
+template <class T>
+std::optional<T> value_of(const Result<T>& result) {
+  return result.ok() ? std::optional{result.value()} : std::nullopt;
 }
 
 // An abort leaves the VM where it is, and must not wait for Redis. If the migration went on,
@@ -38,88 +51,84 @@ bool waits_for_journal(const Effect& effect) {
 }  // namespace
 
 Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup setup)
-    : loop_(loop),
-      ports_(ports),
-      setup_(std::move(setup)),
-      director_(setup_.settings),
-      journal_(std::to_string(setup_.wall_clock().count()), setup_.version) {
+    : loop_(loop), ports_(ports), setup_(std::move(setup)) {
+  start_run();
+}
+
+void Controller::start_run() {
+  ++runs_;
+  run_.reset(new Run{Director{setup_.settings},
+                     {std::to_string(setup_.wall_clock().count()), setup_.version}});
   keep_state(EntryKind::start);
-  next_state_ = loop_.now() + director_.pool().settings.snapshot_every;
 }
 
 // Cleans all texts from outside here: those of hosts, guests, libvirt and commands.
 void Controller::put(Input input) {
   if (!std::holds_alternative<input::NewSettings>(input))
     std::visit([](auto& known) { clean_texts(known); }, input);
-  inbox_.push_back(std::move(input));
+  run_->inbox.push_back(std::move(input));
 }
 
 bool Controller::end_turn() {
-  if (inbox_.empty()) return false;
-  std::vector<Input> inputs = std::exchange(inbox_, {});
+  if (run_->inbox.empty()) return false;
+  std::vector<Input> inputs = std::exchange(run_->inbox, {});
   const reactor::Instant now = loop_.now();
-  const Turn turn = director_.turn(now, inputs);
-  auto entry = journal_.turn(now, setup_.wall_clock(), std::move(inputs), turn);
+  const Turn turn = run_->director.turn(now, inputs);
+  auto entry = run_->journal.turn(now, setup_.wall_clock(), std::move(inputs), turn);
   if (!entry) return true;
   for (const Change& change : entry->changes) {
     if (change.kind == ActorKind::migration && change.from != change.to) ++reached_[change.to];
     if (setup_.tail) setup_.tail(tail_line(*entry, change));
     if (setup_.changed) setup_.changed(change);
   }
-  keep(*entry);
-  keep_state_when_due(now);
+  keep(*std::move(entry));
+  if (now >= next_state_) keep_state(EntryKind::snapshot);
   return true;
 }
 
 std::size_t Controller::migrations() const {
-  const Pool& pool = director_.pool();
+  const Pool& pool = director().pool();
   std::size_t count = pool.migrations.size() - pool.in_state(VmState::stranded).size();
   for (const auto& [vm, restore] : pool.restores)
     if (restore.failures == 0 && pool.vms.contains(vm) && !pool.migration_of(vm)) ++count;
   return count;
 }
 
-void Controller::keep_state_when_due(reactor::Instant now) {
-  if (now < next_state_) return;
-  next_state_ = now + director_.pool().settings.snapshot_every;
-  keep_state(EntryKind::snapshot);
-}
-
 void Controller::keep_state(EntryKind kind) {
-  if (setup_.journaled) keep(journal_.state(kind, loop_.now(), setup_.wall_clock(), director_));
+  next_state_ = loop_.now() + director().pool().settings.snapshot_every;
+  if (setup_.journaled)
+    keep(run_->journal.state(kind, loop_.now(), setup_.wall_clock(), director()));
 }
 
 // Effects with consequences, except an abort, wait until the turn is in the journal. If the journal
 // cannot be written, they are not carried out.
-void Controller::keep(const JournalEntry& entry) {
+void Controller::keep(JournalEntry entry) {
   std::vector<Effect> gated;
-  for (const Effect& effect : entry.effects) {
-    if (waits_for_journal(effect)) {
-      gated.push_back(effect);
-    } else {
-      carry(effect);
-    }
-  }
-  if (setup_.journaled) return write(to_writable_fields(entry), gated);
-  if (!gated.empty()) write({}, gated);
+  for (const Effect& effect : entry.effects)
+    waits_for_journal(effect) ? gated.push_back(effect) : carry(effect);
+  if (setup_.journaled) return write(to_fields(std::move(entry)), std::move(gated));
+  if (!gated.empty()) write({}, std::move(gated));
 }
 
-void Controller::write(const ports::JournalFields& fields, const std::vector<Effect>& gated) {
-  if (!leading_) {
+void Controller::write(ports::JournalFields fields, std::vector<Effect> gated) {
+  const auto entry = unconfirmed_.insert(unconfirmed_.end(), std::move(fields));
+  auto release = in_run([this, gated = std::move(gated)](const Result<StreamId>& result) {
     for (const Effect& effect : gated)
-      refuse(effect, {Errc::unreachable, "not done: the journal can't be written now"});
-    return keep_for_later(fields);
-  }
-  ports_.stream.append(fields, [this, fields, gated](const Result<StreamId>& result) {
-    for (const Effect& effect : gated)
-      result.ok() ? carry(effect) : refuse(effect, result.error());
-    if (!result.ok()) keep_for_later(fields);
+      result.ok() ? carry(effect) : report(effect, input::Failure{Errc::busy, detail_of(result)});
   });
+  auto done = [this, entry, release = std::move(release)](const Result<StreamId>& result) {
+    release(result);
+    if (!result.ok()) keep_for_later(std::move(*entry));
+    unconfirmed_.erase(entry);
+  };
+  if (leading_) return ports_.stream.append(*entry, std::move(done));
+  done(Error{Errc::unreachable, "not done: the journal can't be written now"});
 }
 
 void Controller::keep_for_later(ports::JournalFields fields) {
   if (!setup_.journaled || lost_entries_) return;
-  backlog_length_ += length_of(fields);
+  for (const auto& [name, text] : fields)
+    backlog_length_ += name.size() + text.size();
   backlog_.push_back(std::move(fields));
   if (backlog_length_ <= kLongestBacklog) return;
   lost_entries_ = true;
@@ -130,15 +139,33 @@ void Controller::keep_for_later(ports::JournalFields fields) {
 // Writes the backlog. Entries that fail again return to it. If the backlog was dropped, writes the
 // full state instead, so that a replay can start again there.
 void Controller::write_backlog() {
-  const std::vector<ports::JournalFields> backlog = std::exchange(backlog_, {});
   backlog_length_ = 0;
   if (std::exchange(lost_entries_, false)) return keep_state(EntryKind::gap);
-  for (const ports::JournalFields& fields : backlog)
-    write(fields, {});
+  for (ports::JournalFields& fields : std::exchange(backlog_, {}))
+    write(std::move(fields), {});
 }
 
-void Controller::settings_changed(Settings settings, std::string difference) {
-  put(input::NewSettings{std::move(settings), std::move(difference)});
+// A failed write interrupts the leadership, so leading() then corrects `saved_`.
+void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> done) {
+  if (!writes.ok()) return done(writes.error());
+  for (const auto& [table, key, text] : writes.value()) {
+    if (table == Table::definitions || table == Table::snapshots) continue;
+    saved_[table].erase(key);
+    if (text) saved_[table][key] = *text;
+  }
+  ports_.stream.commit(writes.value(), in_run(std::move(done)));
+}
+
+std::optional<input::PauseAsked> Controller::saved_pause() {
+  if (!saved_[Table::pool].contains("pause")) return std::nullopt;
+  return tables::pause(saved_[Table::pool]["pause"], loop_.now(), since_1970());
+}
+
+void Controller::settings_changed(Settings settings, std::string difference,
+                                  const ports::Rows& records) {
+  setup_.settings = std::move(settings);
+  put(input::NewSettings{setup_.settings, std::move(difference),
+                         tables::records(records, since_1970())});
 }
 
 void Controller::commands(std::vector<Input> inputs) {
@@ -149,12 +176,12 @@ void Controller::commands(std::vector<Input> inputs) {
 
 // Keeps the XML of the new VM. First drops the XML of VMs that no longer wait to be started.
 void Controller::create(input::CreateAsked vm, std::string xml) {
-  std::erase_if(definitions_, [this](const auto& kept) {
-    return std::ranges::none_of(director_.pool().hosts, [&](const auto& host) {
+  std::erase_if(run_->definitions, [this](const auto& kept) {
+    return std::ranges::none_of(director().pool().hosts, [&](const auto& host) {
       return host.second.to_start.contains(kept.first);
     });
   });
-  definitions_[vm.vm] = std::move(xml);
+  run_->definitions[vm.vm] = std::move(xml);
   command(std::move(vm));
 }
 
@@ -192,10 +219,27 @@ void Controller::stats(ports::StatsBatch batch) {
                    batch.malformed, std::move(batch.samples)});
 }
 
-void Controller::leading(std::int64_t epoch) {
+// After another leader, all that the director knows may be outdated. A new director then starts as
+// after a restart: it connects to the hosts, and adopts the saved migrations.
+void Controller::leading(ports::Leadership lead) {
   leading_ = true;
+  saved_ = std::move(lead.tables);
   write_backlog();
-  put(input::Leading{epoch});
+  if (lead.other_led && run_->has_led) {
+    for (const auto& [id, host] : director().pool().hosts)
+      ports_.hypervisor.close(id);
+    start_run();
+  }
+  for (const VmId& vm : std::exchange(run_->to_drop, {}))
+    carry_out(effect::DropDefinition{vm});
+  input::Leading event{.epoch = lead.epoch, .moves = tables::moves(saved_[Table::migrations])};
+  for (const auto& [key, source] : saved_[Table::snapshot_sources])
+    if (const auto vm = VmId::parse(key)) event.snapshots.push_back(*vm);
+  if (!std::exchange(run_->has_led, true)) {
+    event.records = tables::records(saved_[Table::hosts], since_1970());
+    event.pause = saved_pause();
+  }
+  put(std::move(event));
   if (winding_down_) wind_down();
 }
 
@@ -210,90 +254,84 @@ void Controller::blind(std::string why) {
 }
 
 void Controller::carry(const Effect& effect) {
-  std::visit([this](const auto& known) { carry_out(known); }, effect);
+  ports::Hypervisor& hypervisor = ports_.hypervisor;
+  const Overloaded calls{
+      [&](const effect::OpenLink& it) { hypervisor.open(it.host, it.uri); },
+      [&](const effect::CloseLink& it) { hypervisor.close(it.host); },
+      [&](const effect::Search& it) { search(it, {it.migration, {}}); },
+      [&](const effect::Migrate& it) { hypervisor.migrate(it.call, reporter(it)); },
+      [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
+      [&](const effect::Act& it) { hypervisor.act(it, reporter(it)); },
+      [&](const effect::Create& it) {
+        hypervisor.start(it.host, run_->definitions[it.vm], ports::Definition::add, reporter(it));
+      },
+      [&](const effect::Probe& it) { ports_.orders.give(it.host, it.order, [](const auto&) {}); },
+      [&](const effect::WakeHost& it) {
+        ports_.wake.wake(it.host, static_cast<int>(it.way), reporter(it));
+      },
+      [&](const effect::KeepRecord& it) {
+        commit(ports::Writes{{Table::hosts, it.host.text, it.record.kept(since_1970())}});
+      },
+      [&](const effect::SavePause& it) {
+        commit(tables::save_pause({it.on, it.until}, since_1970()));
+      },
+      [&](const effect::MarkDefinition& it) {
+        commit(tables::update_migration(saved_[Table::migrations], it.move), reporter(it));
+      },
+      [this](const auto& it) -> void { this->carry_out(it); }};
+  std::visit(calls, effect);
 }
 
 void Controller::carry_out(const effect::ReadHello& effect) {
-  ports_.stream.read_hello(effect.host, [this, host = effect.host](const auto& result) {
-    put(input::Hello{host, result.ok() ? std::optional{result.value()} : std::nullopt});
-  });
-}
-
-void Controller::carry_out(const effect::OpenLink& effect) {
-  ports_.hypervisor.open(effect.host, effect.uri);
-}
-
-void Controller::carry_out(const effect::CloseLink& effect) {
-  ports_.hypervisor.close(effect.host);
+  const auto done = [this, host = effect.host](const auto& result) {
+    put(input::Hello{host, value_of(result)});
+  };
+  ports_.stream.read_hello(effect.host, in_run(done));
 }
 
 // Only one look runs at a time for each VM and host. Requests that arrive meanwhile cause a single
 // further look, so that a flood of events does not cause a flood of looks.
 void Controller::carry_out(const effect::LookAt& effect) {
-  const auto [look, is_first] = looks_.try_emplace({effect.host, effect.vm}, false);
+  const auto [look, is_first] = run_->looks.try_emplace({effect.host, effect.vm}, false);
   look->second = !is_first;
   if (!is_first) return;
-  ports_.hypervisor.look_up(effect.host, effect.vm, [this, effect](const auto& result) {
-    put(input::LookDone{effect.host, effect.vm,
-                        result.ok() ? std::optional{result.value()} : std::nullopt});
-    if (looks_.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
-  });
-}
-
-void Controller::carry_out(const effect::Search& effect) {
-  search(effect, {effect.migration, {}});
+  const auto done = [this, effect](const auto& result) {
+    put(input::LookDone{effect.host, effect.vm, value_of(result)});
+    if (run_->looks.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
+  };
+  ports_.hypervisor.look_up(effect.host, effect.vm, in_run(done));
 }
 
 // Asks one host after the other. Searches are rare, and a host without a link answers at once.
 void Controller::search(const effect::Search& effect, input::Searched so_far) {
   if (so_far.answers.size() == effect.hosts.size()) return put(std::move(so_far));
   const HostId& host = effect.hosts[so_far.answers.size()];
-  ports_.hypervisor.look_up(host, effect.vm, [this, effect, host, so_far](const auto& result) {
+  const auto done = [this, effect, host, so_far](const auto& result) {
     input::Searched next = so_far;
-    next.answers.push_back({host, result.ok() ? std::optional{result.value()} : std::nullopt});
+    next.answers.push_back({host, value_of(result)});
     search(effect, std::move(next));
-  });
+  };
+  ports_.hypervisor.look_up(host, effect.vm, in_run(done));
 }
 
 void Controller::carry_out(const effect::Survey& effect) {
-  ports_.hypervisor.survey(effect.call, [this, host = effect.call.host](const auto& result) {
-    put(input::Surveyed{host, result.ok() ? std::optional{result.value()} : std::nullopt});
-  });
+  const auto done = [this, host = effect.call.host](const auto& result) {
+    put(input::Surveyed{host, value_of(result)});
+  };
+  ports_.hypervisor.survey(effect.call, in_run(done));
 }
 
 void Controller::carry_out(const effect::ReadPower& effect) {
-  ports_.wake.read(effect.host, [this, host = effect.host](const auto& result) {
-    put(input::PowerDone{host, result.ok() ? std::optional{result.value()} : std::nullopt,
-                         detail_of(result)});
-  });
-}
-
-// Saved times count from 1970, because the next controller has another clock.
-void Controller::carry_out(const effect::KeepRecord& effect) {
-  ports_.stream.keep_record(effect.host, effect.record.kept(since_1970()),
-                            [](const Result<Unit>&) {});
-}
-
-void Controller::carry_out(const effect::ReadRecord& effect) {
-  ports_.stream.read_record(effect.host, [this, host = effect.host](const auto& result) {
-    const bool none = !result.ok() && result.error().code == Errc::refused;
-    // A record that does not parse counts as missing, so the host is tested again.
-    put(input::RecordRead{
-        host, result.ok() ? HostRecord::read(result.value(), since_1970()) : std::nullopt,
-        none ? std::nullopt : failure_of(result)});
-  });
-}
-
-Duration Controller::since_1970() const {
-  return setup_.wall_clock() - loop_.now().time_since_epoch();
+  const auto done = [this, host = effect.host](const auto& result) {
+    put(input::PowerDone{host, value_of(result), detail_of(result)});
+  };
+  ports_.wake.read(effect.host, in_run(done));
 }
 
 // A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
 // somebody may just have destroyed the domain. The next look at the host tells.
 void Controller::carry_out(const effect::KeepDefinition& effect) {
-  const auto finish = [this, id = effect.migration](const Result<Unit>& result) {
-    put(input::DefinitionDone{id, failure_of(result)});
-  };
+  const auto finish = reporter(effect);
   const auto keep = [this, effect, finish](const Result<ports::Description>& read) {
     if (!read.ok()) return finish(reactor::Error{reactor::Errc::busy, read.error().detail});
     const auto kept = [=, this, snapshots = read.value().snapshots](const Result<Unit>& result) {
@@ -301,137 +339,77 @@ void Controller::carry_out(const effect::KeepDefinition& effect) {
       save_snapshots(effect, snapshots, finish);
     };
     // Save the definition only if the migration is not over. Otherwise it would stay in Redis.
-    if (director_.pool().migrations.contains(effect.migration))
-      ports_.stream.keep_definition(effect.move, read.value().xml, kept);
+    if (!director().pool().migrations.contains(effect.migration)) return;
+    run_->to_drop.erase(effect.move.vm);
+    commit(tables::save_migration(effect.move, read.value().xml), kept);
   };
-  ports_.hypervisor.describe(effect.move.source, effect.move.vm, keep);
-}
-
-void Controller::carry_out(const effect::MarkDefinition& effect) {
-  ports_.stream.mark_definition(effect.move,
-                                [this, id = effect.migration](const Result<Unit>& result) {
-                                  put(input::DefinitionDone{id, failure_of(result)});
-                                });
-}
-
-void Controller::carry_out(const effect::ReadMoves&) {
-  ports_.stream.read_moves([this](const Result<std::vector<ports::KeptMove>>& result) {
-    put(input::MovesRead{result.ok() ? result.value() : std::vector<ports::KeptMove>{},
-                         failure_of(result)});
-  });
-  ports_.stream.list_snapshots([this](const Result<std::vector<VmId>>& vms) {
-    if (!vms.ok()) return put(input::MovesRead{{}, failure_of(vms)});  // the director asks again
-    for (const VmId& vm : vms.value())
-      put(input::SnapshotsSaved{vm});
-  });
-}
-
-void Controller::carry_out(const effect::RestoreSnapshots& effect) {
-  restore_snapshots(effect, [this, effect](const Result<Unit>& result) {
-    put(input::SnapshotsRestored{effect.host, effect.vm, failure_of(result)});
-  });
+  ports_.hypervisor.describe(effect.move.source, effect.move.vm, in_run(keep));
 }
 
 void Controller::carry_out(const effect::DropDefinition& effect) {
-  ports_.stream.drop_definition(effect.vm);
-}
-
-void Controller::carry_out(const effect::Migrate& effect) {
-  ports_.hypervisor.migrate(effect.call, [this, id = effect.migration](const auto& result) {
-    put(input::MigrateDone{id, failure_of(result)});
+  run_->to_drop.insert(effect.vm);
+  commit(tables::drop_migration(effect.vm), [this, effect](const Result<Unit>& result) {
+    if (result.ok()) run_->to_drop.erase(effect.vm);
   });
-}
-
-void Controller::carry_out(const effect::ResumePostcopy& effect) {
-  ports_.hypervisor.resume_postcopy(effect.call, [this, id = effect.migration](const auto& result) {
-    put(input::ResumeDone{id, failure_of(result)});
-  });
-}
-
-// The director hears only the result of a start or a destroy, and the failure of a stop. The next
-// look at the domain shows all other results.
-void Controller::carry_out(const effect::Act& effect) {
-  ports_.hypervisor.act(
-      effect, [this, effect](const Result<Unit>& result) { done(effect, failure_of(result)); });
-}
-
-void Controller::done(const effect::Act& effect, std::optional<input::Failure> failure) {
-  const bool always =
-      effect.act == ports::DomainAct::start || effect.act == ports::DomainAct::destroy;
-  if (always || (failure && stops(effect.act)))
-    put(input::ActDone{effect.host, effect.vm, effect.act, std::move(failure)});
 }
 
 void Controller::carry_out(const effect::StartAnew& effect) {
-  const auto finish = [this, effect](const Result<Unit>& result) {
-    if (const auto failure = failure_of(result))
-      put(input::ActDone{effect.host, effect.vm, ports::DomainAct::start, failure});
+  const auto start = [this, effect, finish = reporter(effect)](const auto& xml) {
+    if (!xml.ok()) return finish(Error{Errc::busy, xml.error().detail});
+    if (!xml.value()) return finish(Error{Errc::refused, "no definition is saved"});
+    ports_.hypervisor.start(effect.host, *xml.value(), ports::Definition::leave, finish);
   };
-  ports_.stream.read_definition(effect.vm, [this, effect, finish](const Result<std::string>& xml) {
-    if (xml.ok())
-      return ports_.hypervisor.start(effect.host, xml.value(), ports::Definition::leave, finish);
-    const bool none = xml.error().code == Errc::refused;
-    finish(Error{none ? Errc::refused : Errc::busy, xml.error().detail});
-  });
-}
-
-void Controller::carry_out(const effect::Create& effect) {
-  ports_.hypervisor.start(effect.host, definitions_[effect.vm], ports::Definition::add,
-                          [this, effect](const Result<Unit>& result) {
-                            done({{effect.host, effect.vm, ports::DomainAct::start}},
-                                 failure_of(result));
-                          });
+  ports_.stream.read(Table::definitions, effect.vm.text(), in_run(start));
 }
 
 void Controller::carry_out(const effect::GiveOrder& effect) {
-  ports_.orders.give(effect.host, effect.order, [this, effect](const Result<OrderId>& result) {
-    put(input::OrderDone{effect.host, effect.order.kind,
-                         result.ok() ? std::optional{result.value()} : std::nullopt,
-                         detail_of(result), effect.order.vm});
-  });
-}
-
-void Controller::carry_out(const effect::Probe& effect) {
-  ports_.orders.give(effect.host, effect.order, [](const Result<OrderId>&) {});
-}
-
-void Controller::carry_out(const effect::WakeHost& effect) {
-  ports_.wake.wake(effect.host, static_cast<int>(effect.way),
-                   [this, effect](const Result<Unit>& result) {
-                     put(input::WakeDone{effect.host, effect.attempt, failure_of(result)});
-                   });
+  const auto done = [this, effect](const Result<OrderId>& result) {
+    put(input::OrderDone{effect.host, effect.order.kind, value_of(result), detail_of(result),
+                         effect.order.vm});
+  };
+  ports_.orders.give(effect.host, effect.order, in_run(done));
 }
 
 void Controller::carry_out(const effect::SendAlert& effect) {
   if (!setup_.alert) return;
   const Duration wall = setup_.wall_clock();
   const Duration since = wall - (loop_.now() - effect.alert.since);
-  setup_.alert(alert_line(effect.alert, director_.pool().settings.pool, since, wall),
-               [this](const Result<Unit>& result) { put(input::AlertDone{failure_of(result)}); });
+  setup_.alert(alert_line(effect.alert, director().pool().settings.pool, since, wall),
+               reporter(effect));
 }
 
-// Answers a call that was not made, so that the actor can continue. The answer is an input of the
-// next turn.
-void Controller::refuse(const Effect& effect, const Error& why) {
-  const input::Failure not_tried{Errc::busy, why.detail};
+ports::Done<Unit> Controller::reporter(Effect effect) {
+  return in_run([this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); });
+}
+
+// Tells the director how a call ended, or that it was not made. Of an Act, it hears only the result
+// of a start or a destroy, and the failure of a stop. The next look at the domain shows the rest.
+void Controller::report(const Effect& effect, const std::optional<input::Failure>& failure) {
   if (const auto* keep = std::get_if<effect::KeepDefinition>(&effect)) {
-    put(input::DefinitionDone{keep->migration, not_tried});
+    put(input::DefinitionDone{keep->migration, failure});
   } else if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect)) {
-    put(input::DefinitionDone{mark->migration, not_tried});
+    put(input::DefinitionDone{mark->migration, failure});
   } else if (const auto* restore = std::get_if<effect::RestoreSnapshots>(&effect)) {
-    put(input::SnapshotsRestored{restore->host, restore->vm, not_tried});
+    put(input::SnapshotsRestored{restore->host, restore->vm, failure});
   } else if (const auto* migrate = std::get_if<effect::Migrate>(&effect)) {
-    put(input::MigrateDone{migrate->migration, not_tried});
+    put(input::MigrateDone{migrate->migration, failure});
   } else if (const auto* resume = std::get_if<effect::ResumePostcopy>(&effect)) {
-    put(input::ResumeDone{resume->migration, not_tried});
+    put(input::ResumeDone{resume->migration, failure});
   } else if (const auto* act = std::get_if<effect::Act>(&effect)) {
-    done(*act, not_tried);
+    const bool always =
+        act->act == ports::DomainAct::start || act->act == ports::DomainAct::destroy;
+    if (always || (failure && stops(act->act)))
+      put(input::ActDone{act->host, act->vm, act->act, failure});
   } else if (const auto* anew = std::get_if<effect::StartAnew>(&effect)) {
-    put(input::ActDone{anew->host, anew->vm, ports::DomainAct::start, not_tried});
+    if (failure) put(input::ActDone{anew->host, anew->vm, ports::DomainAct::start, failure});
   } else if (const auto* create = std::get_if<effect::Create>(&effect)) {
-    put(input::ActDone{create->host, create->vm, ports::DomainAct::start, not_tried});
-  } else if (const auto* order = std::get_if<effect::GiveOrder>(&effect)) {
-    put(input::OrderDone{order->host, order->order.kind, std::nullopt, why.detail,
+    put(input::ActDone{create->host, create->vm, ports::DomainAct::start, failure});
+  } else if (const auto* wake = std::get_if<effect::WakeHost>(&effect)) {
+    put(input::WakeDone{wake->host, wake->attempt, failure});
+  } else if (std::holds_alternative<effect::SendAlert>(effect)) {
+    put(input::AlertDone{failure});
+  } else if (const auto* order = std::get_if<effect::GiveOrder>(&effect); order && failure) {
+    put(input::OrderDone{order->host, order->order.kind, std::nullopt, failure->detail,
                          order->order.vm});
   }
 }

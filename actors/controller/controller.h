@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 
 #include "actors/controller/journal.h"
@@ -41,7 +42,8 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void tick();
   /// Call this at the end of each turn of the loop. False: there was no input, and so no turn.
   bool end_turn();
-  void settings_changed(Settings settings, std::string difference);
+  /// `records` must contain the saved records of the hosts that are added.
+  void settings_changed(Settings settings, std::string difference, const ports::Rows& records);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.
   void command(Input input) { commands({std::move(input)}); }
   /// Handles several commands in one turn.
@@ -51,7 +53,10 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
-  const Director& director() const { return director_; }
+  /// Do not keep the result: leading() may replace the director.
+  const Director& director() const { return run_->director; }
+  /// The pause as it is in the store. None: the store says nothing about it.
+  std::optional<input::PauseAsked> saved_pause();
   /// The number of running migrations. Broken ones do not count, because they may wait for a
   /// person. A migration counts until nemuri has tried once to restore the VM's snapshots.
   std::size_t migrations() const;
@@ -67,66 +72,71 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void stats(ports::StatsBatch batch) override;
   void reply(ports::Reply reply) override;
   void deleted(HostId host, std::string why) override;
-  void leading(std::int64_t epoch) override;
+  void leading(ports::Leadership lead) override;
   void blind(std::string why) override;
 
  private:
+  /// One director, and all that ends with it.
+  struct Run {
+    Director director;
+    Journal journal;
+    bool has_led = false;
+    std::vector<Input> inbox{};
+    std::map<VmId, std::string> definitions{};  ///< XML of the VMs to create
+    /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
+    std::map<std::pair<HostId, VmId>, bool> looks{};
+    std::set<VmId> to_drop{};  ///< saved migrations whose deletion is not confirmed
+  };
+
+  /// Wrap each callback of a port in this, so that a new director gets no answers to the old one.
+  auto in_run(auto done) {
+    return [this, run = runs_, done = std::move(done)](const auto& result) {
+      if (run == runs_) done(result);
+    };
+  }
+
+  void start_run();
   void put(Input input);
-  void keep(const JournalEntry& entry);
+  void keep(JournalEntry entry);
   void keep_state(EntryKind kind);
-  void keep_state_when_due(reactor::Instant now);
-  void write(const ports::JournalFields& fields, const std::vector<Effect>& gated);
+  void write(ports::JournalFields fields, std::vector<Effect> gated);
   void keep_for_later(ports::JournalFields fields);
   void write_backlog();
+  void commit(
+      const reactor::Result<ports::Writes>& writes,
+      ports::Done<reactor::Unit> done = [](const auto&) {});
 
-  // Each effect goes once to either carry() or refuse().
   void carry(const Effect& effect);
   void carry_out(const effect::ReadHello& effect);
-  void carry_out(const effect::OpenLink& effect);
-  void carry_out(const effect::CloseLink& effect);
   void carry_out(const effect::LookAt& effect);
-  void carry_out(const effect::Search& effect);
   void search(const effect::Search& effect, input::Searched so_far);
   void carry_out(const effect::Survey& effect);
   void carry_out(const effect::ReadPower& effect);
   void carry_out(const effect::KeepDefinition& effect);
-  void carry_out(const effect::MarkDefinition& effect);
   void carry_out(const effect::DropDefinition& effect);
   void carry_out(const effect::RestoreSnapshots& effect);
-  void carry_out(const effect::ReadMoves& effect);
-  void carry_out(const effect::Migrate& effect);
-  void carry_out(const effect::Act& effect);
-  void done(const effect::Act& effect, std::optional<input::Failure> failure);
-  void carry_out(const effect::ResumePostcopy& effect);
   void carry_out(const effect::StartAnew& effect);
-  void carry_out(const effect::Create& effect);
-  void carry_out(const effect::KeepRecord& effect);
-  void carry_out(const effect::ReadRecord& effect);
   void carry_out(const effect::GiveOrder& effect);
-  void carry_out(const effect::Probe& effect);
-  void carry_out(const effect::WakeHost& effect);
   void carry_out(const effect::SendAlert& effect);
-  void refuse(const Effect& effect, const reactor::Error& why);
+  ports::Done<reactor::Unit> reporter(Effect effect);
+  void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
   // These are in snapshot_transfer.cpp.
   bool prepares(const MigrationId& id) const;
   void save_snapshots(const effect::KeepDefinition& effect, const ports::VmSnapshots& snapshots,
                       const ports::Done<reactor::Unit>& done);
-  void restore_snapshots(const effect::RestoreSnapshots& effect,
-                         const ports::Done<reactor::Unit>& done);
+  void read_snapshots(const VmId& vm, const ports::Done<ports::VmSnapshots>& done);
 
-  Duration since_1970() const;
+  Duration since_1970() const { return setup_.wall_clock() - loop_.now().time_since_epoch(); }
 
   reactor::Scheduler& loop_;
   Ports ports_;
   ControllerSetup setup_;
-  Director director_;
-  Journal journal_;
-  std::vector<Input> inbox_;
+  std::unique_ptr<Run> run_;
+  std::int64_t runs_ = 0;
+  ports::Tables saved_;  ///< a copy of the short tables; nobody else writes them while we lead
   std::map<std::string, std::int64_t> reached_;
-  std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
-  /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
-  std::map<std::pair<HostId, VmId>, bool> looks_;
+  std::list<ports::JournalFields> unconfirmed_;  ///< journal entries on their way to the store
   bool leading_ = false;
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped

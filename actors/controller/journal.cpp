@@ -62,7 +62,7 @@ void count_samples(std::vector<Input>& inputs) {
 
 }  // namespace
 
-ports::JournalFields to_fields(const JournalEntry& entry) {
+ports::JournalFields to_fields(JournalEntry entry) {
   ports::JournalFields out{{"v", "1"},
                            {"kind", std::string{name_of(entry.kind)}},
                            {"run", entry.run},
@@ -77,28 +77,8 @@ ports::JournalFields to_fields(const JournalEntry& entry) {
   add("changes", entry.changes);
   add("effects", entry.effects);
   if (!entry.version.empty()) out.emplace_back("version", entry.version);
-  if (entry.state) out.emplace_back("state", *entry.state);
-  if (!entry.lost.empty()) out.emplace_back("lost", entry.lost);
+  if (entry.state) out.emplace_back("state", *std::move(entry.state));
   return out;
-}
-
-std::size_t length_of(const ports::JournalFields& fields) {
-  std::size_t length = 0;
-  for (const auto& [name, text] : fields)
-    length += name.size() + text.size();
-  return length;
-}
-
-ports::JournalFields to_writable_fields(const JournalEntry& entry, std::size_t longest) {
-  ports::JournalFields fields = to_fields(entry);
-  const std::size_t length = length_of(fields);
-  if (length <= longest) return fields;
-  return to_fields({.kind = EntryKind::gap,
-                    .run = entry.run,
-                    .turn = entry.turn,
-                    .t = entry.t,
-                    .wall = entry.wall,
-                    .lost = "an entry of " + std::to_string(length >> 20U) + " MiB"});
 }
 
 Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
@@ -113,17 +93,13 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   if (version != 1 || !kind || !fields_detail::from_text(*kind, entry.kind)) in.fail("kind");
   if (const std::string* run = in.find("run")) entry.run = *run;
   if (const std::string* by = in.find("version")) entry.version = *by;
-  if (const std::string* lost = in.find("lost")) entry.lost = *lost;
   entry.t = reactor::Instant{Duration{t}};
   entry.wall = Duration{wall};
   in.json("idle", entry.idle);
   in.json("inputs", entry.inputs);
   in.json("changes", entry.changes);
   in.json("effects", entry.effects);
-  if (const std::string* state = in.find("state")) {
-    entry.state = *state;
-    if (!Reader{ParsedJson{*state}.tree()}.complete()) in.fail("state");
-  }
+  if (const std::string* state = in.find("state")) entry.state = *state;
   if (in.wrong().empty()) return entry;
   return Error{Errc::malformed, "journal entry: field '" + in.wrong() + "' does not parse"};
 }

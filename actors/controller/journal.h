@@ -10,7 +10,7 @@
 namespace actors {
 
 enum class EntryKind {
-  start,     ///< a controller started; has its version and its full state
+  start,     ///< a director started; has the version and its full state
   turn,      ///< inputs, changes, effects
   snapshot,  ///< every `snapshot_every`; a replay may begin here
   gap        ///< entries were lost; a replay continues at the first full state from here on
@@ -21,7 +21,7 @@ constexpr auto names(EntryKind) {
 
 struct JournalEntry {
   EntryKind kind = EntryKind::turn;
-  std::string run;        ///< identifies the controller's start: its wall time in ms
+  std::string run;        ///< identifies the director's start: its wall time in ms
   std::int64_t turn = 0;  ///< the last turn that this entry covers
   reactor::Instant t{};   ///< time of that turn
   Duration wall{};
@@ -31,17 +31,11 @@ struct JournalEntry {
   std::vector<Effect> effects{};
   std::string version{};  ///< only in entries with a `state`
   std::optional<std::string>
-      state{};         ///< in start, snapshot, gap: Director::snapshot() after `turn`
-  std::string lost{};  ///< in a gap without a state: what could not be written
+      state{};  ///< in start, snapshot, gap: Director::snapshot() after `turn`
 };
 
-ports::JournalFields to_fields(const JournalEntry& entry);
-/// The total size of all field names and values, in bytes.
-std::size_t length_of(const ports::JournalFields& fields);
-/// Returns the entry's fields. If the entry is too long for Redis, returns a gap entry instead.
-ports::JournalFields to_writable_fields(const JournalEntry& entry,
-                                        std::size_t longest = ports::kLongestEntry);
-/// Errors: malformed, naming the field.
+ports::JournalFields to_fields(JournalEntry entry);
+/// Does not parse the state. Errors: malformed, naming the field.
 reactor::Result<JournalEntry> read_entry(const ports::JournalFields& fields);
 
 /// Counts turns and decides what gets an entry.

@@ -31,11 +31,11 @@ reactor::Result<std::optional<Difference>> Replay::feed(const JournalEntry& entr
   if (entry.turn < last_turn_ || known) return std::optional<Difference>{};
   if (!anew && !lacks_something(entry)) return follow(entry);
   ++holes_;
-  director_.reset();
   return begin(entry);
 }
 
 reactor::Result<std::optional<Difference>> Replay::begin(const JournalEntry& entry) {
+  director_.reset();
   if (!entry.state) {
     if (holes_ > 0) ++passed_over_;
     return std::optional<Difference>{};
@@ -85,10 +85,9 @@ std::optional<Difference> Replay::run(const JournalEntry& entry) {
 
 std::optional<Difference> Replay::compare_state(const JournalEntry& entry) {
   ++states_;
-  const std::string there = entry.state.value_or("");
-  const std::string here = director_->snapshot();
-  if (there == here) return std::nullopt;
-  return Difference{entry.turn, "state", there, here};
+  std::string here = director_->snapshot();
+  if (entry.state == here) return std::nullopt;
+  return Difference{entry.turn, "state", entry.state.value_or(""), std::move(here)};
 }
 
 }  // namespace actors

@@ -4,6 +4,8 @@
 #include <algorithm>
 
 #include "actors/controller/controller.h"
+#include "actors/controller/tables.h"
+#include "actors/ports/json.h"
 
 namespace actors {
 
@@ -28,8 +30,18 @@ VmSnapshots merged(VmSnapshots saved, const VmSnapshots& newer) {
 }  // namespace
 
 bool Controller::prepares(const MigrationId& id) const {
-  const auto& migrations = director_.pool().migrations;
+  const auto& migrations = director().pool().migrations;
   return migrations.contains(id) && migrations.at(id).phase() == Phase::preparing;
+}
+
+void Controller::read_snapshots(const VmId& vm, const ports::Done<VmSnapshots>& done) {
+  const auto parse = [vm, done](const Result<std::optional<std::string>>& text) {
+    if (!text.ok()) return done(text.error());
+    if (VmSnapshots out; from_json_text(text.value().value_or("[]"), out)) return done(out);
+    done(Error{Errc::malformed,
+               "snapshots:" + vm.text() + " in Redis is damaged; see docs/failures.md"});
+  };
+  ports_.stream.read(ports::Table::snapshots, vm.text(), in_run(parse));
 }
 
 // Redis may still have snapshots that the VM's host did not accept. These stay saved, too.
@@ -37,35 +49,36 @@ void Controller::save_snapshots(const effect::KeepDefinition& effect, const VmSn
                                 const ports::Done<Unit>& done) {
   const VmId vm = effect.move.vm;
   const HostId source = effect.move.source;
-  ports_.stream.read_snapshots(vm, [=, this](const Result<VmSnapshots>& old) {
+  read_snapshots(vm, [=, this](const Result<VmSnapshots>& old) {
     if (!old.ok()) return done(old.error());
     // If the source has kept everything, a restore could only bring back what the owner deletes.
     const auto removed = [=, this, first = old.value().empty()](const Result<Unit>& result) {
       if (first && !result.ok() && result.error().code == Errc::busy && prepares(effect.migration))
-        ports_.stream.drop_snapshots(vm, [](const Result<Unit>&) {});
+        commit(tables::drop_snapshots(vm));
       done(result);
     };
     const auto saved = [=, this](const Result<Unit>& result) {
       if (result.ok() || result.error().code != Errc::refused) put(input::SnapshotsSaved{vm});
       if (!result.ok() || !prepares(effect.migration)) return done(result);
-      ports_.hypervisor.remove_snapshots(source, vm, snapshots, removed);
+      ports_.hypervisor.remove_snapshots(source, vm, snapshots, in_run(removed));
     };
-    ports_.stream.save_snapshots(source, vm, merged(old.value(), snapshots), saved);
+    const ports::Rows& sources = saved_[ports::Table::snapshot_sources];
+    commit(tables::save_snapshots(sources, source, vm, merged(old.value(), snapshots)), saved);
   });
 }
 
-void Controller::restore_snapshots(const effect::RestoreSnapshots& effect,
-                                   const ports::Done<Unit>& done) {
+void Controller::carry_out(const effect::RestoreSnapshots& effect) {
+  const auto done = reporter(effect);
   const auto restored = [=, this](const Result<Unit>& result) {
     if (!result.ok()) return done(result);
-    if (director_.pool().migration_of(effect.vm))
+    if (director().pool().migration_of(effect.vm))
       return done(Error{Errc::busy, "the VM migrates again"});
-    ports_.stream.drop_snapshots(effect.vm, done);
+    commit(tables::drop_snapshots(effect.vm), done);
   };
-  ports_.stream.read_snapshots(effect.vm, [=, this](const Result<VmSnapshots>& saved) {
+  read_snapshots(effect.vm, [=, this](const Result<VmSnapshots>& saved) {
     if (!saved.ok()) return done(saved.error());
     if (saved.value().empty()) return restored(Unit{});
-    ports_.hypervisor.restore_snapshots(effect.host, effect.vm, saved.value(), restored);
+    ports_.hypervisor.restore_snapshots(effect.host, effect.vm, saved.value(), in_run(restored));
   });
 }
 

@@ -35,8 +35,8 @@ class Relay final : public HypervisorListener, public StreamListener {
   void deleted(HostId host, std::string why) override {
     if (stream_) stream_->deleted(std::move(host), std::move(why));
   }
-  void leading(std::int64_t epoch) override {
-    if (stream_) stream_->leading(epoch);
+  void leading(Leadership lead) override {
+    if (stream_) stream_->leading(std::move(lead));
   }
   void blind(std::string why) override {
     if (stream_) stream_->blind(std::move(why));

@@ -1,5 +1,4 @@
-// Data in Redis that outlives the controller: the journal, saved definitions of VMs, and how hosts
-// woke.
+// The store: data in Redis that outlives the controller. Only the controller that leads can write.
 //
 // A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call.
 // Every call can fail with unreachable (nothing was written) or outcome_unknown (it may have been
@@ -10,17 +9,12 @@
 
 #include "actors/ports/done.h"
 #include "actors/ports/facts.h"
-#include "actors/ports/vm_snapshots.h"
 
 namespace actors::ports {
 
 /// One journal entry: field -> text. Every field is JSON, a number or plain text, so that redis-cli
 /// shows it.
 using JournalFields = std::vector<std::pair<std::string, std::string>>;
-
-/// The limit for all texts of an entry, in bytes. Redis closes the connection on a command of 64 MB
-/// (drivers/redis/server.cpp).
-inline constexpr std::size_t kLongestEntry = 48 << 20;
 
 /// Samples of one host, in order. They come from the entries `first` to `last` of its stream
 /// `stats:H`.
@@ -68,6 +62,32 @@ struct KeptMove {
   }
 };
 
+/// Each table maps keys to texts. Unless noted, the key is a VM's UUID.
+enum class Table {
+  hosts,             ///< host name -> HostRecord
+  pool,              ///< "pause" -> the end of the pause
+  migrations,        ///< KeptMove
+  definitions,       ///< XML; has the same keys as `migrations`
+  snapshot_sources,  ///< the host from which the VM's snapshots came
+  snapshots          ///< VmSnapshots; has the same keys as `snapshot_sources`
+};
+using Rows = std::map<std::string, std::string>;
+using Tables = std::map<Table, Rows>;
+
+struct Write {
+  Table table;
+  std::string key;
+  std::optional<std::string> text{};  ///< none: deletes the key
+};
+using Writes = std::vector<Write>;
+
+/// What a controller learns when it begins to lead.
+struct Leadership {
+  std::int64_t epoch = 0;
+  Tables tables{};         ///< without `definitions` and `snapshots`, which are long
+  bool other_led = false;  ///< the last leader was another process
+};
+
 class StreamListener {
  public:
   virtual ~StreamListener() = default;
@@ -75,8 +95,8 @@ class StreamListener {
   virtual void reply(Reply reply) = 0;
   /// The data that the host had written was deleted. `why` is for people.
   virtual void deleted(HostId host, std::string why) = 0;
-  /// This controller leads the pool now, with this epoch. Called again after each interruption.
-  virtual void leading(std::int64_t epoch) = 0;
+  /// This controller leads the pool now. Called again after each interruption.
+  virtual void leading(Leadership lead) = 0;
   /// Redis is gone, or another controller leads the pool. `why` is for people.
   virtual void blind(std::string why) = 0;
 };
@@ -87,36 +107,10 @@ class Stream {
 
   virtual void append(const JournalFields& entry, Done<StreamId> done) = 0;
 
-  /// Saves the XML of a domain that is about to migrate, until drop_definition(). Success means: it
-  /// is in Redis.
-  virtual void keep_definition(const KeptMove& move, const std::string& xml,
-                               Done<reactor::Unit> done) = 0;
-  /// Updates the saved migration of this VM. If the saved one has a different source host, it can
-  /// only be marked as over, so that no host gets another host's definition.
-  /// Errors also: refused (no such migration is saved).
-  virtual void mark_definition(const KeptMove& move, Done<reactor::Unit> done) = 0;
-  virtual void drop_definition(const VmId& vm) = 0;
-  /// Reads the saved XML. Errors also: refused (none is saved).
-  virtual void read_definition(const VmId& vm, Done<std::string> done) = 0;
-  /// Reads all saved migrations, sorted by VM. Skips entries of other versions that cannot be
-  /// parsed.
-  virtual void read_moves(Done<std::vector<KeptMove>> done) = 0;
-
-  /// Saves the VM's snapshots until drop_snapshots(). Errors also: refused (they are too long, or
-  /// too many VMs of this source have saved snapshots).
-  virtual void save_snapshots(const HostId& source, const VmId& vm, const VmSnapshots& snapshots,
-                              Done<reactor::Unit> done) = 0;
-  /// The result is empty if none are saved. Errors also: malformed.
-  virtual void read_snapshots(const VmId& vm, Done<VmSnapshots> done) = 0;
-  virtual void drop_snapshots(const VmId& vm, Done<reactor::Unit> done) = 0;
-  /// Lists the VMs that have saved snapshots.
-  virtual void list_snapshots(Done<std::vector<VmId>> done) = 0;
-
-  /// Saves the host's record (actors/host/host_record.h) for the next controller.
-  virtual void keep_record(const HostId& host, const std::string& record,
-                           Done<reactor::Unit> done) = 0;
-  /// Reads the record that keep_record() saved. Errors also: refused (none is saved).
-  virtual void read_record(const HostId& host, Done<std::string> done) = 0;
+  /// Makes all of the writes, or none.
+  virtual void commit(const Writes& writes, Done<reactor::Unit> done) = 0;
+  /// The result is none if the table lacks the key.
+  virtual void read(Table table, const std::string& key, Done<std::optional<std::string>> done) = 0;
 
   /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis),
   /// busy (the hash was long when it was last read; ask again later).

@@ -27,14 +27,16 @@ class Keys {
   std::string journal() const { return prefix_ + "journal"; }
   std::string lease() const { return prefix_ + "lease"; }
   std::string epoch() const { return prefix_ + "epoch"; }
+  std::string leader() const { return prefix_ + "leader"; }
+  std::string pool() const { return prefix_ + "pool"; }
   std::string host(const actors::HostId& host) const { return prefix_ + "host:" + host.text; }
   std::string orders(const actors::HostId& host) const { return prefix_ + "orders:" + host.text; }
   std::string wakes(const actors::HostId& host) const { return prefix_ + "wakes:" + host.text; }
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }
-  std::string definition(const actors::VmId& vm) const { return prefix_ + "domain:" + vm.text(); }
+  std::string definition(const std::string& vm) const { return prefix_ + "domain:" + vm; }
   std::string snapshots() const { return prefix_ + "snapshots"; }
-  std::string snapshots(const actors::VmId& vm) const { return snapshots() + ":" + vm.text(); }
+  std::string snapshots(const std::string& vm) const { return snapshots() + ":" + vm; }
 
  private:
   std::string prefix_;

@@ -4,6 +4,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <cstring>
@@ -51,6 +52,18 @@ if held ~= mine or ours == 0 or epoch ~= ours then
 end
 redis.call('SET', KEYS[1], mine, 'PX', ARGV[3])
 return {1, epoch})";
+
+// The start of each fenced script. Its last KEYS are the lease and the epoch, and its last ARGV are
+// our values for them. The lease alone is not enough: a renewal that was sent just before this
+// script may have won the lease back after another leader.
+constexpr const char* kFence = R"(
+local epoch = redis.call('GET', table.remove(KEYS))
+local held = redis.call('GET', table.remove(KEYS))
+local our_epoch = table.remove(ARGV)
+if not held then return redis.error_reply('LEASE has run out; did the clock of this machine jump?') end
+if held ~= table.remove(ARGV) then return redis.error_reply('LEASE held by another') end
+if epoch ~= our_epoch then return redis.error_reply('LEASE has a new epoch') end
+)";
 
 constexpr const char* kGiveBack =
     "if redis.call('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
@@ -124,6 +137,16 @@ void Lease::disconnected() {
 
 void Lease::doubt(const std::string& why) {
   if (held_) lose(why);
+}
+
+void Lease::run_fenced(const std::string& script, const Words& keys, Words arguments,
+                       ReplyDone done) {
+  Words words{"EVAL", kAllowOom + (kFence + script), std::to_string(keys.size() + 2)};
+  words.insert(words.end(), keys.begin(), keys.end());
+  words.insert(words.end(), {settings_.keys.lease(), settings_.keys.epoch()});
+  std::ranges::move(arguments, std::back_inserter(words));
+  words.insert(words.end(), {settings_.value, std::to_string(epoch_)});
+  connection_.command(words, std::move(done));
 }
 
 void Lease::lose(const std::string& why) {

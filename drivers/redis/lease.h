@@ -66,6 +66,10 @@ class Lease {
   /// Call this when Redis refuses a write. The lease counts as lost until the next renewal works.
   void doubt(const std::string& why);
 
+  /// Runs a Lua script, but only if Redis shows at that moment that we hold the lease in epoch().
+  /// Every write of the controller goes through here. Errors: those of Connection::command().
+  void run_fenced(const std::string& script, const Words& keys, Words arguments, ReplyDone done);
+
   bool held() const { return held_; }
   std::int64_t epoch() const { return epoch_; }  ///< valid while the lease is held
 

@@ -1,10 +1,11 @@
 #include "drivers/redis/redis_stream.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
-#include "actors/ports/json.h"
 #include "drivers/log.h"
+#include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::redis {
@@ -15,7 +16,6 @@ using namespace actors::ports;
 using actors::HostId;
 using actors::OrderId;
 using actors::StreamId;
-using actors::VmId;
 using reactor::Duration;
 using reactor::Errc;
 using reactor::Error;
@@ -36,51 +36,52 @@ Duration pause_after(const Value& hash) {
   return Duration{(std::max(length, kFree) - kFree) / kEachMs};
 }
 
-// `allow-oom`: the controller can also write when hosts have filled Redis.
-// KEYS: lease, stream. ARGV: value of the lease, number of entries to keep, then fields and texts.
-constexpr const char* kFencedAdd = R"(#!lua flags=allow-oom
-local held = redis.call('GET', KEYS[1])
-if not held then return redis.error_reply('LEASE has run out; did the clock of this machine jump?') end
-if held ~= ARGV[1] then return redis.error_reply('LEASE held by another') end
-return redis.call('XADD', KEYS[2], 'MAXLEN', ARGV[2], '*', unpack(ARGV, 3)))";
-
-// Each definition has its own key, so that a person can read it. All moves are in one hash, because
-// they are read together. The script writes both or neither. KEYS: definition, moves. ARGV: XML,
-// VM, its move.
-constexpr const char* kKeep = R"(#!lua flags=allow-oom
-redis.call('SET', KEYS[1], ARGV[1])
-return redis.call('HSET', KEYS[2], ARGV[2], ARGV[3]))";
-constexpr const char* kDrop = R"(
-redis.call('DEL', KEYS[1])
-return redis.call('HDEL', KEYS[2], ARGV[1]))";
-// KEYS: moves. ARGV: VM, its move.
-constexpr const char* kMark = R"(#!lua flags=allow-oom
-local found, saved = pcall(cjson.decode, redis.call('HGET', KEYS[1], ARGV[1]))
-if not found or type(saved) ~= 'table' then return 0 end
-local move, text = cjson.decode(ARGV[2]), ARGV[2]
-if saved.source ~= move.source then
-  if move.stage == 'moving' then return 0 end
-  saved.stage = move.stage
-  text = cjson.encode(saved)
+// Runs one command for each key, and returns the last reply. ARGV: for each command the number of
+// its words, then these words. The key is not among them.
+constexpr const char* kRunCommands = R"(
+local at, reply = 1, nil
+for _, key in ipairs(KEYS) do
+  local last = at + tonumber(ARGV[at])
+  reply = redis.call(ARGV[at + 1], key, unpack(ARGV, at + 2, last))
+  at = last + 1
 end
-redis.call('HSET', KEYS[1], ARGV[1], text)
-return 1)";
+return reply)";
 
-// A host can end any number of VMs while they migrate, so each source has a limit. KEYS: the VM's
-// snapshots, the hash of all such VMs. ARGV: JSON, VM, source, limit.
-constexpr const char* kSaveSnapshots = R"(#!lua flags=allow-oom
-local count = redis.call('HGET', KEYS[2], ARGV[2]) == ARGV[3] and 0 or 1
-for _, source in ipairs(redis.call('HVALS', KEYS[2])) do
-  if source == ARGV[3] then count = count + 1 end
+// KEYS: hashes, then strings. ARGV: the number of hashes.
+constexpr const char* kLoad = R"(
+local out = {}
+for i, key in ipairs(KEYS) do
+  out[i] = redis.call(i <= tonumber(ARGV[1]) and 'HGETALL' or 'GET', key)
 end
-if count > tonumber(ARGV[4]) then return 0 end
-redis.call('SET', KEYS[1], ARGV[1])
-redis.call('HSET', KEYS[2], ARGV[2], ARGV[3])
-return 1)";
+return out)";
 
-// KEYS: key. ARGV: new text.
-constexpr const char* kSet = R"(#!lua flags=allow-oom
-return redis.call('SET', KEYS[1], ARGV[1]))";
+/// Each of these tables is one hash. In the others each row has its own key, so that a person can
+/// read it.
+constexpr std::array kHashes{Table::pool, Table::migrations, Table::snapshot_sources};
+
+std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
+  switch (table) {
+    case Table::hosts: return keys.wakes({row});
+    case Table::pool: return keys.pool();
+    case Table::migrations: return keys.moves();
+    case Table::definitions: return keys.definition(row);
+    case Table::snapshot_sources: return keys.snapshots();
+    case Table::snapshots: return keys.snapshots(row);
+  }
+  return {};
+}
+
+/// `verb`: GET, SET or DEL.
+Words row_command(const std::string& verb, const Keys& keys, Table table, const std::string& row) {
+  if (std::ranges::count(kHashes, table) > 0) return {"H" + verb, key_of(keys, table), row};
+  return {verb, key_of(keys, table, row)};
+}
+
+Commands add_entry(const std::string& key, std::int64_t most, const Fields& fields) {
+  Commands out;
+  out.push_back(with_fields({"XADD", key, "MAXLEN", std::to_string(most), "*"}, fields));
+  return out;
+}
 
 // If Redis refuses a write, nothing was written. Stream and Orders report that as unreachable.
 Error not_written(const Error& error) {
@@ -119,18 +120,25 @@ RedisStream::RedisStream(Loop& loop, StreamSettings settings, StreamListener& li
       reader_(
           loop, reading_, settings_.keys, settings_.window, listener, [this] { look_again(); },
           [this](const HostId& host) { flooded(host); }),
-      trimmer_(loop, commands_, settings_.keys,
+      trimmer_(loop, lease_, settings_.keys,
                {settings_.redis.keep, settings_.redis.keep_bytes, settings_.redis.journal_bytes()},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
       looks_(loop, [this] { look_again(); }) {
-  set_hosts(settings_.hosts);
+  set_hosts(settings_.hosts, [](const Rows&) {});
   looks_.start(kBetweenLooks, kBetweenLooks);
 }
 
-void RedisStream::set_hosts(const std::vector<HostId>& hosts) {
+void RedisStream::set_hosts(const std::vector<HostId>& hosts, RecordsLoaded done) {
+  const std::set<HostId> known{settings_.hosts.begin(), settings_.hosts.end()};
+  const auto is_known = [&](const HostId& host) { return known.contains(host); };
+  settings_.hosts = hosts;
   lease_.set_hosts(hosts);
   reader_.set_hosts(hosts);
   trimmer_.set_hosts(hosts);
+  if (!records_wanted_ && std::ranges::all_of(hosts, is_known)) return done({});
+  if (!leading_) log::warn("the new settings add hosts, so they wait until this controller leads");
+  records_wanted_ = std::move(done);
+  look_again();
 }
 
 void RedisStream::deleted(const HostId& host, const std::string& why) {
@@ -144,7 +152,7 @@ void RedisStream::deleted(const HostId& host, const std::string& why) {
 
 void RedisStream::flooded(const HostId& host) {
   const Keys& keys = settings_.keys;
-  commands_.command({"UNLINK", keys.stats(host), keys.replies(host), keys.host(host)});
+  run({{"UNLINK", keys.stats(host)}, {"UNLINK", keys.replies(host)}, {"UNLINK", keys.host(host)}});
   deleted(host, "an entry that is far too long (limit: 2 MiB, or about 10 000 fields)");
 }
 
@@ -171,166 +179,115 @@ std::string RedisStream::obstacle() const {
 void RedisStream::look_again() {
   const bool may_read = !stopped_ && commands_.up() && reading_.up() && lease_.held();
   const std::string why = obstacle();
-  if (!may_read) {
-    reader_.stop();
-    trimmer_.stop();
-  }
-  if (why.empty() && !leading_) {
-    leading_ = true;
-    said_.clear();
-    if (lease_.epoch() > epoch_ + 1) to_drop_.clear();  // another controller may need these
-    epoch_ = lease_.epoch();
-    for (const VmId& vm : std::set<VmId>{to_drop_})
-      drop_definition(vm);
-    listener_.leading(lease_.epoch());
-    tell_deleted();
-  } else if (!why.empty() && (leading_ || why != said_)) {
-    leading_ = false;
-    said_ = why;
-    listener_.blind(why);
-  }
-  if (!may_read) return;
-  reader_.start();
-  trimmer_.start();
+  const bool must_load = why.empty() && !leading_;
+  may_read && !must_load ? reader_.start() : reader_.stop();
+  may_read ? trimmer_.start() : trimmer_.stop();
+  if (must_load || (why.empty() && records_wanted_)) load();
+  if (why.empty() || (!leading_ && why == said_)) return;
+  leading_ = false;
+  said_ = why;
+  listener_.blind(why);
 }
 
-template <class Id>
-void RedisStream::write(const std::string& key, std::int64_t most, const Fields& fields,
-                        Done<Id> done) {
-  const Words words{"EVAL",
-                    kFencedAdd,
-                    "2",
-                    settings_.keys.lease(),
-                    key,
-                    settings_.lease_value,
-                    std::to_string(most)};
-  auto written = [this, done = std::move(done)](const Result<Value>& reply) {
-    if (reply.ok()) return done(Id{reply.value().text});
-    const Error& error = reply.error();
-    if (error.code == Errc::refused) lease_.doubt("Redis takes no writes: " + error.detail);
-    done(not_written(error));
+// After a failure, the next renewal of the lease leads here again.
+void RedisStream::load() {
+  if (std::exchange(loading_, true)) return;
+  Words keys;
+  for (const Table table : kHashes)
+    keys.push_back(key_of(settings_.keys, table));
+  for (const HostId& host : settings_.hosts)
+    keys.push_back(key_of(settings_.keys, Table::hosts, host.text));
+  keys.push_back(settings_.keys.leader());
+  const auto done = [this, hosts = settings_.hosts,
+                     count = keys.size()](const Result<Value>& reply) {
+    loading_ = false;
+    if (!reply.ok() || reply.value().items.size() != count)
+      return lease_.doubt("cannot load the saved state from Redis: " +
+                          (reply.ok() ? "unexpected answer" : reply.error().detail));
+    if (obstacle().empty() && hosts == settings_.hosts) loaded(reply.value().items);
+    look_again();
   };
-  commands_.command(with_fields(words, fields), std::move(written));
+  lease_.run_fenced(kLoad, keys, {std::to_string(kHashes.size())}, done);
+}
+
+// Each leader writes its name into `leader` before all else. Epochs cannot show another leader:
+// they also skip a number if an answer is lost, and they can repeat after Redis lost its data.
+void RedisStream::loaded(const std::vector<Value>& items) {
+  Leadership lead{lease_.epoch()};
+  auto item = items.begin();
+  for (const Table table : kHashes) {
+    const std::vector<Value>& words = item++->items;
+    for (std::size_t i = 0; i + 1 < words.size(); i += 2)
+      lead.tables[table][words[i].text] = words[i + 1].text;
+  }
+  for (const HostId& host : settings_.hosts)
+    if (const Value& record = *item++; record.kind == Value::Kind::text)
+      lead.tables[Table::hosts][host.text] = record.text;
+  lead.other_led = !item->text.empty() && item->text != settings_.lease_value;
+  if (records_wanted_) std::exchange(records_wanted_, {})(lead.tables[Table::hosts]);
+  if (std::exchange(leading_, true)) return;
+  said_.clear();
+  run({{"SET", settings_.keys.leader(), settings_.lease_value}});
+  if (lead.other_led) reader_.forget_positions();
+  listener_.leading(std::move(lead));
+  tell_deleted();
+}
+
+// The second word of each command is its only key.
+void RedisStream::run(Commands commands, ReplyDone done) {
+  Words keys, arguments;
+  for (Words& words : commands) {
+    keys.push_back(std::move(words[1]));
+    words.erase(words.begin() + 1);
+    arguments.push_back(std::to_string(words.size()));
+    std::ranges::move(words, std::back_inserter(arguments));
+  }
+  lease_.run_fenced(kRunCommands, keys, std::move(arguments), std::move(done));
+}
+
+// Holding the lease is not enough: until leading(), the listener's data may be outdated.
+template <class T>
+void RedisStream::write(Commands commands, Done<T> done) {
+  if (!leading_)
+    return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
+  run(std::move(commands), [this, done = std::move(done)](const Result<Value>& reply) {
+    if (!reply.ok()) {
+      lease_.doubt("Redis takes no writes: " + reply.error().detail);
+      done(not_written(reply.error()));
+    } else if constexpr (std::same_as<T, Unit>) {
+      done(Unit{});
+    } else {
+      done(T{reply.value().text});
+    }
+  });
 }
 
 void RedisStream::append(const JournalFields& entry, Done<StreamId> done) {
-  write(settings_.keys.journal(), settings_.redis.journal_keep_entries, entry, std::move(done));
-  trimmer_.note_appended(entry);
+  const Fields fields = fit_entry(entry);
+  write(add_entry(settings_.keys.journal(), settings_.redis.journal_keep_entries, fields),
+        std::move(done));
+  trimmer_.note_appended(fields);
 }
 
 void RedisStream::give(const HostId& host, const Order& order, Done<OrderId> done) {
-  write(settings_.keys.orders(host), kOrdersKept, encode_order(order), std::move(done));
+  write(add_entry(settings_.keys.orders(host), kOrdersKept, encode_order(order)), std::move(done));
 }
 
-void RedisStream::keep_definition(const KeptMove& move, const std::string& xml, Done<Unit> done) {
-  const VmId& vm = move.vm;
-  to_drop_.erase(vm);
-  set({"EVAL", kKeep, "2", settings_.keys.definition(vm), settings_.keys.moves(), xml, vm.text(),
-       actors::json_text(move)},
-      std::move(done));
+void RedisStream::commit(const Writes& writes, Done<Unit> done) {
+  Commands commands;
+  for (const auto& [table, key, text] : writes) {
+    commands.push_back(row_command(text ? "SET" : "DEL", settings_.keys, table, key));
+    if (text) commands.back().push_back(*text);
+  }
+  write(std::move(commands), std::move(done));
 }
 
-void RedisStream::mark_definition(const KeptMove& move, Done<Unit> done) {
-  commands_.command(
-      {"EVAL", kMark, "1", settings_.keys.moves(), move.vm.text(), actors::json_text(move)},
-      [done = std::move(done)](const Result<Value>& reply) {
-        if (!reply.ok()) return done(not_written(reply.error()));
-        if (reply.value().integer == 0) return done(Error{Errc::refused, "no definition is kept"});
-        done(Unit{});
-      });
-}
-
-void RedisStream::set(const Words& words, Done<Unit> done) {
-  commands_.command(words, [done = std::move(done)](const Result<Value>& reply) {
-    if (!reply.ok()) return done(not_written(reply.error()));
-    done(Unit{});
-  });
-}
-
-void RedisStream::drop_definition(const VmId& vm) {
-  to_drop_.insert(vm);
-  if (!leading_) return;
-  commands_.command(
-      {"EVAL", kDrop, "2", settings_.keys.definition(vm), settings_.keys.moves(), vm.text()},
-      [this, vm](const Result<Value>& reply) {
-        if (reply.ok()) to_drop_.erase(vm);
-      });
-}
-
-void RedisStream::read_moves(Done<std::vector<KeptMove>> done) {
-  commands_.command({"HVALS", settings_.keys.moves()},
-                    [done = std::move(done)](const Result<Value>& reply) {
-                      if (!reply.ok()) return done(reply.error());
-                      done(decode_moves(reply.value()));
-                    });
-}
-
-void RedisStream::read_definition(const VmId& vm, Done<std::string> done) {
-  get(settings_.keys.definition(vm), std::move(done));
-}
-
-void RedisStream::save_snapshots(const HostId& source, const VmId& vm, const VmSnapshots& snapshots,
-                                 Done<Unit> done) {
-  const std::string most_vms = "16", text = actors::json_text(snapshots);
-  if (text.size() > kMostSnapshotBytes)
-    return loop_.post([done] { done(Error{Errc::refused, kTooManySnapshots}); });
-  const Keys& keys = settings_.keys;
-  commands_.command(
-      {"EVAL", kSaveSnapshots, "2", keys.snapshots(vm), keys.snapshots(), text, vm.text(),
-       source.text, most_vms},
-      [most_vms, done = std::move(done)](const Result<Value>& reply) {
-        if (!reply.ok()) return done(not_written(reply.error()));
-        if (reply.value().integer == 1) return done(Unit{});
-        done(Error{Errc::refused, "Redis still holds the snapshots of " + most_vms +
-                                      " other VMs of this host; see docs/failures.md"});
-      });
-}
-
-void RedisStream::read_snapshots(const VmId& vm, Done<VmSnapshots> done) {
-  const std::string key = settings_.keys.snapshots(vm);
-  commands_.command({"GET", key}, [key, done = std::move(done)](const Result<Value>& reply) {
-    if (!reply.ok()) return done(reply.error());
-    VmSnapshots out;
-    if (reply.value().kind != Value::Kind::nil && !actors::from_json_text(reply.value().text, out))
-      return done(Error{Errc::malformed, key + " in Redis is damaged; see docs/failures.md"});
-    done(std::move(out));
-  });
-}
-
-// Another controller may need these snapshots for its own migration.
-void RedisStream::drop_snapshots(const VmId& vm, Done<Unit> done) {
-  if (!leading_)
-    return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
-  const Keys& keys = settings_.keys;
-  set({"EVAL", kDrop, "2", keys.snapshots(vm), keys.snapshots(), vm.text()}, std::move(done));
-}
-
-void RedisStream::list_snapshots(Done<std::vector<VmId>> done) {
+void RedisStream::read(Table table, const std::string& key, Done<std::optional<std::string>> done) {
   const auto answered = [done = std::move(done)](const Result<Value>& reply) {
     if (!reply.ok()) return done(reply.error());
-    std::vector<VmId> out;
-    for (const Value& item : reply.value().items)
-      if (const auto vm = VmId::parse(item.text)) out.push_back(*vm);
-    done(std::move(out));
+    done(reply.value().kind == Value::Kind::nil ? std::nullopt : std::optional{reply.value().text});
   };
-  commands_.command({"HKEYS", settings_.keys.snapshots()}, answered);
-}
-
-void RedisStream::get(const std::string& key, Done<std::string> done) {
-  commands_.command({"GET", key}, [key, done = std::move(done)](const Result<Value>& reply) {
-    if (!reply.ok()) return done(reply.error());
-    if (reply.value().kind == Value::Kind::nil)
-      return done(Error{Errc::refused, key + " is not there: none is kept"});
-    done(reply.value().text);
-  });
-}
-
-void RedisStream::keep_record(const HostId& host, const std::string& record, Done<Unit> done) {
-  set({"EVAL", kSet, "1", settings_.keys.wakes(host), record}, std::move(done));
-}
-
-void RedisStream::read_record(const HostId& host, Done<std::string> done) {
-  get(settings_.keys.wakes(host), std::move(done));
+  commands_.command(row_command("GET", settings_.keys, table, key), answered);
 }
 
 void RedisStream::read_hello(const HostId& host, Done<HostHello> done) {

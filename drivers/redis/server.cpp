@@ -65,6 +65,8 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--appendonly", "yes"},
                       {"--save", ""},
                       {"--acllog-max-len", "0"},  // user names in it can be huge
+                      // Each agent has two connections. Redis raises its limit of files for them.
+                      {"--maxclients", "32768"},
                       {"--maxmemory-policy", "noeviction"},
                       {"--client-query-buffer-limit", "64mb"},
                       // Searching a listpack is slow, and one HSET can cause many searches.

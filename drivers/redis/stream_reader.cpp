@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "drivers/log.h"
@@ -83,10 +84,11 @@ void StreamReader::set_hosts(const std::vector<HostId>& hosts) {
     sources.push_back({host, true, keys_.replies(host)});
   }
   std::ranges::stable_sort(sources, {}, &Source::host);
-  for (Source& source : sources) {
-    const auto before = std::ranges::find(sources_, source.key, &Source::key);
-    if (before != sources_.end()) source.at = before->at;
-  }
+  std::unordered_map<std::string, StreamId> positions;
+  for (const Source& source : sources_)
+    positions[source.key] = source.at;
+  for (Source& source : sources)
+    source.at = positions[source.key];
   sources_ = std::move(sources);
   if (reading_) begin();
 }
@@ -104,6 +106,11 @@ void StreamReader::stop() {
   again_.stop();
 }
 
+void StreamReader::forget_positions() {
+  for (Source& source : sources_)
+    source.at = {};
+}
+
 void StreamReader::begin_anew(const HostId& host) {
   for (Source& source : sources_) {
     if (source.host != host) continue;
@@ -117,7 +124,8 @@ void StreamReader::begin() {
   next_.stop();
   reads_in_a_row_ = 0;
   if (sources_.empty()) return;
-  std::vector<std::string> words{"EVAL", with_last_id(kEnds), std::to_string(sources_.size())};
+  std::vector<std::string> words{"EVAL", kAllowOom + with_last_id(kEnds),
+                                 std::to_string(sources_.size())};
   for (Source& source : sources_) {
     source.found.reset();
     words.push_back(source.key);

@@ -1,7 +1,6 @@
 #include "drivers/redis/trimmer.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "drivers/log.h"
@@ -66,9 +65,9 @@ return redis.call('XTRIM', KEYS[1], 'MAXLEN', math.floor(redis.call('XLEN', KEYS
 
 }  // namespace
 
-Trimmer::Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSettings settings,
+Trimmer::Trimmer(reactor::Loop& loop, Lease& lease, Keys keys, TrimSettings settings,
                  Deleted deleted)
-    : connection_(connection),
+    : lease_(lease),
       keys_(std::move(keys)),
       settings_(settings),
       deleted_(std::move(deleted)),
@@ -101,13 +100,12 @@ void Trimmer::note_appended(const Fields& entry) {
 // host can cause very long entries with a long hello.
 void Trimmer::trim_journal() {
   appended_ = 0;
-  connection_.command(
-      {"EVAL", kTrimJournal, "1", keys_.journal(), std::to_string(settings_.journal_bytes)},
-      [this](const Result<Value>& reply) {
-        if (reply.ok() && reply.value().integer > 0 && runs_) trim_journal();
-        if (!reply.ok() && reply.error().code == reactor::Errc::refused)
-          log::warn("the journal is not trimmed: {}", reply.error().detail);
-      });
+  lease_.run_fenced(kTrimJournal, {keys_.journal()}, {std::to_string(settings_.journal_bytes)},
+                    [this](const Result<Value>& reply) {
+                      if (reply.ok() && reply.value().integer > 0 && runs_) trim_journal();
+                      if (!reply.ok() && reply.error().code == reactor::Errc::refused)
+                        log::warn("the journal is not trimmed: {}", reply.error().detail);
+                    });
 }
 
 // Runs at random times. Otherwise a host could fill Redis, and delete all just before each check.
@@ -123,21 +121,18 @@ void Trimmer::step() {
 void Trimmer::trim(std::vector<HostId> hosts) {
   if (hosts.empty()) return;
   const std::int64_t share = settings_.keep_bytes / static_cast<std::int64_t>(hosts_.size());
-  std::vector<std::string> words{"EVAL", with_last_id(kTrim), std::to_string(3 * hosts.size())};
-  for (const HostId& host : hosts)
-    for (std::string& key : std::array{keys_.stats(host), keys_.replies(host), keys_.host(host)})
-      words.push_back(std::move(key));
-  words.push_back(std::to_string(settings_.keep.count()));
-  words.push_back(std::to_string(share));
+  Words keys, words{std::to_string(settings_.keep.count()), std::to_string(share)};
   for (const HostId& host : hosts) {
+    keys.insert(keys.end(), {keys_.stats(host), keys_.replies(host), keys_.host(host)});
     const auto before = sizes_.find(host);
     words.push_back(std::to_string(before == sizes_.end() ? kAny : before->second + kMostNew));
   }
-  connection_.command(words, [this, hosts = std::move(hosts)](const Result<Value>& reply) {
+  const auto done = [this, hosts = std::move(hosts)](const Result<Value>& reply) {
     if (reply.ok()) return trimmed(hosts, reply.value().items);
     if (reply.error().code == reactor::Errc::refused)
       log::warn("old statistics are not removed: {}", reply.error().detail);
-  });
+  };
+  lease_.run_fenced(with_last_id(kTrim), keys, std::move(words), done);
 }
 
 void Trimmer::trimmed(const std::vector<HostId>& hosts, const std::vector<Value>& answers) {

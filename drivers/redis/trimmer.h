@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "drivers/redis/backoff.h"
-#include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
+#include "drivers/redis/lease.h"
 #include "reactor/timer.h"
 
 namespace drivers::redis {
@@ -34,8 +34,7 @@ class Trimmer {
   /// Called when the streams of a host were deleted, and perhaps its hash.
   using Deleted = std::function<void(actors::HostId, std::string why)>;
 
-  Trimmer(reactor::Loop& loop, Connection& connection, Keys keys, TrimSettings settings,
-          Deleted deleted);
+  Trimmer(reactor::Loop& loop, Lease& lease, Keys keys, TrimSettings settings, Deleted deleted);
 
   void set_hosts(std::vector<actors::HostId> hosts) { hosts_ = std::move(hosts); }
   void start();
@@ -49,7 +48,7 @@ class Trimmer {
   void trim(std::vector<actors::HostId> hosts);
   void trimmed(const std::vector<actors::HostId>& hosts, const std::vector<Value>& answers);
 
-  Connection& connection_;
+  Lease& lease_;
   const Keys keys_;
   const TrimSettings settings_;
   const Deleted deleted_;

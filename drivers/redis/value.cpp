@@ -83,7 +83,7 @@ std::pair<std::uint64_t, std::uint64_t> as_numbers(const actors::StreamId& id) {
 // Creates a temporary consumer group at "$" and reads the id from that group. XINFO STREAM also has
 // the id, but it would copy the first and the last entry, too.
 std::string with_last_id(std::string_view script) {
-  constexpr const char* kLastId = R"(#!lua flags=allow-oom
+  constexpr const char* kLastId = R"(
 local function last_id(key)
   if redis.pcall('XGROUP', 'CREATE', key, 'nemuri', '$').err then return '0-0' end
   local id

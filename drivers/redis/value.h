@@ -50,6 +50,9 @@ reactor::Result<std::vector<Entry>> parse_entries(const Value& list);
 /// The two numbers of an id, to compare ids. An invalid id gives "0-0".
 std::pair<std::uint64_t, std::uint64_t> as_numbers(const actors::StreamId& id);
 
+/// The first line of a script that must also run when hosts have filled Redis.
+inline constexpr const char* kAllowOom = "#!lua flags=allow-oom\n";
+
 /// Puts the Lua function `last_id(key)` in front of the script. The function returns the id of the
 /// last entry that a stream ever had, or "0-0". It reads no entry, because an entry with very many
 /// fields would block Redis for seconds.

@@ -131,14 +131,4 @@ Result<HostHello> decode_hello(const Value& fields) {
   return out;
 }
 
-std::vector<KeptMove> decode_moves(const Value& texts) {
-  std::vector<KeptMove> out;
-  for (const Value& text : texts.items) {
-    KeptMove move;
-    if (actors::from_json_text(text.text, move)) out.push_back(std::move(move));
-  }
-  std::ranges::sort(out, {}, &KeptMove::vm);
-  return out;
-}
-
 }  // namespace drivers::redis

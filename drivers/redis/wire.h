@@ -59,8 +59,4 @@ std::vector<std::string> ask_for_hello(const std::string& key);
 Fields encode_hello(const actors::ports::HostHello& hello);
 reactor::Result<actors::ports::HostHello> decode_hello(const Value& fields);
 
-/// Parses the values of the hash `moves`: the migrations with a saved VM definition. Sorts them by
-/// VM, and skips values that cannot be parsed.
-std::vector<actors::ports::KeptMove> decode_moves(const Value& texts);
-
 }  // namespace drivers::redis

@@ -6,7 +6,8 @@ using enum FaultKind;
 
 FaultOf fault_of(FaultKind kind) {
   if (kind == clock_ahead || kind == clock_back) return FaultOf::either;
-  const bool of_node = kind == redis_gone || kind == redis_emptied || kind == controller_killed;
+  const bool of_node = kind == redis_gone || kind == redis_emptied || kind == controller_killed ||
+                       kind == lease_lost;
   return of_node ? FaultOf::management_node : FaultOf::host;
 }
 

@@ -119,20 +119,21 @@ enum class FaultKind {
   host_crash,         ///< the host loses power; it boots when the fault ends
   storage_lost,       ///< the shared storage does not work for VMs that come to the host
   redis_gone,
-  redis_emptied,     ///< Redis is gone, and comes back without data
-  controller_killed  ///< the controller is killed; it restarts when the fault ends
+  redis_emptied,      ///< Redis is gone, and comes back without data
+  controller_killed,  ///< the controller is killed; it restarts when the fault ends
+  lease_lost          ///< another controller leads, but does nothing
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
   return std::array{
-      "wake_never"sv,       "suspend_refused"sv,   "migration_refused"sv, "link_lost"sv,
-      "agent_silent"sv,     "agent_dead"sv,        "agent_renamed"sv,     "samples_late"sv,
-      "samples_lost"sv,     "samples_twice"sv,     "samples_frozen"sv,    "samples_zero"sv,
-      "wake_slow"sv,        "clock_ahead"sv,       "clock_back"sv,        "answer_lost"sv,
-      "request_lost"sv,     "migration_stalled"sv, "migration_cut"sv,     "postcopy_broken"sv,
-      "half_open"sv,        "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
-      "host_crash"sv,       "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
-      "controller_killed"sv};
+      "wake_never"sv,        "suspend_refused"sv,   "migration_refused"sv, "link_lost"sv,
+      "agent_silent"sv,      "agent_dead"sv,        "agent_renamed"sv,     "samples_late"sv,
+      "samples_lost"sv,      "samples_twice"sv,     "samples_frozen"sv,    "samples_zero"sv,
+      "wake_slow"sv,         "clock_ahead"sv,       "clock_back"sv,        "answer_lost"sv,
+      "request_lost"sv,      "migration_stalled"sv, "migration_cut"sv,     "postcopy_broken"sv,
+      "half_open"sv,         "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
+      "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
+      "controller_killed"sv, "lease_lost"sv};
 }
 
 struct Fault {

@@ -47,7 +47,7 @@ void SimAgents::reconnected() {
 }
 
 void SimAgents::give(const HostId& host, const Order& order, Done<OrderId> done) {
-  const bool written = !stream_.gone();
+  const bool written = stream_.leads();
   const OrderId id{stream_.next_id().text};
   if (written) shared_.loop.after(kReachesAgent, [=, this] { deliver(host, id, order); });
   shared_.loop.after(kAnswers, [written, id, host, done = std::move(done)] {

@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "actors/ports/json.h"
+
 namespace drivers::sim {
 
 using actors::HostId;
@@ -13,7 +15,7 @@ using actors::ports::Done;
 using actors::ports::HostHello;
 using actors::ports::HostSample;
 using actors::ports::KeptMove;
-using actors::ports::VmSnapshots;
+using actors::ports::Table;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Unit;
@@ -53,31 +55,41 @@ IdNumbers numbers_of(const StreamId& id) {
 void SimStream::tell(actors::ports::StreamListener& listener) {
   listener_ = &listener;
   ++epoch_;
-  said_blind_ = false;
-  to_drop_.clear();  // this list was in the memory of the last controller
-  const std::int64_t from = (wall_clock() - kReadAgain).count();
-  while (delivered_ > 0 && stats_[delivered_ - 1].id.first >= from)
-    --delivered_;
+  said_blind_ = leads_ = false;
+  rewind();
   loop_.after(kLeaseTaken, [this, epoch = epoch_] {
-    if (!gone() && epoch == epoch_) lead();
+    if (epoch == epoch_) lead();
   });
 }
 
+void SimStream::rewind() {
+  const std::int64_t from = (wall_clock() - kReadAgain).count();
+  while (delivered_ > 0 && stats_[delivered_ - 1].id.first >= from)
+    --delivered_;
+}
+
 void SimStream::lead() {
+  if (cut_off()) return;
   said_blind_ = false;
-  drop_again();
-  listener_->leading(epoch_);
+  leads_ = true;
+  if (other_led_) {
+    ++takeovers_;
+    epoch_ += 2;
+    delivered_ = stats_.size();
+    rewind();
+  }
+  actors::ports::Tables tables = tables_;
+  tables.erase(Table::definitions);
+  tables.erase(Table::snapshots);
+  listener_->leading({epoch_, std::move(tables), std::exchange(other_led_, false)});
   deliver();
 }
 
 // A new epoch is one more than the highest epoch in Redis. Redis is empty, so it starts at 1 again.
 void SimStream::empty() {
   hellos_.clear();
-  definitions_.clear();
-  moves_.clear();
-  for (const auto& [vm, snapshots] : std::exchange(snapshots_, {}))
-    lost_snapshots_.insert(vm);
-  wakes_.clear();
+  lost_snapshots_.merge(tables_[Table::snapshots]);
+  tables_.clear();
   delivered_ = stats_.size();
   epoch_ = 1;
 }
@@ -94,7 +106,7 @@ StreamId SimStream::next_id() {
 // The entry is written at once, and the answer comes later. If Redis goes in between, the caller
 // cannot know that the entry was written.
 void SimStream::append(const actors::ports::JournalFields& entry, Done<StreamId> done) {
-  const bool written = !gone();
+  const bool written = leads();
   const StreamId id = advance(last_journal_id_, wall_clock());
   if (written && !entry.empty()) keep_entry({id, entry});
   loop_.after(kRedisAnswers, [this, written, id, done = std::move(done)] {
@@ -109,108 +121,39 @@ void SimStream::keep_entry(Entry entry) {
   journal_.push_back(std::move(entry));
 }
 
-void SimStream::keep_definition(const KeptMove& move, const std::string& xml, Done<Unit> done) {
-  to_drop_.erase(move.vm);
-  if (!gone()) {
-    definitions_[move.vm] = xml;
-    moves_[move.vm] = move;
-  }
-  kept(std::move(done));
-}
-
-void SimStream::mark_definition(const KeptMove& move, Done<Unit> done) {
-  const auto found = moves_.find(move.vm);
-  if (gone()) return kept(std::move(done));
-  const bool same = found != moves_.end() && found->second.source == move.source;
-  if (found == moves_.end() || (!same && !is_over(move.stage)))
-    return loop_.after(kRedisAnswers,
-                       [done = std::move(done)] { done(Error{Errc::refused, "none is kept"}); });
-  if (same) found->second = move;
-  found->second.stage = move.stage;
-  kept(std::move(done));
-}
-
-// If Redis is gone, the definition is deleted when Redis is back.
-void SimStream::drop_definition(const VmId& vm) {
-  to_drop_.insert(vm);
-  if (!gone()) drop_again();
-}
-
-void SimStream::drop_again() {
-  for (const VmId& vm : std::exchange(to_drop_, {})) {
-    definitions_.erase(vm);
-    moves_.erase(vm);
-  }
-}
-
-void SimStream::read_moves(Done<std::vector<KeptMove>> done) {
-  loop_.after(kRedisAnswers, [this, done = std::move(done)] {
-    if (gone()) return done(Error{Errc::unreachable, "HVALS moves: Redis does not answer"});
-    std::vector<KeptMove> out;
-    for (const auto& [vm, move] : moves_)
-      out.push_back(move);
-    done(std::move(out));
-  });
-}
-
-void SimStream::save_snapshots(const HostId& /*source*/, const VmId& vm,
-                               const VmSnapshots& snapshots, Done<Unit> done) {
-  if (!gone()) snapshots_[vm] = snapshots;
-  kept(std::move(done));
-}
-
-void SimStream::read_snapshots(const VmId& vm, Done<VmSnapshots> done) {
-  loop_.after(kRedisAnswers, [this, vm, done = std::move(done)] {
-    if (gone()) return done(Error{Errc::unreachable, "GET: Redis does not answer"});
-    done(has_snapshots(vm) ? snapshots_.at(vm) : VmSnapshots{});
-  });
-}
-
-void SimStream::drop_snapshots(const VmId& vm, Done<Unit> done) {
-  if (!gone()) snapshots_.erase(vm);
-  kept(std::move(done));
-}
-
-void SimStream::list_snapshots(Done<std::vector<VmId>> done) {
-  loop_.after(kRedisAnswers, [this, done = std::move(done)] {
-    if (gone()) return done(Error{Errc::unreachable, "HKEYS snapshots: Redis does not answer"});
-    std::vector<VmId> out;
-    for (const auto& [vm, snapshots] : snapshots_)
-      out.push_back(vm);
-    done(std::move(out));
-  });
-}
-
-void SimStream::keep_record(const HostId& host, const std::string& record, Done<Unit> done) {
-  if (!gone()) wakes_[host] = record;
-  kept(std::move(done));
-}
-
-void SimStream::kept(Done<Unit> done) {
-  const bool written = !gone();
+void SimStream::commit(const actors::ports::Writes& writes, Done<Unit> done) {
+  const bool written = leads();
+  if (written) apply(writes);
   loop_.after(kRedisAnswers, [written, done = std::move(done)] {
     if (written) return done(Unit{});
     done(Error{Errc::unreachable, "SET: Redis does not answer"});
   });
 }
 
-void SimStream::read_definition(const VmId& vm, Done<std::string> done) {
-  read(definitions_, vm, std::move(done));
+void SimStream::apply(const actors::ports::Writes& writes) {
+  for (const auto& [table, key, text] : writes) {
+    tables_[table].erase(key);
+    if (text) tables_[table][key] = *text;
+  }
 }
 
-void SimStream::read_record(const HostId& host, Done<std::string> done) {
-  read(wakes_, host, std::move(done));
-}
-
-template <class Key>
-void SimStream::read(const std::map<Key, std::string>& from, const Key& key,
-                     Done<std::string> done) {
-  loop_.after(kRedisAnswers, [this, &from, key, done = std::move(done)] {
-    const auto found = from.find(key);
+void SimStream::read(Table table, const std::string& key, Done<std::optional<std::string>> done) {
+  loop_.after(kRedisAnswers, [this, table, key, done = std::move(done)] {
     if (gone()) return done(Error{Errc::unreachable, "GET: Redis does not answer"});
-    if (found == from.end()) return done(Error{Errc::refused, "none is kept"});
-    done(found->second);
+    done(tables_[table].contains(key) ? std::optional{tables_[table][key]} : std::nullopt);
   });
+}
+
+std::map<VmId, KeptMove> SimStream::moves() const {
+  std::map<VmId, KeptMove> out;
+  if (!tables_.contains(Table::migrations)) return out;
+  for (const auto& [vm, text] : tables_.at(Table::migrations))
+    if (KeptMove move; actors::from_json_text(text, move)) out[move.vm] = move;
+  return out;
+}
+
+bool SimStream::has_snapshots(const VmId& vm) const {
+  return tables_.contains(Table::snapshots) && tables_.at(Table::snapshots).contains(vm.text());
 }
 
 void SimStream::read_hello(const HostId& host, Done<HostHello> done) {
@@ -235,7 +178,7 @@ void SimStream::add(HostSample sample) {
 
 void SimStream::deliver() {
   delivering_ = false;
-  if (gone() || delivered_ == stats_.size()) return;
+  if (!leads() || delivered_ == stats_.size()) return;
   std::map<HostId, actors::ports::StatsBatch> batches;
   const bool kept = stats_kept_ > Duration{0};
   for (; delivered_ < stats_.size(); ++delivered_) {
@@ -262,7 +205,7 @@ void SimStream::trim() {
 void SimStream::reply(actors::ports::Reply reply) {
   if (gone()) return;
   loop_.after(kPasses, [this, reply = std::move(reply)] {
-    if (!gone()) listener_->reply(reply);
+    if (!cut_off()) listener_->reply(reply);
   });
 }
 
@@ -273,12 +216,16 @@ void SimStream::write(HostHello hello) {
 }
 
 void SimStream::check() {
-  if (gone() == was_gone_) return;
-  was_gone_ = gone();
-  if (!was_gone_) return come_back();
+  if (faults_.now(FaultKind::lease_lost)) other_led_ = true;
+  const bool was_gone = std::exchange(was_gone_, gone());
+  const bool was_cut_off = std::exchange(was_cut_off_, cut_off());
+  if ((was_gone && !gone()) || (was_cut_off && !cut_off())) come_back();
+  if (was_cut_off || !cut_off()) return;
+  leads_ = false;
   loop_.after(kGoneNoticed, [this] {
-    if (gone() && !std::exchange(said_blind_, true))
-      listener_->blind("Redis does not answer: connection refused");
+    if (cut_off() && !std::exchange(said_blind_, true))
+      listener_->blind(gone() ? "Redis does not answer: connection refused"
+                              : "pool is led by another controller");
   });
 }
 

@@ -8,7 +8,6 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <set>
 
 #include "actors/ports/stream.h"
 #include "drivers/sim/agent_outlet.h"
@@ -32,24 +31,18 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
 
   void append(const actors::ports::JournalFields& entry,
               actors::ports::Done<actors::StreamId> done) override;
-  void keep_definition(const actors::ports::KeptMove& move, const std::string& xml,
-                       actors::ports::Done<reactor::Unit> done) override;
-  void mark_definition(const actors::ports::KeptMove& move,
-                       actors::ports::Done<reactor::Unit> done) override;
-  void drop_definition(const actors::VmId& vm) override;
-  void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override;
-  void save_snapshots(const actors::HostId& source, const actors::VmId& vm,
-                      const actors::ports::VmSnapshots& snapshots,
-                      actors::ports::Done<reactor::Unit> done) override;
-  void read_snapshots(const actors::VmId& vm,
-                      actors::ports::Done<actors::ports::VmSnapshots> done) override;
-  void drop_snapshots(const actors::VmId& vm, actors::ports::Done<reactor::Unit> done) override;
-  void list_snapshots(actors::ports::Done<std::vector<actors::VmId>> done) override;
-  void keep_record(const actors::HostId& host, const std::string& record,
-                   actors::ports::Done<reactor::Unit> done) override;
-  void read_record(const actors::HostId& host, actors::ports::Done<std::string> done) override;
+  void commit(const actors::ports::Writes& writes,
+              actors::ports::Done<reactor::Unit> done) override;
+  void read(actors::ports::Table table, const std::string& key,
+            actors::ports::Done<std::optional<std::string>> done) override;
   void read_hello(const actors::HostId& host,
                   actors::ports::Done<actors::ports::HostHello> done) override;
+  /// True if the controller has the lease and knows it. Only then can it write.
+  bool leads() const { return leads_ && !cut_off(); }
+  /// Writes without the lease, as another controller would.
+  void apply(const actors::ports::Writes& writes);
+  /// How often the controller has got the lease back from another one.
+  std::int64_t takeovers() const { return takeovers_; }
 
   // What the agents write.
   void add(actors::ports::HostSample sample) override;
@@ -70,21 +63,17 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   /// Sets how long delivered samples stay available for samples(). By default none are kept.
   void keep_stats(Duration kept) { stats_kept_ = kept; }
   const std::vector<Entry>& journal() const { return journal_; }
-  void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override;
   /// The VMs whose definitions are saved, with their migrations.
-  const std::map<actors::VmId, actors::ports::KeptMove>& moves() const { return moves_; }
-  bool has_snapshots(const actors::VmId& vm) const { return snapshots_.contains(vm); }
+  std::map<actors::VmId, actors::ports::KeptMove> moves() const;
+  bool has_snapshots(const actors::VmId& vm) const;
   /// True if empty() has deleted snapshots of this VM.
-  bool lost_snapshots(const actors::VmId& vm) const { return lost_snapshots_.contains(vm); }
+  bool lost_snapshots(const actors::VmId& vm) const { return lost_snapshots_.contains(vm.text()); }
   std::vector<actors::ports::HostSample> samples(const actors::HostId& host,
                                                  const actors::StreamId& first,
                                                  const actors::StreamId& last) const;
 
  private:
-  void kept(actors::ports::Done<reactor::Unit> done);
-  template <class Key>
-  void read(const std::map<Key, std::string>& from, const Key& key,
-            actors::ports::Done<std::string> done);
+  bool cut_off() const { return gone() || faults_.now(FaultKind::lease_lost); }
   struct Stored {
     std::pair<std::int64_t, std::int64_t> id;
     actors::ports::HostSample sample;
@@ -94,14 +83,15 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   void trim();
   void come_back();
   void lead();
-  void drop_again();
+  void rewind();
 
   reactor::Scheduler& loop_;
   const Faults& faults_;
   const Duration wall_;
   actors::ports::StreamListener* listener_ = nullptr;
-  bool said_blind_ = false, was_gone_ = false;
-  std::int64_t epoch_ = 0;
+  bool said_blind_ = false, was_gone_ = false, was_cut_off_ = false;
+  bool leads_ = false, other_led_ = false;
+  std::int64_t epoch_ = 0, takeovers_ = 0;
   /// The journal has its own ids, so that a run is the same with and without a journal.
   std::pair<std::int64_t, std::int64_t> last_id_{}, last_journal_id_{};
   std::vector<Entry> journal_;
@@ -112,12 +102,8 @@ class SimStream final : public actors::ports::Stream, public AgentOutlet {
   bool delivering_ = false;
   std::deque<actors::ports::HostSample> waiting_;  ///< kept by the agents while Redis is gone
   std::map<actors::HostId, actors::ports::HostHello> hellos_;
-  std::map<actors::VmId, std::string> definitions_;
-  std::map<actors::VmId, actors::ports::KeptMove> moves_;  ///< same keys as definitions_
-  std::map<actors::VmId, actors::ports::VmSnapshots> snapshots_;
-  std::set<actors::VmId> lost_snapshots_;
-  std::set<actors::VmId> to_drop_;
-  std::map<actors::HostId, std::string> wakes_;
+  actors::ports::Tables tables_;
+  actors::ports::Rows lost_snapshots_;
 };
 
 }  // namespace drivers::sim

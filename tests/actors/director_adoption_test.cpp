@@ -1,6 +1,7 @@
 // Migrations that are in the middle when the director comes: the controller before it was killed.
 #include <doctest/doctest.h>
 
+#include "actors/controller/tables.h"
 #include "actors/director/director.h"
 #include "actors/ports/json.h"
 #include "actors/views/status.h"
@@ -11,13 +12,13 @@ using namespace actors;
 namespace {
 
 void save_migration(World& world, const std::string& from, const std::string& to) {
-  world.models().stream().keep_definition({.vm = vm_id("a"),
-                                           .name = "a",
-                                           .vcpus = 1,
-                                           .max_memory = {1 << 20},
-                                           .source = {from},
-                                           .target = {to}},
-                                          "", [](const auto&) {});
+  world.models().stream().apply(tables::save_migration({.vm = vm_id("a"),
+                                                        .name = "a",
+                                                        .vcpus = 1,
+                                                        .max_memory = {1 << 20},
+                                                        .source = {from},
+                                                        .target = {to}},
+                                                       ""));
 }
 
 /// No controller runs yet. An earlier one began to migrate `a` from `from` to `to`.
@@ -141,7 +142,7 @@ TEST_CASE("director: somebody else's migration, found under way, is never given 
   Settings settings = pool_of(1, 1);
   settings.migration.precopy_limit_per_gib = 1s;
   World world = met_copying(settings);
-  world.models().stream().drop_definition(vm_id("a"));
+  world.models().stream().apply(tables::drop_migration(vm_id("a")));
   world.run(1min);
   CHECK(world.acts(ports::DomainAct::abort) == 0);
   CHECK(world.state("s1") == HostState::awake);
@@ -175,9 +176,8 @@ void meet_broken(ports::DomainState at_target, const Settings& settings, const N
         .vm = vm_id("a"), .run = is_gone(state) ? 0 : 7, .state = state, .name = "a", .vcpus = 1};
   };
   const auto left = look(DomainState::paused_postcopy_failed);
-  turn({input::Leading{1}});
-  turn({input::MovesRead{{{.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}},
-                         std::nullopt}});
+  turn({input::Leading{
+      1, {}, {{.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}}}});
   for (const auto& [host, here] :
        {std::pair{"wh1", left}, {"s1", look(DomainState::running_postcopy_failed)}}) {
     turn({input::Hello{{host}, ports::HostHello{.host = {host}, .boot = {host}}}});

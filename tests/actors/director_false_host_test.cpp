@@ -133,7 +133,7 @@ TEST_CASE("director: a host that other machines need gets another name: it still
   Names names;
   HostRecord record;
   record.serve("ceph-osd");
-  names.turn({input::RecordRead{{"s1"}, record, {}}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}});
   names.meet({"s1"}, "pc1", {vm_id("a")});
   Settings settings = pool_of(1, 1);
   settings.hosts.back().name = {"s9"};
@@ -158,7 +158,6 @@ TEST_CASE("director: an agent with the name of another host, on a host that slep
 TEST_CASE("director: a machine outside of the pool has the name of a host: no VM is gone") {
   Names names;
   names.agents_report_machines = true;
-  names.turn({input::RecordRead{{"wh1"}, std::nullopt, std::nullopt}});
   names.meet({"wh1"}, "pc2", {vm_id("a")});
   names.meet({"wh1"}, "stranger", {});
   CHECK(names.pool().vms.contains(vm_id("a")));
@@ -173,7 +172,7 @@ TEST_CASE("director: after a restart, a machine keeps its name as long as its ag
   HostRecord record;
   record.link_to("pc2");
   record.booted({"pc2"});
-  names.turn({input::RecordRead{{"wh1"}, record, std::nullopt}});
+  names.turn({input::Leading{1, {{HostId{"wh1"}, record}}}});
   const auto stranger_is_linked = [&] {
     names.meet({"wh1"}, "stranger", {});
     return names.pool().hosts.at({"wh1"}).linked;
@@ -195,7 +194,7 @@ TEST_CASE("director: a false host: after a restart, the name that led to the mac
   Names names;
   HostRecord record;
   record.link_to("pc1");
-  names.turn({input::RecordRead{{"s1"}, record, std::nullopt}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}});
   names.meet({"wh1"}, "pc1", {vm_id("a")});
   CHECK(names.pool().vms.empty());
   names.meet({"s1"}, "pc1", {vm_id("a")});
@@ -210,7 +209,7 @@ TEST_CASE(
   ports::HostHello asleep = hello_of(0, 0);
   asleep.boot = {"its boot"};
   asleep.state = ports::AgentState::down;
-  names.turn({input::RecordRead{{"s1"}, record, std::nullopt}, input::Hello{{"s1"}, asleep}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}, input::Hello{{"s1"}, asleep}});
   for (int second = 0; second < 90; ++second)
     names.turn({});
   for (const char* claim : {"its boot", "its machine"}) {
@@ -221,10 +220,9 @@ TEST_CASE(
 
 TEST_CASE("director: a false host: after a restart, a silent host keeps its machine and boot") {
   Names before, after;
-  before.turn({input::RecordRead{{"s1"}, std::nullopt, std::nullopt}});
   before.meet({"s1"}, "its boot", {});
   before.turn({input::Linked{{"s1"}, {}, "its machine"}});
-  after.turn({input::RecordRead{{"s1"}, before.pool().hosts.at({"s1"}).record, std::nullopt}});
+  after.turn({input::Leading{1, {{HostId{"s1"}, before.pool().hosts.at({"s1"}).record}}}});
   for (int second = 0; second < 90; ++second)
     after.turn({});
   for (const char* claim : {"its boot", "its machine"}) {
@@ -235,7 +233,6 @@ TEST_CASE("director: a false host: after a restart, a silent host keeps its mach
 
 TEST_CASE("director: a false host: it shows a new boot of another host first, but gets no more") {
   Names names;
-  names.turn({input::RecordRead{{"s1"}, std::nullopt, std::nullopt}});
   names.meet({"s1"}, "pc1", {});
   names.meet({"wh1"}, "new boot", {});
   names.meet({"s1"}, "new boot", {});
@@ -358,8 +355,6 @@ TEST_CASE("director: an excluded VM runs twice: the tail says so, and also when 
 
 TEST_CASE("director: two hosts swap their names: both are used again") {
   Names names;
-  for (const char* name : {"s1", "wh1"})
-    names.turn({input::RecordRead{{name}, std::nullopt, std::nullopt}});
   names.meet({"s1"}, "pc1", {});
   names.meet({"wh1"}, "pc2", {});
   for (int attempt = 0; attempt < 2; ++attempt) {
@@ -375,7 +370,7 @@ TEST_CASE("director: a false host: thousands of VMs are gone at once: its record
   const HostId host{"s1"};
   reactor::Instant now{1h};
   const auto turn = [&](std::vector<Input> inputs) { return director.turn(now += 1s, inputs); };
-  turn({input::Leading{1}, input::RecordRead{host, std::nullopt, std::nullopt}});
+  turn({input::Leading{1}});
   turn({input::Hello{host, hello_of(0, 0)}});
   std::vector<ports::DomainLook> domains;
   for (int i = 0; i < 2'000; ++i)

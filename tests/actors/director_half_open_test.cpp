@@ -19,9 +19,8 @@ struct HalfOpen {
   std::vector<effect::GiveOrder> orders;
 
   HalfOpen() {
-    turn({input::Leading{7}});
-    turn({input::MovesRead{{{.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}},
-                           {}}});
+    turn({input::Leading{
+        7, {}, {{.vm = vm_id("a"), .name = "a", .source = {"wh1"}, .target = {"s1"}}}}});
     for (const char* host : {"wh1", "s1"}) {
       ports::HostHello hello;
       hello.host.text = host;

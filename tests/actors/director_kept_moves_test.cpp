@@ -14,17 +14,6 @@ static void find_own_postcopy(Life& life) {
   life.run(1s);
 }
 
-TEST_CASE("director: kept moves are read whenever it begins to lead, and after a failure") {
-  Life life;
-  CHECK(life.reads == 1);
-  life.turn({input::Blind{"gone"}});
-  life.turn({input::Leading{2}});
-  CHECK(life.reads == 2);
-  life.turn({input::MovesRead{{}, input::Failure{reactor::Errc::unreachable, "no answer"}}});
-  life.run(1s);
-  CHECK(life.reads == 3);
-}
-
 // The controller is killed, then the VM ends on its target. Perhaps somebody destroyed it there.
 TEST_CASE("director: killed, then it ended on its target: not started, told once, in each order") {
   for (const int order : {0, 1, 2, 3}) {

@@ -258,8 +258,8 @@ TEST_CASE(
     Life life{source_first ? absent : running_migrated};
     life.meet({"wh1"}, {Life::look(running)});
     if (source_first) life.turn({input::Linked{kHost, {Life::look(running_migrated)}}});
-    life.turn({input::MovesRead{{{.vm = kVm, .name = "vm", .source = {"wh1"}, .target = kHost}},
-                                std::nullopt}});
+    life.turn(
+        {input::Leading{1, {}, {{.vm = kVm, .name = "vm", .source = {"wh1"}, .target = kHost}}}});
     life.there = {{kHost, running_migrated}, {{"wh1"}, running}};
     life.run(5s);
     CHECK(life.vm().state() == VmState::stranded);

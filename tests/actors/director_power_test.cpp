@@ -394,7 +394,7 @@ TEST_CASE(
   SUBCASE("unreliable ones last") {
     HostRecord bad;
     bad.failed(settings.hosts[1], 0);
-    world.models().stream().keep_record({"s1"}, bad.kept({}), [](const auto&) {});
+    world.models().stream().apply({{ports::Table::hosts, "s1", bad.kept({})}});
     REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
     world.load("a", 950);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));

@@ -60,6 +60,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
         to.hypervisor().act(call, answer);
       });
     }
+    using PortsOfOneStart::read;
     void read(const HostId& host, Done<Power> answer) override {
       if (run.hosts[host].tells_power) return PortsOfOneStart::read(host, answer);
       answer(Error{Errc::unreachable, "no answer"});

@@ -112,23 +112,15 @@ TEST_CASE("host record: saved memory of a VM: when a start would lose it, or loa
     CHECK(record.saved_memory(vm) == SavedMemory::in_file);
   }
   SUBCASE("the next controller has its own first look, and the record of the last one") {
-    HostRecord seen;
-    seen.listed({off(Ending::unknown)});
-    record.take_shut_off(seen);
+    record.listed({off(Ending::unknown)});
     CHECK(record.saved_memory(vm) == SavedMemory::in_file);
-    seen.listed({off(Ending::destroyed)});
-    record.take_shut_off(seen);
+    record.listed({off(Ending::destroyed)});
     CHECK_FALSE(record.saved_memory(vm));
   }
-  SUBCASE(
-      "it migrated away while no controller ran: its definition is old, whatever is read first") {
+  SUBCASE("it migrated away while no controller ran: its definition is old") {
     record.ended(vm, kSavedUnseen + 1);
-    HostRecord saved = record, seen;
-    seen.listed({off(Ending::migrated)});
-    saved.take_shut_off(seen);
     CHECK(record.listed({off(Ending::migrated)}));
-    for (const HostRecord& each : {record, saved})
-      CHECK(each.last_end(vm) == kOldDefinition);
+    CHECK(record.last_end(vm) == kOldDefinition);
   }
   SUBCASE("somebody started it without this memory, and ended it") {
     record.looked({.vm = vm, .state = DomainState::running, .name = "a"});

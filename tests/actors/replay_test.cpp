@@ -53,9 +53,7 @@ TEST_CASE("replay: Redis lost an entry, or a sample: goes on at the next state, 
     entries.erase(found);
   }
   SUBCASE("an entry that was too long for it") {
-    *found = read_entry(to_writable_fields(*found, 100)).value();
-    CHECK(found->kind == EntryKind::gap);
-    CHECK_FALSE(found->lost.empty());
+    *found = {.kind = EntryKind::gap, .run = found->run, .turn = found->turn};
   }
   SUBCASE("a sample") {
     std::get<input::Stats>(found->inputs.front()).samples.pop_back();

@@ -49,7 +49,7 @@ class Life {
  public:
   explicit Life(Settings settings = pool()) : witness_(settings) { turn({input::Leading{1}}); }
 
-  void read(std::vector<ports::KeptMove> moves) { turn({input::MovesRead{std::move(moves), {}}}); }
+  void read(std::vector<ports::KeptMove> moves) { turn({input::Leading{1, {}, std::move(moves)}}); }
   void read(KeptStage stage) { read(std::vector{move_of(stage)}); }
 
   void meet(const HostId& host, const std::string& boot = "boot of ") {
@@ -78,7 +78,10 @@ class Life {
     HostRecord record;
     record.looked(look(host));
     record.ran_elsewhere(kVm);
-    turn({input::RecordRead{host, record, {}}});
+    input::Leading lead{1, {{host, record}}};
+    for (const auto& [vm, kept] : seen().kept)
+      lead.moves.push_back(kept.move);
+    turn({lead});
   }
 
   void run(Duration time) {
@@ -120,12 +123,11 @@ class Life {
   std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
   int resumes = 0;
-  int reads = 0, drops = 0, destroyed = 0, paused = 0, switched = 0, starts = 0, records = 0;
+  int drops = 0, destroyed = 0, paused = 0, switched = 0, starts = 0, records = 0;
 
  private:
   template <class T>
   void carry(const T&) {}
-  void carry(const effect::ReadMoves&) { ++reads; }
   void carry(const effect::ResumePostcopy&) { ++resumes; }
   void carry(const effect::KeepRecord&) { ++records; }
   void carry(const effect::DropDefinition&) { ++drops; }

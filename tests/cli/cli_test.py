@@ -288,6 +288,17 @@ class Controller(unittest.TestCase):
         self.assertEqual(nemuri("resume", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
 
+    def test_the_pause_file_of_an_earlier_version_moves_into_redis(self):
+        os.mkdir(self.state, 0o700)
+        with open(f"{self.state}/pause", "w", encoding="utf-8") as out:
+            out.write("until resumed")
+        for _ in range(2):
+            process = self.start(leads=False)
+            self.until(lambda: self.status()["state"] == "paused")
+            self.assertEqual(nemuri("pause", "--for", "1ms", "--socket", self.socket).returncode, 0)  # shortens nothing
+            self.assertFalse(os.path.exists(f"{self.state}/pause"))
+            self.end(process)
+
     def test_it_raises_a_low_limit_of_open_files(self):
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)

@@ -11,6 +11,7 @@
 #include <sstream>
 
 #include "actors/controller/replay.h"
+#include "actors/controller/tables.h"
 #include "actors/host/host_record.h"
 #include "drivers/config/config.h"
 #include "drivers/local/line_client.h"
@@ -86,7 +87,8 @@ void redis(Text text) {
   parse_entries(to_value(list));
   const Value value = to_value(fields);
   check_again<actors::ports::HostSample>(decode_stats(value), encode_stats, decode_stats);
-  decode_moves(value);
+  for (const auto& item : value.items)
+    actors::tables::moves({{"vm", item.text}});
   check_again(decode_hello(value), encode_hello, decode_hello);
   check_again(decode_order(value), encode_order, decode_order);
   check_again(decode_reply(value), encode_reply, decode_reply);

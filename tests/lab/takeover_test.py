@@ -25,7 +25,7 @@ class Takeover(PoolTest):
         journal = Redis(self.lab)("XRANGE", "nemuri:{lab}:journal", "-", "+")
         inputs = [json.loads(line) for line in journal.splitlines() if line.startswith('[{"kind":"')]
         return [[move["name"] for move in event["moves"]]
-                for turn in inputs for event in turn if event["kind"] == "moves_read"]
+                for turn in inputs for event in turn if event["kind"] == "leading"]
 
 
 class Killed(Takeover):

@@ -66,6 +66,72 @@ TEST_CASE("lease: taken away: blind, naming who has it") {
   CHECK(bench.until([&] { return bench.director.was_blind_for("thief 9"); }));
 }
 
+// With a new epoch, the controller has won the lease back and does not know of the interruption.
+TEST_CASE("lease: lost without noticing: no write of any kind reaches Redis") {
+  for (const std::string& changed : {kKeys.lease(), kKeys.epoch()}) {
+    StreamBench bench;
+    StreamSettings settings = bench.settings();
+    settings.redis.lease = Duration{600'000};
+    bench.stream.emplace(bench.loop, settings, bench.director);
+    RedisStream& stream = bench.lead();
+    Writes writes;
+    for (const Table table : {Table::hosts, Table::pool, Table::migrations, Table::definitions,
+                              Table::snapshot_sources, Table::snapshots})
+      writes.push_back({table, kVm.text(), "saved"});
+    REQUIRE(bench.commit(writes).ok());
+    REQUIRE(bench.ask({"SET", changed, "9"}).ok());
+    REQUIRE(bench.ask(xadd(kKeys.replies(kHost), 10, Fields(20'000, {"a", "a"}))).ok());
+    REQUIRE(bench.until([&] { return !bench.director.deletions.empty(); }));  // it tried to
+    REQUIRE(bench.director.sees);
+    std::size_t refused = 0;
+    const auto count = [&](const auto& result) {
+      if (!result.ok() && result.error().detail.starts_with("LEASE")) ++refused;
+    };
+    for (const Write& write : writes) {
+      stream.commit({{write.table, write.key, "outdated"}}, count);
+      stream.commit({{write.table, write.key}}, count);
+    }
+    stream.append({{"a", "b"}}, count);
+    stream.give(kHost, {}, count);
+    for (const Write& write : writes)
+      CHECK(bench.read(write.table, kVm) == "saved");
+    CHECK(refused == 2 * writes.size() + 2);
+    CHECK(bench.ask({"EXISTS", kKeys.journal(), kKeys.orders(kHost)}).value().integer == 0);
+    CHECK(bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 1);
+    CHECK_FALSE(bench.director.sees);
+  }
+}
+
+TEST_CASE("lease: lost without noticing: nothing is trimmed") {
+  StreamBench bench;
+  bench.say_at(1, 1);
+  REQUIRE(bench.ask(xadd(kKeys.journal(), 10, {{"a", "b"}})).ok());
+  Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 1}, {}};
+  REQUIRE(bench.ask({"SET", kKeys.lease(), "thief 9"}).ok());
+  trimmer.set_hosts({kHost});
+  trimmer.start();
+  REQUIRE(bench.until([&] {
+    return bench.ask({"INFO", "errorstats"}).value().text.find("LEASE") != std::string::npos;
+  }));
+  for (const std::string& key : {kKeys.journal(), kKeys.stats(kHost)})
+    CHECK(bench.ask({"XLEN", key}).value().integer == 1);
+}
+
+TEST_CASE("lease: back after another leader: told so, with its records and the last samples") {
+  StreamBench bench;
+  bench.lead();
+  bench.say(1);
+  REQUIRE(bench.has_samples(1));
+  Director second;
+  RedisStream other{bench.loop, bench.settings("c1 2"), second};
+  REQUIRE(bench.until([&] { return second.sees; }));
+  other.commit({{Table::hosts, "h1", "newer"}}, [](const auto&) {});
+  other.stop([] {});
+  REQUIRE(bench.until([&] { return bench.director.last.other_led; }));
+  CHECK(bench.director.last.tables[Table::hosts]["h1"] == "newer");
+  CHECK(bench.has_samples(2));
+}
+
 TEST_CASE("holder: one process a state folder; the name lasts") {
   const TempFolder folder;
   const std::string state = folder.file("state/deeper");

@@ -1,5 +1,7 @@
 #include "drivers/redis/server.h"
 
+#include <sys/resource.h>
+
 #include "tests/redis/server_bench.h"
 
 using namespace redis_tests;
@@ -55,6 +57,10 @@ TEST_CASE("own server: started: takes commands of the controller, keeps them ove
     CHECK(ask(loop, connection, {"SET", "other", "4"}).error().detail.starts_with("NOPERM"));
     CHECK(ask(loop, connection, {"CONFIG", "GET", "maxmemory-policy"}).value().items[1].text ==
           "noeviction");
+    rlimit files{};
+    getrlimit(RLIMIT_NOFILE, &files);
+    const auto clients = ask(loop, connection, {"CONFIG", "GET", "maxclients"}).value().items[1];
+    CHECK(std::stoul(clients.text) > std::min<rlim_t>(20'000, files.rlim_max - 100));
   }
   const pid_t pid = server.pid();
   stopped(loop, server);

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "actors/controller/tables.h"
 #include "drivers/redis/redis_stream.h"
 #include "drivers/redis/wire.h"
 #include "tests/redis/redis_fixture.h"
@@ -15,6 +16,7 @@ namespace redis_tests {
 
 using namespace actors::ports;
 using namespace drivers::redis;
+namespace tables = actors::tables;
 using actors::HostId;
 using actors::Kib;
 using actors::Mcores;
@@ -38,6 +40,7 @@ struct Director final : StreamListener {
   std::vector<std::int64_t> epochs;
   std::vector<std::string> blinds;
   std::vector<std::pair<HostId, std::string>> deletions;
+  Leadership last;
   bool sees = false;
   int out_of_turn = 0;  // entries while blind
 
@@ -52,10 +55,11 @@ struct Director final : StreamListener {
   void deleted(HostId host, std::string why) override {
     deletions.emplace_back(std::move(host), std::move(why));
   }
-  void leading(std::int64_t epoch) override {
+  void leading(Leadership lead) override {
     CHECK_FALSE(sees);
     sees = true;
-    epochs.push_back(epoch);
+    epochs.push_back(lead.epoch);
+    last = std::move(lead);
   }
   void blind(std::string why) override {
     sees = false;
@@ -108,6 +112,7 @@ struct StreamBench {
   Director director;
   std::optional<RedisStream> stream;
   Connection connection{loop, server.unix_endpoint(), {}, 1};  ///< hosts', and nobody's
+  Lease lease{loop, connection, {kKeys, "test 1"}, [] {}};
 
   explicit StreamBench(std::vector<std::string> redis = {}) : server(false, std::move(redis)) {}
 
@@ -166,8 +171,31 @@ struct StreamBench {
   Result<StreamId> append(const JournalFields& entry, RedisStream* to = nullptr) {
     return answer<StreamId>([&](auto done) { (to ? to : &*stream)->append(entry, done); });
   }
+  Result<Unit> commit(const Result<Writes>& writes) {
+    if (!writes.ok()) return writes.error();
+    return answer<Unit>([&](auto done) { stream->commit(writes.value(), done); });
+  }
   Result<Unit> keep(const KeptMove& move) {
-    return answer<Unit>([&](auto done) { stream->keep_definition(move, "<domain/>", done); });
+    return commit(tables::save_migration(move, "<domain/>"));
+  }
+  std::optional<std::string> read(Table table, const VmId& vm) {
+    return answer<std::optional<std::string>>(
+               [&](auto done) { stream->read(table, vm.text(), done); })
+        .value();
+  }
+  /// The table as a restarted controller gets it.
+  Rows loaded(Table table) {
+    director.sees = false;
+    start();
+    lead();
+    return director.last.tables[table];
+  }
+  /// For a trimmer without a stream.
+  Lease& held_lease() {
+    REQUIRE(until([&] { return connection.up(); }));
+    lease.connected();
+    REQUIRE(until([&] { return lease.held(); }));
+    return lease;
   }
   Result<OrderId> identify() {
     const Order order{OrderKind::identify, {"b1"}, 1, Duration{5'000}, {}};

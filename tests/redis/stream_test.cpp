@@ -1,3 +1,6 @@
+#include "actors/controller/journal.h"
+#include "actors/ports/json_text.h"
+#include "drivers/redis/long_entries.h"
 #include "tests/redis/stream_bench.h"
 #include "tests/stopwatch.h"
 
@@ -32,26 +35,20 @@ TEST_CASE("stream: Redis is there: leading, samples and replies come, journal an
 TEST_CASE("stream: snapshots are saved unchanged, up to a limit for each source") {
   using actors::ports::VmSnapshots;
   StreamBench bench;
-  RedisStream& stream = bench.lead();
   VmSnapshots snapshots{{.name = "a", .xml = "<a b=\"ä\">\n\t\\</a>", .current = true}};
   const auto save = [&](const char* source, std::uint64_t vm) {
-    return bench.answer<Unit>(
-        [&](auto done) { stream.save_snapshots({source}, {1, vm}, snapshots, done); });
-  };
-  const auto first = [&] {
-    return bench.answer<VmSnapshots>([&](auto done) { stream.read_snapshots({1, 1}, done); });
+    const Rows sources = bench.loaded(Table::snapshot_sources);
+    return bench.commit(tables::save_snapshots(sources, {source}, {1, vm}, snapshots));
   };
   for (std::uint64_t vm = 1; vm <= 16; ++vm)
     CHECK(save("h1", vm).ok());
   CHECK(save("h1", 16).ok());
   CHECK(save("h1", 17).error().code == Errc::refused);
   CHECK(save("h2", 17).ok());
-  CHECK(first().value() == snapshots);
-  CHECK(bench.answer<Unit>([&](auto done) { stream.drop_snapshots({1, 1}, done); }).ok());
-  CHECK(first().value().empty());
-  const auto listed =
-      bench.answer<std::vector<actors::VmId>>([&](auto done) { stream.list_snapshots(done); });
-  CHECK(listed.value().size() == 16);
+  CHECK(bench.read(Table::snapshots, {1, 1}) == actors::json_text(snapshots));
+  CHECK(bench.commit(tables::drop_snapshots({1, 1})).ok());
+  CHECK_FALSE(bench.read(Table::snapshots, {1, 1}));
+  CHECK(bench.loaded(Table::snapshot_sources).size() == 16);
   snapshots[0].xml.assign(1 << 20, '\n');  // twice as long in JSON
   CHECK(save("h2", 17).error().code == Errc::refused);
 }
@@ -63,12 +60,9 @@ TEST_CASE(
   KeptMove move;
   move.vm = kVm;
   CHECK(bench.keep(move).ok());
-  const auto definition = [&] {
-    return bench.answer<std::string>([&](auto done) { stream.read_definition(kVm, done); });
-  };
-  CHECK(definition().value() == "<domain/>");
-  stream.drop_definition(kVm);
-  CHECK(definition().error().code == Errc::refused);
+  CHECK(bench.read(Table::definitions, kVm) == "<domain/>");
+  CHECK(bench.commit(tables::drop_migration(kVm)).ok());
+  CHECK_FALSE(bench.read(Table::definitions, kVm));
 
   const auto hello = [&](const HostId& host) {
     return bench.answer<HostHello>([&](auto done) { stream.read_hello(host, done); });
@@ -95,15 +89,12 @@ TEST_CASE(
 
 TEST_CASE("stream: moves: kept with their definitions, marked, read by the next one, dropped") {
   StreamBench bench;
-  RedisStream& stream = bench.lead();
   using Moves = std::vector<KeptMove>;
-  const auto read = [&] {
-    return bench.answer<Moves>([&](auto done) { stream.read_moves(done); });
-  };
+  const auto read = [&] { return tables::moves(bench.loaded(Table::migrations)); };
   const auto mark = [&](const KeptMove& move) {
-    return bench.answer<Unit>([&](auto done) { stream.mark_definition(move, done); });
+    return bench.commit(tables::update_migration(bench.loaded(Table::migrations), move));
   };
-  CHECK(read().value().empty());
+  CHECK(read().empty());
   KeptMove move{.vm = kVm,
                 .name = "it \"is\"",
                 .vcpus = 2,
@@ -111,31 +102,28 @@ TEST_CASE("stream: moves: kept with their definitions, marked, read by the next 
                 .source = kHost,
                 .target = kOther};
   CHECK(mark(move).error().code == Errc::refused);
-  CHECK(read().value().empty());
+  CHECK(read().empty());
   CHECK(bench.keep(move).ok());
-  CHECK(read().value() == Moves{move});
+  CHECK(read() == Moves{move});
   KeptMove claimed = move;
   std::swap(claimed.source, claimed.target);
   CHECK(mark(claimed).error().code == Errc::refused);
-  CHECK(read().value() == Moves{move});
+  CHECK(read() == Moves{move});
   move.stage = claimed.stage = KeptStage::lost;
   CHECK(mark(claimed).ok());
-  CHECK(read().value() == Moves{move});
+  CHECK(read() == Moves{move});
   move.stage = KeptStage::vanished;
   CHECK(mark(move).ok());
   REQUIRE(bench.ask({"HSET", kKeys.moves(), "x", "{}", "y", "no JSON"}).ok());
-  CHECK(read().value() == Moves{move});
-  const auto xml = bench.answer<std::string>([&](auto done) { stream.read_definition(kVm, done); });
-  CHECK(xml.value() == "<domain/>");
-  stream.drop_definition(kVm);
-  CHECK(read().value().empty());
-  CHECK(bench.ask({"EXISTS", kKeys.definition(kVm)}).value().integer == 0);
+  CHECK(read() == Moves{move});
+  CHECK(bench.ask({"GET", kKeys.definition(kVm.text())}).value().text == "<domain/>");
+  CHECK(bench.commit(tables::drop_migration(kVm)).ok());
+  CHECK(read().empty());
+  CHECK(bench.ask({"EXISTS", kKeys.definition(kVm.text())}).value().integer == 0);
   move.stage = KeptStage::lost;
   CHECK(mark(move).error().code == Errc::refused);
 
   bench.server.kill();
-  CHECK_FALSE(read().ok());
-  CHECK_FALSE(mark(move).ok());
   CHECK_FALSE(bench.keep(move).ok());
 }
 
@@ -178,14 +166,13 @@ TEST_CASE("stream: Redis absent at start, killed, back: blind with the reason, t
 
   bench.server.kill();
   REQUIRE(bench.until([&] { return !director.sees; }));
-  bench.stream->drop_definition(kVm);  // is made up for
   bench.server.start();
-  REQUIRE(bench.ask({"SET", kKeys.definition(kVm), "x"}).ok());
   bench.say(2);
   bench.lead();
   REQUIRE(bench.has_samples(2));
   CHECK(director.batches.back().samples.back().seq == 2);
   CHECK(director.epochs.size() == 2);
+  CHECK_FALSE(director.last.other_led);
   CHECK(director.out_of_turn == 0);
 }
 
@@ -298,13 +285,13 @@ TEST_CASE("stream: Redis is full: hosts can't write, but journal, orders and the
   StreamBench bench;
   REQUIRE(bench.ask({"CONFIG", "SET", "maxmemory", "1"}).ok());
   CHECK_FALSE(bench.ask(xadd(kKeys.stats(kHost), 100, encode_stats(sample(1)))).ok());
-  RedisStream& stream = bench.lead();
+  bench.lead();
   CHECK(bench.append({{"a", "b"}}).ok());
   CHECK(bench.identify().ok());
   KeptMove move;
   move.vm = kVm;
   CHECK(bench.keep(move).ok());
-  CHECK(bench.answer<Unit>([&](auto done) { stream.keep_record(kHost, "{}", done); }).ok());
+  CHECK(bench.commit(Writes{{Table::hosts, "h1", "{}"}}).ok());
   CHECK(bench.renews());
   CHECK(bench.director.sees);
 }
@@ -377,7 +364,7 @@ TEST_CASE("stream: a host's data is deleted during a read: its next entry is rea
   const std::string key = kKeys.stats(kHost);
   Connection& connection = bench.connection;
   StreamReader reader{bench.loop, connection, kKeys, Duration{10'000}, bench.director, {}, {}};
-  bench.director.leading(1);
+  bench.director.leading({1});
   bench.say(1);
   reader.set_hosts({kHost});
   reader.start();
@@ -401,4 +388,46 @@ TEST_CASE("stream: a host's data is deleted again and again: that is reported on
         [&] { return bench.ask({"EXISTS", kKeys.stats(kHost)}).value().integer == 0; }));
   }
   CHECK(bench.director.deletions.size() == 1);
+}
+
+TEST_CASE("stream: it leads only when the tables are loaded; new hosts wait for their records") {
+  StreamBench bench;
+  REQUIRE(bench
+              .ask({"MSET", kKeys.moves(), "no hash", kKeys.wakes({"h3"}), "three",
+                    kKeys.wakes({"h4"}), "four"})
+              .ok());
+  StreamSettings settings = bench.settings();
+  settings.redis.lease = Duration{600};
+  bench.stream.emplace(bench.loop, settings, bench.director);
+  REQUIRE(bench.until([&] { return bench.director.was_blind_for("cannot load"); }));
+  CHECK_FALSE(bench.commit(Writes{{Table::hosts, "h3", "empty"}}).ok());
+  Rows records;
+  const auto keep = [&](const Rows& rows) { records = rows; };
+  bench.stream->set_hosts({HostId{"h3"}}, keep);
+  REQUIRE(bench.ask({"DEL", kKeys.moves()}).ok());
+  bench.lead();
+  CHECK(records["h3"] == "three");
+  bench.stream->set_hosts({HostId{"h4"}}, keep);
+  CHECK(bench.until([&] { return records["h4"] == "four"; }));
+}
+
+TEST_CASE("stream: a state that is longer than a command of Redis is written, and read again") {
+  StreamBench bench{{"--proto-max-bulk-len", "1mb"}};
+  bench.lead();
+  std::string state;
+  for (int vm = 0; vm < 50'000; ++vm)
+    state += R"({"state":"resting","name":"vm)" + std::to_string(vm) + R"("},)";
+  REQUIRE(bench.append({{"state", state}}).ok());
+  const auto entries = parse_entries(bench.ask({"XRANGE", kKeys.journal(), "-", "+"}).value());
+  const std::string& saved = entries.value().at(0).fields.at(0).second;
+  CHECK((expand_state(saved).value() == state));
+  CHECK_FALSE(expand_state(saved.substr(0, saved.size() / 2)).ok());
+}
+
+TEST_CASE("stream: an entry that is too long even then becomes a gap") {
+  const Fields fields = actors::to_fields({.run = "1", .turn = 7, .state = std::string(200, 'x')});
+  const actors::JournalEntry gap = actors::read_entry(fit_entry(fields, 100)).value();
+  CHECK(gap.kind == actors::EntryKind::gap);
+  CHECK(gap.turn == 7);
+  CHECK_FALSE(gap.state);
 }

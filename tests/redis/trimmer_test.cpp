@@ -20,7 +20,7 @@ TEST_CASE("trimming: what is older than the time goes, and what is over the host
   for (int i = 0; i < 100; ++i)
     bench.say(200 + i);
   const auto trimmed = [&](std::int64_t keep_bytes) {
-    Trimmer trimmer{bench.loop, bench.connection, kKeys, {Duration{3'600'000}, keep_bytes}, {}};
+    Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {Duration{3'600'000}, keep_bytes}, {}};
     trimmer.set_hosts({kHost});
     const auto before = left();
     trimmer.start();
@@ -43,7 +43,7 @@ TEST_CASE("trimming: one check removes all that is too old or too much, however 
     for (int i = 1; i <= 1'000; ++i)
       is_old ? bench.say_at(i, i) : bench.say(i);
     Trimmer trimmer{
-        bench.loop, bench.connection, kKeys, {.keep_bytes = is_old ? 1 << 30 : 1'000}, {}};
+        bench.loop, bench.held_lease(), kKeys, {.keep_bytes = is_old ? 1 << 30 : 1'000}, {}};
     trimmer.set_hosts({kHost});
     trimmer.start();
     REQUIRE(bench.until([&] { return left() < 1'000; }));
@@ -55,7 +55,7 @@ TEST_CASE("trimming: the journal: the oldest entries go if all together are too 
   StreamBench bench;
   for (int i = 0; i < 40; ++i)
     REQUIRE(bench.ask(xadd(kKeys.journal(), 100'000, {{"x", std::string(100'000, 'x')}})).ok());
-  Trimmer trimmer{bench.loop, bench.connection, kKeys, {.journal_bytes = 2 << 20}, {}};
+  Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 2 << 20}, {}};
   trimmer.start();
   const auto left = [&] { return bench.ask({"XLEN", kKeys.journal()}).value().integer; };
   CHECK(bench.until([&] { return left() <= 20; }));
@@ -64,7 +64,7 @@ TEST_CASE("trimming: the journal: the oldest entries go if all together are too 
 
 TEST_CASE("trimming: the journal: long entries after many short ones are trimmed at once") {
   StreamBench bench;
-  Trimmer trimmer{bench.loop, bench.connection, kKeys, {.journal_bytes = 2 << 20}, {}};
+  Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 2 << 20}, {}};
   trimmer.start();
   for (int i = 0; i < 1'000; ++i)
     REQUIRE(bench.ask(xadd(kKeys.journal(), 100'000, {{"x", "x"}})).ok());
@@ -80,7 +80,8 @@ TEST_CASE(
     StreamBench bench;
     int deleted = 0;
     const drivers::redis::TrimSettings settings{.longest_stop = Duration{is_long ? 0 : 600'000}};
-    Trimmer trimmer{bench.loop, bench.connection, kKeys, settings, [&](auto, auto) { ++deleted; }};
+    Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, settings,
+                    [&](auto, auto) { ++deleted; }};
     trimmer.set_hosts({kHost});
     const auto looks = [&] {
       REQUIRE(bench.ask({"CONFIG", "RESETSTAT"}).ok());

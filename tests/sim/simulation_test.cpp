@@ -149,7 +149,8 @@ struct Bare {
 };
 
 TEST_CASE_FIXTURE(Bare, "controller: a flood of events about one VM: two looks, not one for each") {
-  controller.leading(1);
+  models.stream().tell(controller);
+  loop.advance(Duration{100});
   for (int i = 0; i < 100; ++i) {
     controller.news({{"wh"}, vm_id(0), actors::ports::News::suspended});
     controller.end_turn();
@@ -182,7 +183,7 @@ TEST_CASE_FIXTURE(
       controller.end_turn();
     }
     CHECK(models.stream().journal().empty());
-    controller.leading(1);
+    models.stream().tell(controller);
     loop.advance(Duration{100});
     return models.stream().journal();
   };

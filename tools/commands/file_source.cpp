@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/ports/json.h"
+#include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"
 #include "tools/commands/journal_source.h"
 #include "tools/journal/lines.h"
@@ -56,7 +57,7 @@ class FileSource final : public JournalSource {
  private:
   bool take_entry(const Json& in) {
     const auto fields = from_object(in);
-    if (fields) entries_.push_back(*fields);
+    if (fields) entries_.push_back(drivers::redis::fit_entry(*fields));
     return fields.has_value();
   }
 
@@ -99,7 +100,13 @@ Result<Unit> save(JournalSource& source, const std::string& path) {
   const auto entries = source.entries();
   if (!entries.ok()) return entries.error();
   std::ofstream out{path};
-  for (const JournalFields& fields : entries.value()) {
+  for (JournalFields fields : entries.value()) {
+    for (auto& [name, text] : fields) {
+      if (name != "state") continue;
+      auto state = drivers::redis::expand_state(std::move(text));
+      if (!state.ok()) return state.error();
+      text = std::move(state).value();
+    }
     const auto lines =
         journal::lines_of(fields, [&](const auto& range) { return source.samples(range); });
     if (!lines.ok()) return lines.error();

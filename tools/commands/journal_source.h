@@ -14,7 +14,8 @@ class JournalSource {
  public:
   virtual ~JournalSource() = default;
 
-  /// All entries, in the order of the stream. Errors: unreachable, malformed.
+  /// All entries, in the order of the stream. Long states are still compressed, to save memory
+  /// (drivers/redis/long_entries.h). Errors: unreachable, malformed.
   virtual reactor::Result<std::vector<actors::ports::JournalFields>> entries() = 0;
 
   /// The samples of a range of a host's stream, as far as they are still there. Errors:

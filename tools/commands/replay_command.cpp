@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <utility>
 
 #include "actors/controller/replay.h"
+#include "drivers/redis/long_entries.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/journal_source.h"
 #include "tools/commands/load_config.h"
@@ -22,19 +24,30 @@ using reactor::Result;
 
 namespace {
 
+std::string run_of(const actors::ports::JournalFields& fields) {
+  for (const auto& [name, text] : fields)
+    if (name == "run") return text;
+  return {};
+}
+
 // Reads the entries of the last run, or of all runs. Sorts them by run and turn, because some may
 // have been written late, after Redis was unreachable.
-Result<std::vector<JournalEntry>> read_runs(JournalSource& source, bool all_runs) {
-  const auto entries = source.entries();
+// Parses only what is needed, because the runs of an earlier version have other inputs and effects.
+Result<std::vector<JournalEntry>> read_runs(JournalSource& source, const ReplayOptions& options) {
+  auto entries = source.entries();
   if (!entries.ok()) return entries.error();
+  const std::string last = entries.value().empty() ? "" : run_of(entries.value().back());
+  const auto is_unused = [&](const auto& field) {
+    return options.tail && (field.first == "inputs" || field.first == "effects");
+  };
   std::vector<JournalEntry> out;
-  for (const auto& fields : entries.value()) {
-    auto entry = actors::read_entry(fields);
+  for (auto& fields : std::move(entries).value()) {
+    if (!options.all_runs && !options.tail && run_of(fields) != last) continue;
+    std::erase_if(fields, is_unused);
+    auto entry = actors::read_entry(std::exchange(fields, {}));
     if (!entry.ok()) return entry.error();
     out.push_back(std::move(entry).value());
   }
-  const std::string last = out.empty() ? std::string{} : out.back().run;
-  if (!all_runs) std::erase_if(out, [&](const JournalEntry& entry) { return entry.run != last; });
   std::ranges::stable_sort(out, {}, [](const JournalEntry& e) { return std::pair{e.run, e.turn}; });
   return out;
 }
@@ -50,7 +63,13 @@ void keep_from_snapshot(std::vector<JournalEntry>& entries) {
   if (last != entries.rend()) entries.erase(entries.begin(), last.base() - 1);
 }
 
-Result<reactor::Unit> fill_samples(JournalSource& source, JournalEntry& entry) {
+// Expands the entry's state, and adds its samples.
+Result<reactor::Unit> fill(JournalSource& source, JournalEntry& entry) {
+  if (entry.state) {
+    auto state = drivers::redis::expand_state(*std::move(entry.state));
+    if (!state.ok()) return state.error();
+    entry.state = std::move(state).value();
+  }
   for (actors::Input& input : entry.inputs) {
     auto* stats = std::get_if<actors::input::Stats>(&input);
     if (!stats) continue;
@@ -119,8 +138,9 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
   actors::Replay replay;
   RecordedLoads loads{energy};
   std::int64_t migrations = 0;
-  for (JournalEntry& entry : entries) {
-    const auto filled = fill_samples(source, entry);
+  for (JournalEntry& next : entries) {
+    JournalEntry entry = std::move(next);  // frees its state and samples after this turn
+    const auto filled = fill(source, entry);
     if (!filled.ok()) return fail("replay", filled.error().detail);
     const auto different = replay.feed(entry);
     if (!different.ok()) return fail("replay", different.error().detail);
@@ -157,7 +177,7 @@ int replay(const ReplayOptions& options) {
     const auto saved = save(*source, options.save);
     return saved.ok() ? 0 : fail("replay", saved.error().detail);
   }
-  auto entries = read_runs(*source, options.all_runs || options.tail);
+  auto entries = read_runs(*source, options);
   if (!entries.ok()) return fail("replay", entries.error().detail);
   if (options.tail) return print_tail(entries.value(), options.lines);
   std::vector<JournalEntry> chosen = std::move(entries).value();

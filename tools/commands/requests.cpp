@@ -1,10 +1,12 @@
 #include "tools/commands/requests.h"
 
 #include <algorithm>
+#include <cstdio>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
+#include "actors/controller/tables.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
@@ -45,8 +47,6 @@ struct Requests::Request {
 
 namespace {
 
-constexpr auto kUntilResumed = "until resumed";
-
 Error no_host(const HostId& host) {
   return {Errc::refused, "no host '" + host.text + "' in the pool"};
 }
@@ -55,14 +55,6 @@ Error no_host(const HostId& host) {
 bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Instant> until) {
   const auto known = record.maintenance_until();
   return record.in_maintenance() && (!known || (until && *known > *until));
-}
-
-/// True if the pause `known` ends later than `wanted`. Both have the format of the pause file.
-bool lasts_longer(const std::string& known, const std::string& wanted) {
-  const auto end = [](const std::string& text) {
-    return text == kUntilResumed ? INT64_MAX : std::int64_t{std::atoll(text.c_str())};
-  };
-  return end(known) > end(wanted);
 }
 
 }  // namespace
@@ -234,27 +226,28 @@ Requests::Answer Requests::start(const Request& request) {
 }
 
 Requests::Answer Requests::pause(const Request& request) {
+  if (const auto& why = controller_.director().why_blind())
+    return Error{Errc::refused,
+                 "nemuri cannot save this now: " + *why +
+                     ". Try again when this controller leads, or ask the one that does"};
   const bool on = request.on.value_or(true);
-  std::string kept;
-  if (on)
-    kept = request.time ? std::to_string((wall_clock() + *request.time).count()) : kUntilResumed;
-  const auto known = drivers::redis::read_small_file(pause_file_);
-  if (on && known.ok() && lasts_longer(known.value(), kept)) return Json{{"type", "pause"}};
-  const auto written = drivers::redis::write_private_file(pause_file_, kept);
-  if (!written.ok()) return written.error();
   const auto until = on && request.time ? std::optional{loop_.now() + *request.time} : std::nullopt;
-  controller_.command(input::PauseAsked{on, until});
+  const auto known = controller_.saved_pause();
+  const auto never = reactor::Instant::max();
+  const bool shortens =
+      on && known && known->on && known->until.value_or(never) > until.value_or(never);
+  if (!shortens) controller_.command(input::PauseAsked{on, until});
+  std::remove(pause_file_.c_str());
   return Json{{"type", "pause"}};
 }
 
-// Continues the pause of the previous controller, if it has not ended.
+// Continues the pause of an earlier version. If the store knows of a pause or its end, that wins.
 void Requests::continue_pause() {
-  const auto kept = drivers::redis::read_small_file(pause_file_);
-  if (!kept.ok()) return drivers::log::error("{}", kept.error().detail);
-  if (kept.value() == kUntilResumed)
-    return controller_.command(input::PauseAsked{true, std::nullopt});
-  const Duration left = Duration{std::atoll(kept.value().c_str())} - wall_clock();
-  if (left > Duration{0}) controller_.command(input::PauseAsked{true, loop_.now() + left});
+  const auto text = drivers::redis::read_small_file(pause_file_);
+  if (!text.ok()) return drivers::log::error("{}", text.error().detail);
+  const reactor::Instant now = loop_.now();
+  const auto old = actors::tables::pause(text.value(), now, wall_clock() - now.time_since_epoch());
+  if (old.on) controller_.command(old);
 }
 
 }  // namespace commands

@@ -10,7 +10,7 @@ namespace commands {
 
 class Requests {
  public:
-  /// `pause_file` keeps a pause for the next controller.
+  /// `pause_file`: where earlier versions saved the pause.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
            const actors::EnergyBooks& books, std::string pause_file);
 

@@ -130,7 +130,13 @@ void Running::read_config_again() {
 void Running::keep_settings(const std::string& why) {
   const std::string said = options_.config + why;
   drivers::log::error("{}", said);
-  controller_.settings_changed(config_.settings, said);
+  pass_settings(said);
+}
+
+void Running::pass_settings(const std::string& difference) {
+  stream_.set_hosts(host_names(config_), [this, difference](const actors::ports::Rows& records) {
+    controller_.settings_changed(config_.settings, difference, records);
+  });
 }
 
 void Running::take(Loaded config) {
@@ -151,14 +157,13 @@ void Running::take(Loaded config) {
   hosts_.configure(config_);
   alert_.configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
-  stream_.set_hosts(host_names(config_));
   if (own_redis_)
     own_redis_->set_hosts(host_names(config_), [](const auto& result) {
       if (!result.ok())
         drivers::log::error("cannot update the users of our Redis: {}", result.error().detail);
     });
   drivers::log::info("{} read again: {}", options_.config, said.empty() ? "nothing changed" : said);
-  controller_.settings_changed(config_.settings, said.empty() ? "nothing changed" : said);
+  pass_settings(said.empty() ? "nothing changed" : said);
 }
 
 void Running::wind_down() {

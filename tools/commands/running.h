@@ -42,6 +42,7 @@ class Running {
   void read_config_again();
   void take(drivers::config::Loaded config);
   void keep_settings(const std::string& why);
+  void pass_settings(const std::string& difference);
   void leave_when_done();
   void leave();
 

@@ -78,42 +78,13 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
               actors::ports::Done<actors::StreamId> done) override {
     to_.stream.append(entry, guard(std::move(done)));
   }
-  void keep_definition(const actors::ports::KeptMove& move, const std::string& xml,
-                       actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.keep_definition(move, xml, guard(std::move(done)));
+  void commit(const actors::ports::Writes& writes,
+              actors::ports::Done<reactor::Unit> done) override {
+    to_.stream.commit(writes, guard(std::move(done)));
   }
-  void mark_definition(const actors::ports::KeptMove& move,
-                       actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.mark_definition(move, guard(std::move(done)));
-  }
-  void read_moves(actors::ports::Done<std::vector<actors::ports::KeptMove>> done) override {
-    to_.stream.read_moves(guard(std::move(done)));
-  }
-  void drop_definition(const actors::VmId& vm) override { to_.stream.drop_definition(vm); }
-  void read_definition(const actors::VmId& vm, actors::ports::Done<std::string> done) override {
-    to_.stream.read_definition(vm, guard(std::move(done)));
-  }
-  void save_snapshots(const actors::HostId& source, const actors::VmId& vm,
-                      const actors::ports::VmSnapshots& snapshots,
-                      actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.save_snapshots(source, vm, snapshots, guard(std::move(done)));
-  }
-  void read_snapshots(const actors::VmId& vm,
-                      actors::ports::Done<actors::ports::VmSnapshots> done) override {
-    to_.stream.read_snapshots(vm, guard(std::move(done)));
-  }
-  void drop_snapshots(const actors::VmId& vm, actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.drop_snapshots(vm, guard(std::move(done)));
-  }
-  void list_snapshots(actors::ports::Done<std::vector<actors::VmId>> done) override {
-    to_.stream.list_snapshots(guard(std::move(done)));
-  }
-  void keep_record(const actors::HostId& host, const std::string& record,
-                   actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.keep_record(host, record, guard(std::move(done)));
-  }
-  void read_record(const actors::HostId& host, actors::ports::Done<std::string> done) override {
-    to_.stream.read_record(host, guard(std::move(done)));
+  void read(actors::ports::Table table, const std::string& key,
+            actors::ports::Done<std::optional<std::string>> done) override {
+    to_.stream.read(table, key, guard(std::move(done)));
   }
   void read_hello(const actors::HostId& host,
                   actors::ports::Done<actors::ports::HostHello> done) override {

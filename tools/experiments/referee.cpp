@@ -184,6 +184,8 @@ void Referee::check_order(const HostId& host, const actors::ports::Order& order)
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
 void Referee::check(const actors::Director& director) {
+  const std::int64_t takeovers = models_.stream().takeovers();
+  if (std::exchange(takeovers_, takeovers) != takeovers) controller_starts();
   for (const auto& [id, migration] : director.pool().migrations)
     followed_.insert(*models_.world().find(migration.plan().vm));
   for (const std::size_t host : hosts_changed_)

@@ -64,7 +64,7 @@ class Referee final : private sim::WorldListener {
   std::set<std::size_t> unheard_;  ///< VMs stopped while migrating, on an unreachable host
   std::set<std::size_t> hosts_changed_, vms_changed_;
   std::vector<std::string> broken_;
-  std::int64_t migrations_ = 0, suspends_ = 0;
+  std::int64_t migrations_ = 0, suspends_ = 0, takeovers_ = 0;
 };
 
 }  // namespace experiments

@@ -14,10 +14,11 @@ namespace {
 constexpr Duration kStatsKept{3'600'000};  // conf.yaml: redis.keep
 constexpr Duration kRecordEvery{1'000};
 
-/// True if the controller is restarted in this scenario. It then reads the last samples again.
+/// True if a new director starts in this scenario. It then reads the last samples again.
 bool started_again(const Scenario& scenario) {
   return std::ranges::any_of(scenario.faults, [](const Fault& fault) {
-    return fault.kind == FaultKind::controller_killed && fault.until < Duration::max();
+    return (fault.kind == FaultKind::controller_killed || fault.kind == FaultKind::lease_lost) &&
+           fault.until < Duration::max();
   });
 }
 

@@ -1,0 +1,80 @@
+#include "actors/controller/tables.h"
+
+#include <algorithm>
+
+#include "actors/ports/json.h"
+#include "actors/ports/text.h"
+
+namespace actors::tables {
+
+using namespace ports;
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+
+constexpr auto kUntilResumed = "until resumed";
+
+input::HostRecords records(const Rows& hosts, Duration ahead) {
+  input::HostRecords out;
+  for (const auto& [host, text] : hosts)
+    if (auto record = HostRecord::read(text, ahead)) clean_texts(out[{host}] = *std::move(record));
+  return out;
+}
+
+std::vector<KeptMove> moves(const Rows& migrations) {
+  std::vector<KeptMove> out;
+  for (const auto& [vm, text] : migrations)
+    if (KeptMove move; from_json_text(text, move)) out.push_back(std::move(move));
+  return out;
+}
+
+input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead) {
+  const reactor::Instant until{Duration{to_number(text).value_or(0)} - ahead};
+  if (until > now) return {true, until};
+  return {text == kUntilResumed, std::nullopt};
+}
+
+Writes save_pause(const input::PauseAsked& pause, Duration ahead) {
+  std::string text = pause.on ? kUntilResumed : "";
+  if (pause.until) text = std::to_string((pause.until->time_since_epoch() + ahead).count());
+  return {{Table::pool, "pause", text}};
+}
+
+Writes save_migration(const KeptMove& move, const std::string& xml) {
+  const std::string vm = move.vm.text();
+  return {{Table::definitions, vm, xml}, {Table::migrations, vm, json_text(move)}};
+}
+
+Result<Writes> update_migration(const Rows& migrations, const KeptMove& move) {
+  const std::string vm = move.vm.text();
+  KeptMove saved;
+  if (!migrations.contains(vm) || !from_json_text(migrations.at(vm), saved) ||
+      (saved.source != move.source && !is_over(move.stage)))
+    return Error{Errc::refused, "no definition is saved"};
+  saved.stage = move.stage;
+  return Writes{{Table::migrations, vm, json_text(saved.source == move.source ? move : saved)}};
+}
+
+Writes drop_migration(const VmId& vm) {
+  return {{Table::definitions, vm.text()}, {Table::migrations, vm.text()}};
+}
+
+// A host can end any number of VMs while they migrate, so each source has a limit.
+Result<Writes> save_snapshots(const Rows& sources, const HostId& source, const VmId& vm,
+                              const VmSnapshots& snapshots) {
+  constexpr int kMostOfSource = 16;
+  const std::string key = vm.text(), text = json_text(snapshots);
+  if (text.size() > kMostSnapshotBytes) return Error{Errc::refused, kTooManySnapshots};
+  const auto other = [&](const auto& row) { return row.first != key && row.second == source.text; };
+  if (std::ranges::count_if(sources, other) < kMostOfSource)
+    return Writes{{Table::snapshots, key, text}, {Table::snapshot_sources, key, source.text}};
+  return Error{Errc::refused, "Redis still holds the snapshots of " +
+                                  std::to_string(kMostOfSource) +
+                                  " other VMs of this host; see docs/failures.md"};
+}
+
+Writes drop_snapshots(const VmId& vm) {
+  return {{Table::snapshots, vm.text()}, {Table::snapshot_sources, vm.text()}};
+}
+
+}  // namespace actors::tables

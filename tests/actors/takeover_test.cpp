@@ -1,0 +1,77 @@
+// A controller loses the lease or Redis, and leads again.
+#include "actors/controller/tables.h"
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+TEST_CASE("takeover: another leader began a maintenance and a pause: both stay") {
+  World world{pool_of(1, 1)};
+  world.add("a", "wh1");
+  world.run(15s);
+  world.fail("", FaultKind::lease_lost);
+  HostRecord record;
+  record.maintain(true, {});
+  world.models().stream().apply({{ports::Table::hosts, "s1", record.kept({})}});
+  world.models().stream().apply(tables::save_pause({}, {}));
+  world.give(input::HostReleased{{"s1"}});  // it has not noticed yet, and tries to save its record
+  world.run(5s);
+  world.mend("", FaultKind::lease_lost);
+  for (int start = 0; start < 2; ++start) {
+    world.run(15s);
+    CHECK(world.seen("s1").record.in_maintenance());
+    CHECK(world.director().pool_state() == PoolState::paused);
+    CHECK(world.parked("a"));
+    world.check_replays();
+    world.run_without_controller(1s);
+  }
+}
+
+TEST_CASE("takeover: the new director adopts a migration, and gets no answer to the old call") {
+  World world{pool_of(1, 1), 10s};
+  world.add("a", "wh1", 950);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
+  world.fail("", FaultKind::lease_lost);
+  world.run(2s);
+  world.mend("", FaultKind::lease_lost);
+  REQUIRE(world.run_until([&] { return world.out("a"); }, 30s));
+  world.check_replays();
+  CHECK(world.migrations().size() == 1);
+  CHECK(world.models().stream().moves().empty());
+  std::string inputs;
+  for (const auto& [id, fields] : world.models().stream().journal())
+    for (const auto& [name, text] : fields)
+      if (name == "inputs") inputs += text;
+  CHECK(inputs.find(input::DefinitionDone::kKind) != inputs.npos);
+  CHECK(inputs.find(input::MigrateDone::kKind) == inputs.npos);
+}
+
+TEST_CASE("takeover: Redis lost its data, and nobody else led: the controller fills it again") {
+  World world{pool_of(1, 1)};
+  world.run(1s);
+  world.give(input::MaintenanceAsked{{"s1"}});
+  world.give(input::PauseAsked{true, world.now() + 10s});
+  world.fail("", FaultKind::redis_emptied);
+  world.mend("", FaultKind::redis_emptied);
+  world.run(1s);
+  world.run_without_controller(1s);
+  world.run(1s);
+  CHECK(world.seen("s1").record.in_maintenance());
+  CHECK(world.director().pool_state() == PoolState::paused);
+  world.run(8s);
+  CHECK(world.director().pool_state() == PoolState::leading);
+}
+
+TEST_CASE(
+    "takeover: a migration ended while Redis was gone: its saved definition is deleted later") {
+  World world{pool_of(1, 1)};
+  world.add("a", "wh1", 950);
+  REQUIRE(world.run_until([&] { return world.migrating("a"); }));
+  world.fail("", FaultKind::redis_gone);
+  world.run(5s);
+  world.stop("a");
+  world.run(1s);
+  REQUIRE(world.models().stream().moves().size() == 1);
+  world.mend("", FaultKind::redis_gone);
+  world.run(1s);
+  CHECK(world.models().stream().moves().empty());
+}
