@@ -5,6 +5,7 @@
 
 #include <chrono>
 
+#include "actors/messages/effect.h"
 #include "actors/policy/policy.h"
 #include "tests/vm_id.h"
 
@@ -28,9 +29,8 @@ struct Bench {
     const HostPlan plan{.name = id, .role = role};
     pool.settings.hosts.push_back(plan);
     Host& host = pool.hosts[id];
-    host.actor.config() = plan;
+    host.actor.configure(turn(), plan);
     host.desk = AdmissionDesk{id};
-    host.actor.info() = ports::HostHello{.host = id, .capacity = {1'000}, .memory = {16LL << 20}};
     pool.order_hosts();
     host.terms = policy->terms(pool, host);
     bring(host, state);
@@ -49,16 +49,33 @@ struct Bench {
     pool.regroup(vm_id(name));
   }
 
+  HostTurn turn() { return {kNow, pool.settings, 1, done_}; }
+
+  void report(Host& host, std::int64_t gib, ports::AgentState state = ports::AgentState::up) {
+    host.actor.take(turn(),
+                    ports::HostHello{.state = state, .capacity = {1'000}, .memory = {gib << 20}});
+  }
+
+  void may_sleep(Host& host, bool may) {
+    HostPlan config = host.actor.config();
+    config.may_sleep = may;
+    host.actor.configure(turn(), config);
+  }
+
+  void refuse_sleep(Host& host) {
+    host.actor.suspend_sent(turn(), OrderId{}, {});
+    host.actor.take(turn(), ports::Reply{.kind = ports::ReplyKind::refused,
+                                         .refusal = ports::RefusalKind::unable});
+  }
+
   void bring(Host& host, HostState state) {
-    const auto on = [&](Instant now, const HostEvent& event) {
-      host.actor.on(now, host.actor.config(), pool.settings.power, event);
-    };
+    report(host, 16, state == HostState::asleep ? ports::AgentState::down : ports::AgentState::up);
     if (state == HostState::silent) return;
-    if (state == HostState::asleep) return on(kNow, SaidDown{});
-    on(kNow, Linked{true});
-    on(kNow, Sampled{});
-    if (state == HostState::suspending || state == HostState::faulty) on(kNow, Needed{0, true});
-    if (state == HostState::faulty) on(kNow, OrderAnswered{ports::ReplyKind::refused, {}, {}});
+    if (state != HostState::asleep) host.actor.accept_connection(turn(), {});
+    measure(host.name());
+    const bool sleeps = state == HostState::suspending || state == HostState::faulty;
+    host.actor.reconcile(turn(), host.load, {.may_act = sleeps, .may_test = true});
+    if (state == HostState::faulty) refuse_sleep(host);
     REQUIRE(host.actor.state() == state);
   }
 
@@ -158,6 +175,7 @@ struct Bench {
 
   std::map<HostId, std::map<std::string, std::int64_t>> use_;
   Kib resident_;
+  Turn done_;
 };
 
 /// The only proposal.

@@ -58,8 +58,8 @@ TEST_CASE("director: a source has 100 saved definitions: one goes for each new o
   life.read(moves);
   life.meet_all();
   life.run(20s);
-  const auto& kept = life.seen().kept;
-  CHECK(is_over(kept.at(kVm).move.stage));
+  const auto& kept = life.seen().inventory.unfollowed();
+  CHECK(is_over(life.seen().inventory.at(kVm).operation->saved.stage));
   CHECK(kept.size() == 101);
   CHECK_FALSE(kept.contains(vm_id("v3")));
   CHECK(life.drops == 1);
@@ -111,9 +111,9 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   life.read(KeptStage::moving);
   life.run(80s);
   CHECK(life.alerts.empty());
-  const HostRecord& target = life.seen().hosts.at(kTarget).actor.record();
-  CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
-  CHECK(target.last_end(kVm) > life.seen().hosts.at(kOther).actor.record().last_end(kVm));
+  const Copy& target = life.copy(kTarget);
+  CHECK(target.saved == SavedMemory::fresh);
+  CHECK(target.last_end > life.copy(kOther).last_end);
   life.check_replays();
 }
 
@@ -124,7 +124,7 @@ TEST_CASE("director: a maintenance begins before the host's record is read: neit
   life.recall_old_definition();
   CHECK(life.records == 1);
   CHECK(life.seen().hosts.at(kOther).actor.in_maintenance());
-  CHECK(life.seen().hosts.at(kOther).actor.record().last_end(kVm) == kOldDefinition);
+  CHECK(life.copy(kOther).last_end == kOldDefinition);
 }
 
 }  // namespace restarted

@@ -133,7 +133,7 @@ TEST_CASE("director: a host that other machines need gets another name: it still
   Names names;
   HostRecord record;
   record.serve("ceph-osd");
-  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, {record}}}}});
   names.meet({"s1"}, "pc1", {vm_id("a")});
   Settings settings = pool_of(1, 1);
   settings.hosts.back().name = {"s9"};
@@ -172,7 +172,7 @@ TEST_CASE("director: after a restart, a machine keeps its name as long as its ag
   HostRecord record;
   record.link_to("pc2");
   record.booted({"pc2"});
-  names.turn({input::Leading{1, {{HostId{"wh1"}, record}}}});
+  names.turn({input::Leading{1, {{HostId{"wh1"}, {record}}}}});
   const auto stranger_is_linked = [&] {
     names.meet({"wh1"}, "stranger", {});
     return names.pool().hosts.at({"wh1"}).actor.connected();
@@ -194,7 +194,7 @@ TEST_CASE("director: a false host: after a restart, the name that led to the mac
   Names names;
   HostRecord record;
   record.link_to("pc1");
-  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, {record}}}}});
   names.meet({"wh1"}, "pc1", {vm_id("a")});
   CHECK(names.pool().vms.empty());
   names.meet({"s1"}, "pc1", {vm_id("a")});
@@ -209,7 +209,7 @@ TEST_CASE(
   ports::HostHello asleep = hello_of(0, 0);
   asleep.boot = {"its boot"};
   asleep.state = ports::AgentState::down;
-  names.turn({input::Leading{1, {{HostId{"s1"}, record}}}, input::Hello{{"s1"}, asleep}});
+  names.turn({input::Leading{1, {{HostId{"s1"}, {record}}}}, input::Hello{{"s1"}, asleep}});
   for (int second = 0; second < 90; ++second)
     names.turn({});
   for (const char* claim : {"its boot", "its machine"}) {
@@ -222,7 +222,8 @@ TEST_CASE("director: a false host: after a restart, a silent host keeps its mach
   Names before, after;
   before.meet({"s1"}, "its boot", {});
   before.turn({input::Linked{{"s1"}, {}, "its machine"}});
-  after.turn({input::Leading{1, {{HostId{"s1"}, before.pool().hosts.at({"s1"}).actor.record()}}}});
+  after.turn(
+      {input::Leading{1, {{HostId{"s1"}, {before.pool().hosts.at({"s1"}).actor.record()}}}}});
   for (int second = 0; second < 90; ++second)
     after.turn({});
   for (const char* claim : {"its boot", "its machine"}) {
@@ -303,7 +304,7 @@ TEST_CASE("director: a false host: its agent hides a copy that came first: repor
   says("wh1", real, ReasonCode::runs_on_both);
   says("s1", junk, ReasonCode::runs_on_both);
   CHECK(says("wh1", real, ReasonCode::runs_on_both));
-  CHECK(names.pool().hosts.at({"wh1"}).watched().at(real.vm).name == "a");  // for `nemuri create`
+  CHECK(names.pool().inventory.at(real.vm).on({"wh1"}).name == "a");  // for `nemuri create`
   CHECK(says("wh1", {.vm = real.vm, .state = ports::DomainState::absent},
              ReasonCode::not_in_samples));
 }

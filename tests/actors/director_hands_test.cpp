@@ -125,9 +125,9 @@ TEST_CASE("hands: the record of a host with many definitions is written late, bu
   world.run(100ms);
   world.define("v500", "wh1");
   world.run(4s);
-  CHECK(world.kept_record("wh1").shut_off().size() == 500);
+  CHECK(world.kept_record("wh1").copies.names->size() == 500);
   world.run(2s);
-  CHECK(world.kept_record("wh1").shut_off().size() == 501);
+  CHECK(world.kept_record("wh1").copies.names->size() == 501);
   world.check_replays();
 }
 
@@ -139,7 +139,7 @@ TEST_CASE("hands: Redis was away: the maintenance of a host that never slept is 
   world.give(input::Leading{2});
   world.run(100ms);
   CHECK(world.effects<effect::KeepRecord>("wh1").size() > before);
-  CHECK(world.kept_record("wh1").in_maintenance());
+  CHECK(world.kept_record("wh1").record.in_maintenance());
 }
 
 TEST_CASE("hands: a host in maintenance is removed from conf.yaml: its VMs still leave") {

@@ -168,7 +168,7 @@ TEST_CASE("director: killed, and nothing is left of its move: not started, told 
     life.turn({input::News{{kOther, kVm, ports::News::started}}});
     life.run(1s);
     CHECK(life.drops == 1);
-    CHECK(life.seen().kept.empty());
+    CHECK(life.seen().inventory.unfollowed().empty());
   }
   life.check_replays();
 }
@@ -195,7 +195,7 @@ TEST_CASE("director: the VM of a kept move is whole: its definition is dropped")
       life.run(5s);
       CHECK(life.record() == nullptr);
       CHECK(life.drops == 1);
-      CHECK(life.seen().kept.empty());
+      CHECK(life.seen().inventory.unfollowed().empty());
       CHECK(life.seen().vms.at(kVm).actor.host() == host);
     }
 }
@@ -243,7 +243,7 @@ TEST_CASE("director: dry run: kept moves are looked at, and nothing is done abou
 TEST_CASE("director: a move whose VM was lost is over, so it cannot be why the VM runs twice") {
   Life life;
   life.read(KeptStage::lost);
-  CHECK_FALSE(moved_by_us(life.seen(), kVm, {kSource, kTarget}));
+  CHECK_FALSE(is_ours(life.seen().inventory.at(kVm), {kSource, kTarget}, true));
 }
 
 TEST_CASE("director: killed, then the VM runs on both ends: only our target's copy is paused") {
@@ -438,8 +438,7 @@ TEST_CASE(
   life.endings[kTarget] = ports::Ending::shut_down;
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
   life.run(1min);
-  CHECK(life.seen().hosts.at(kTarget).actor.record().last_end(kVm) >
-        life.seen().hosts.at(kSource).actor.record().last_end(kVm));
+  CHECK(life.copy(kTarget).last_end > life.copy(kSource).last_end);
 }
 
 TEST_CASE("director: saved on its target, while its source still has a part: it ran last there") {
@@ -450,9 +449,9 @@ TEST_CASE("director: saved on its target, while its source still has a part: it 
   life.turn({input::News{{kTarget, kVm, ports::News::resumed_migrated}},
              input::News{{kTarget, kVm, ports::News::saved}}});
   life.run(1min);
-  const HostRecord& target = life.seen().hosts.at(kTarget).actor.record();
-  CHECK(target.saved_memory(kVm) == SavedMemory::fresh);
-  CHECK(target.last_end(kVm) > life.seen().hosts.at(kSource).actor.record().last_end(kVm));
+  const Copy& target = life.copy(kTarget);
+  CHECK(target.saved == SavedMemory::fresh);
+  CHECK(target.last_end > life.copy(kSource).last_end);
 }
 
 TEST_CASE("director: killed, then paused, saved and restored on its target: it has arrived") {

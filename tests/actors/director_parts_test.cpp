@@ -320,11 +320,10 @@ TEST_CASE("director: shut down on its target: saved at once for the next control
   life.read(KeptStage::moving);
   life.meet_all();
   life.run(1s);
-  const HostRecord& record = life.seen().hosts.at(kTarget).actor.record();
-  REQUIRE(record.last_end(kVm) < 0);
+  REQUIRE(life.copy(kTarget).last_end < 0);
   life.turn({});
   life.turn({input::News{{kTarget, kVm, ports::News::shut_down}}});
-  CHECK(record.last_end(kVm) == kEndedUnseen);
+  CHECK(life.copy(kTarget).last_end == kEndedUnseen);
 }
 
 TEST_CASE("director: a VM is shut down in somebody's migration: the rest is reported") {

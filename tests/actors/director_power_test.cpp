@@ -65,7 +65,7 @@ TEST_CASE("drill: a fresh pool: each empty host shows that it wakes, one at a ti
     CHECK(world.count(host, ReasonCode::drill_passed) == 1);
     CHECK(world.seen(host).actor.record().woken() == 1);
     CHECK(world.seen(host).actor.record().sleeps() == 2);
-    CHECK(world.kept_record(host).woken() == 1);
+    CHECK(world.kept_record(host).record.woken() == 1);
   }
   world.check_replays();
 }
@@ -119,7 +119,7 @@ TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who 
   CHECK(world.state("s1") == HostState::waking);
   CHECK(world.count("wh1", ReasonCode::drill_impossible) == 1);
   REQUIRE(world.run_until([&] { return world.count("s1", ReasonCode::drill_passed) == 1; }, 60s));
-  world.give(input::DrillAsked{Drills::empty_hosts(world.pool())});
+  world.give(input::DrillAsked{{HostId{"s1"}, HostId{"s2"}}});
   REQUIRE(world.run_until(
       [&] {
         return world.count("s1", ReasonCode::drill_passed) == 2 &&
@@ -394,7 +394,7 @@ TEST_CASE(
   SUBCASE("unreliable ones last") {
     HostRecord bad;
     bad.failed(settings.hosts[1], 0);
-    world.models().stream().apply({{ports::Table::hosts, "s1", bad.kept({})}});
+    world.models().stream().apply({{ports::Table::hosts, "s1", SavedHost{bad}.kept({})}});
     REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
     world.load("a", 950);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));

@@ -43,7 +43,7 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
   world.run(1s);
   world.shut_off("a");
   world.run(1s);
-  REQUIRE(world.pool().hosts.at({"s1"}).actor.record().is_shut_off(vm_id("a")));
+  REQUIRE(world.copy("a", "s1").is_shut_off());
   const Json off = status(world)["shut_off"];
   REQUIRE(off.size() == 1);
   CHECK(off[0]["host"] == "wh1");
@@ -62,10 +62,8 @@ TEST_CASE("hands: when a migration begins, the definitions on other hosts are ma
   world.define("a", "wh1");
   world.give(input::News{{{"wh1"}, vm_id("a"), ports::News::changed}});
   world.run(1s);
-  const auto end = [&] {
-    return world.pool().hosts.at({"wh1"}).actor.record().last_end(vm_id("a"));
-  };
-  REQUIRE(world.pool().hosts.at({"wh1"}).actor.record().is_shut_off(vm_id("a")));
+  const auto end = [&] { return world.copy("a", "wh1").last_end; };
+  REQUIRE(world.copy("a", "wh1").is_shut_off());
   CHECK(end() != kOldDefinition);
   world.load("a", 50);
   CHECK(world.run_until([&] { return end() == kOldDefinition; }));
@@ -231,7 +229,7 @@ TEST_CASE("hands: a host in maintenance falls silent with a VM: not started twic
   const Json off = status(world)["shut_off"];
   REQUIRE(off.size() == 1);
   CHECK(off[0].value("why_not", std::string{}).starts_with("it ran on s1 when"));
-  CHECK(silent_host_of(world.pool(), "a") == HostId{"s1"});
+  CHECK(why_not_create(world.pool(), vm_id("new"), "a").find("on s1") != std::string::npos);
 }
 
 TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
@@ -243,7 +241,7 @@ TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
   world.run(1s);
   world.stop("a");  // its definition there is gone
   world.run(1s);
-  CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
+  CHECK(world.saved_copy("a", "s1").saved == SavedMemory::outdated);
 }
 
 TEST_CASE("hands: a VM has saved memory: only its owner knows whether it is old") {
@@ -264,12 +262,12 @@ TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is
   world.run(1s);
   world.stop("a");
   world.run(1s);
-  CHECK(world.kept_record("s1").saved_memory(vm_id("a")) == SavedMemory::outdated);
+  CHECK(world.saved_copy("a", "s1").saved == SavedMemory::outdated);
   world.sim().undefine(world.host_at("s1"), world.vm_at("a"));
   world.cut_off("s1", false);
   REQUIRE(world.run_until([&] { return world.pool().hosts.at({"s1"}).actor.connected(); }, 2min));
   world.run(100ms);
-  CHECK_FALSE(world.kept_record("s1").saved_memory(vm_id("a")));
+  CHECK_FALSE(world.saved_copy("a", "s1").saved);
 }
 
 TEST_CASE("hands: a VM that is shut off has the name from the host where it ran last") {
@@ -288,7 +286,7 @@ TEST_CASE("hands: a VM that is shut off has the name from the host where it ran 
 TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
   World world = with_active_vm();
   world.give(memory_on_s1(ports::Ending::migrated));
-  CHECK(world.kept_record("s1").last_end(vm_id("a")) < 0);
+  CHECK(world.saved_copy("a", "s1").last_end < 0);
 }
 
 TEST_CASE("hands: old saved memory was removed, which libvirt does not report: started") {

@@ -86,7 +86,7 @@ TEST_CASE("hands: the list of a wrong machine does not replace what is known of 
   world.run(1s);
   world.give(input::Linked{{"wh1"}, {}, "a machine outside of the pool"});
   world.run(1s);
-  CHECK(world.seen("wh1").actor.record().is_shut_off(vm_id("a")));
+  CHECK(world.copy("a", "wh1").is_shut_off());
 }
 
 TEST_CASE("hands: another agent said goodbye under the name of a host: its samples correct this") {

@@ -101,6 +101,9 @@ class World {
   const actors::Director& director() const;
   const actors::Pool& pool() const { return director().pool(); }
   const actors::Host& seen(Name host) const { return pool().hosts.at({host}); }
+  const actors::Copy& copy(Name vm, Name host) const {
+    return pool().inventory.at(vm_id(vm)).on({host});
+  }
   actors::HostState state(Name host) const { return seen(host).actor.state(); }
   actors::VmState vm_state(Name vm) const {
     return pool().vms.contains(vm_id(vm)) ? actor(vm).state() : actors::VmState::gone;
@@ -139,6 +142,11 @@ class World {
   auto wakes(Name host) const { return effects<actors::effect::WakeHost>(host).size(); }
   auto kept_record(Name host) const {
     return effects<actors::effect::KeepRecord>(host).back().record;
+  }
+  actors::Copy saved_copy(Name vm, Name host) const {
+    actors::Inventory next;
+    next.load({host}, kept_record(host).copies);
+    return next.at(vm_id(vm)).on({host});
   }
   auto acts(actors::ports::DomainAct act) const {
     return std::ranges::count(effects<actors::effect::Act>(), act, &actors::effect::Act::act);

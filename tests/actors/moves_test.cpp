@@ -14,7 +14,7 @@ struct TwoHosts {
     bench.vm("a", bench.add({"h1"}).name(), 300);
     bench.vm("b", bench.add({"h2"}).name(), 800);
     stage.pool = std::move(bench.pool);
-    stage.begin(kNow);
+    stage.now = kNow;
     moves.use_policy();
   }
   std::int64_t said(ReasonCode code) const {
@@ -23,13 +23,11 @@ struct TwoHosts {
   }
 
   Stage stage;
-  PoolGuard guard{stage};
   Vms vms{stage};
   Surveys surveys{stage, vms};
-  Readiness readiness{stage, guard};
   Migrations migrations{stage, vms, surveys};
   TargetChecks checks{stage, vms};
-  Moves moves{stage, vms, surveys, checks, migrations, readiness};
+  Moves moves{stage, vms, checks, migrations};
 };
 
 }  // namespace

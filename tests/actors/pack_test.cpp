@@ -134,8 +134,7 @@ TEST_CASE("pack: a host that refused to sleep is the last choice, and is emptied
   Bench bench = full_host();
   Host& host = bench.add(kSecond);
   bench.add(kThird, HostState::asleep);
-  host.actor.on(kNow, host.actor.config(), bench.pool.settings.power,
-                OrderAnswered{ports::ReplyKind::refused, ports::RefusalKind::unable, {}});
+  bench.refuse_sleep(host);
   REQUIRE(host.actor.state() == HostState::awake);
   CHECK(only<Move>(bench.plan()).to == kThird);
   bench.vm("a", kFirst, 0);
@@ -158,7 +157,7 @@ TEST_CASE("pack: a host that the VM failed to reach is the last choice") {
 
 TEST_CASE("pack: after a failed migration, a drain tries the only host in use again") {
   Bench bench{std::make_unique<Pack>()};
-  bench.add(kFirst).actor.may_sleep() = false;
+  bench.may_sleep(bench.add(kFirst), false);
   bench.add(kSecond);
   bench.add(kThird, HostState::asleep);
   bench.vm("c", kSecond, 10);
@@ -168,8 +167,8 @@ TEST_CASE("pack: after a failed migration, a drain tries the only host in use ag
 
 TEST_CASE("pack: the more memory a drain copies, the longer the VMs must have stayed") {
   Bench bench{std::make_unique<Pack>()};
-  bench.add(kFirst).actor.may_sleep() = false;
-  bench.pool.hosts.at(kFirst).actor.info()->memory = {128LL << 20};
+  bench.may_sleep(bench.add(kFirst), false);
+  bench.report(bench.pool.hosts.at(kFirst), 128);
   bench.vm("a", kFirst, 0);
   bench.tell("a", Placed{kSecond, bench.add(kSecond).terms.stay});
   CHECK(only<Move>(bench.plan(kNow + 30s)).to == kFirst);
@@ -193,10 +192,10 @@ TEST_CASE("pack: a host is emptied if all of its VMs fit on hosts in use, or not
   for (const HostId& id : {kFirst, kSecond, kThird})
     bench.add(id);
   bench.vm("a", kFirst, 300);
-  CHECK(bench.plan().empty());                            // there is only one in use
-  bench.pool.hosts.at(kThird).actor.may_sleep() = false;  // such as the controller's machine
+  CHECK(bench.plan().empty());                          // there is only one in use
+  bench.may_sleep(bench.pool.hosts.at(kThird), false);  // such as the controller's machine
   CHECK(only<Move>(bench.plan()).to == kThird);
-  bench.pool.hosts.at(kThird).actor.may_sleep() = true;
+  bench.may_sleep(bench.pool.hosts.at(kThird), true);
   bench.vm("b", kSecond, 100);
   bench.vm("c", kSecond, 200);
   const auto move = only<Move>(bench.plan());
@@ -353,9 +352,14 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   bench.pool.hosts.at(kFirst).filled_at = bench.pool.hosts.at(kFirst).load.sampled_at();
   CHECK(why_must_stay(bench.pool, vm_id("a")));  // until a newer sample shows what is free
   bench.pool.hosts.at(kFirst).filled_at.reset();
-  bench.pool.hosts.at(kFirst).watched()[vm_id("d")] = {.migrates = true, .max_memory = {7 << 20}};
+  bench.pool.inventory.observe(kFirst,
+                               {.vm = vm_id("d"),
+                                .state = ports::DomainState::running,
+                                .job = ports::Job::migration,
+                                .max_memory = {7 << 20}},
+                               true);
   CHECK(why_must_stay(bench.pool, vm_id("a")));  // a migration that nemuri does not follow yet
-  bench.pool.hosts.at(kFirst).watched().clear();
+  bench.pool.inventory.observe(kFirst, {.vm = vm_id("d")}, true);
   bench.resident(kFirst, 5'400);
   CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
   CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
@@ -424,6 +428,6 @@ TEST_CASE(
   CHECK(bench.plan().empty());
   bench.tell("b", Movable{Reason{.code = ReasonCode::paused_by_owner}});
   CHECK(only<Stay>(bench.plan()).vm == vm_id("a"));
-  host.actor.record().maintain(true, {});
+  host.actor.maintain(bench.turn(), true, {});
   CHECK(bench.plan().empty());
 }

@@ -77,8 +77,10 @@ TEST_CASE("paper2011: server nodes: silent, faulty, in use, unknown or too small
   bench.add({"s2"}, Role::server, HostState::faulty);
   bench.add({"s3"}, Role::server);
   bench.vm("x", {"s3"}, 900);
-  bench.add({"s4"}, Role::server).actor.info().reset();
-  bench.add({"s5"}, Role::server).actor.info()->memory = {2LL << 20};
+  Host& unknown = bench.add({"s4"}, Role::server, HostState::asleep);
+  bench.report(unknown, 16);
+  unknown.actor.distrust_info(bench.turn());
+  bench.report(bench.add({"s5"}, Role::server), 2);
   bench.measure({"s5"});
   CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
@@ -207,7 +209,7 @@ TEST_CASE("paper2011: asks to go back: one that wakes already before one that sl
   Bench bench{std::make_unique<Paper2011>()};
   bench.add(kWarehouse, Role::warehouse, HostState::asleep);
   Host& second = bench.add(kSecond, Role::warehouse, HostState::asleep);
-  second.actor.on(kNow, second.actor.config(), bench.pool.settings.power, Needed{1});
+  second.actor.reconcile(bench.turn(), second.load, {.vms = 1});
   REQUIRE(second.actor.state() == HostState::waking);
   asking(bench);
   CHECK(only<Move>(bench.plan()).to == kSecond);

@@ -74,9 +74,10 @@ class Life {
                              const HostId& host = kOther) {
     there[host] = shut_off;
     endings[host] = ending;
-    HostRecord record;
-    record.looked(look(host));
-    record.ran_elsewhere(kVm);
+    Inventory before;
+    before.observe(host, look(host), true);
+    before.outdate_definitions(kVm);
+    const SavedHost record{{}, before.saved(host)};
     input::Leading lead{1, {{host, record}}};
     for (const auto& [vm, kept] : seen().kept)
       lead.moves.push_back(kept.move);
@@ -107,6 +108,7 @@ class Life {
     return out;
   }
   const Pool& seen() const { return witness_.pool(); }
+  const Copy& copy(const HostId& host) const { return seen().inventory.at(kVm).on(host); }
   Json status() const { return status_of(now_, witness_.director()); }
   const Migration* record() const { return seen().migration_of(kVm); }
   void check_replays() { witness_.check_replays(); }

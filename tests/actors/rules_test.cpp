@@ -145,7 +145,9 @@ TEST_CASE("rules: together: nobody follows a VM that two hosts show") {
   Bench bench = pool_with({.vms = {"db1", "web"}, .together = true});
   REQUIRE_FALSE(evacuated(bench).empty());
   for (const char* vm : {"db1", "web"})
-    bench.pool.hosts.at(kThird).watched()[vm_id(vm)].state = ports::DomainState::running;
+    for (const HostId& host : {bench.pool.vms.at(vm_id(vm)).actor.host(), kThird})
+      bench.pool.inventory.observe(host, {.vm = vm_id(vm), .state = ports::DomainState::running},
+                                   true);
   CHECK(evacuated(bench).empty());
 }
 

@@ -11,7 +11,7 @@ TEST_CASE("takeover: another leader began a maintenance and a pause: both stay")
   world.fail("", FaultKind::lease_lost);
   HostRecord record;
   record.maintain(true, {});
-  world.models().stream().apply({{ports::Table::hosts, "s1", record.kept({})}});
+  world.models().stream().apply({{ports::Table::hosts, "s1", SavedHost{record}.kept({})}});
   world.models().stream().apply(tables::save_pause({}, {}));
   world.give(input::HostReleased{{"s1"}});  // it has not noticed yet, and tries to save its record
   world.run(5s);

@@ -39,6 +39,7 @@ class TurnRules {
   explicit TurnRules(const actors::Director& director) : director_(director) {}
 
   void check(const actors::Turn& turn) const {
+    REQUIRE(pool().consistent());
     check_effects(turn);
     check_desks();
     check_texts(turn);

@@ -84,7 +84,7 @@ TEST_CASE("scenario: groups: numbered from 0, VMs on their hosts in turn") {
   const Scenario scenario = scenario_of(kGroups);
   std::string said;
   for (const HostModel& host : scenario.hosts)
-    said += host.name().text + " ";
+    said += host.plan.name.text + " ";
   for (const VmModel& vm : scenario.vms)
     said += vm.name + "@" + vm.on.text + " ";
   CHECK(said == "wh0 wh1 pm0 vm0@wh0 vm1@wh1 vm2@wh0 ");

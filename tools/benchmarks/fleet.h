@@ -36,17 +36,16 @@ inline drivers::sim::Scenario scenario(const std::string& policy, int hosts, Dur
   const int used_one_in = equal ? 1 : 5, vms = vms_per_host * used_one_in;
   for (int place = 0; place < hosts; ++place) {
     drivers::sim::HostModel& host = out.hosts.emplace_back();
-    host.name() = {"host" + std::to_string(place)};
+    host.plan.name = {"host" + std::to_string(place)};
     host.asleep = place % used_one_in != 0;
-    host.actor.config().role =
-        equal || host.asleep ? actors::Role::server : actors::Role::warehouse;
+    host.plan.role = equal || host.asleep ? actors::Role::server : actors::Role::warehouse;
     host.cores = equal ? vms / 5 : vms / 7;
     host.capacity = {host.cores * 1'000};
     host.memory = {2 * kGib * vms};
-    out.settings.hosts.push_back(host.actor.config());
+    out.settings.hosts.push_back(host.plan);
     for (int vm = 0; !host.asleep && vm < vms; ++vm)
       out.vms.push_back({.name = "vm" + std::to_string(out.vms.size()),
-                         .on = host.name(),
+                         .on = host.plan.name,
                          .memory = {kGib},
                          .load = load()});
   }

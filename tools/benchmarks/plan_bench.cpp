@@ -27,16 +27,16 @@ drivers::sim::Scenario equal_hosts() {
     out.settings.rules.push_back({.vms = {std::string{"vm*"} + digit}, .at_most = 2});
   for (int place = 0; place < kHosts; ++place) {
     drivers::sim::HostModel& host = out.hosts.emplace_back();
-    host.name() = {"host" + std::to_string(place)};
+    host.plan.name = {"host" + std::to_string(place)};
     host.cores = 4;
     host.capacity = {host.cores * 1'000};
     host.memory = {16 * fleet::kGib};
-    out.settings.hosts.push_back(host.actor.config());
+    out.settings.hosts.push_back(host.plan);
     drivers::sim::LoadModes load = fleet::load();
     if (place % kFullOneIn == 0) load.active_pct = 100;
     for (int vm = 0; vm < kVmsPerHost; ++vm)
       out.vms.push_back({.name = "vm" + std::to_string(out.vms.size()),
-                         .on = host.name(),
+                         .on = host.plan.name,
                          .memory = {fleet::kGib},
                          .load = load});
   }

@@ -18,7 +18,7 @@ constexpr std::int64_t kNsPerUcoreSecond = 1'000;
 constexpr Ucores kUcoresPerCore = 1'000 * kUcoresPerMcore;
 
 bool is_server(const HostModel& host) {
-  return host.actor.config().role == actors::Role::server;
+  return host.plan.role == actors::Role::server;
 }
 
 /// Packs all VMs again at each look().
@@ -130,9 +130,9 @@ Scenario each_on_its_own(const Scenario& scenario) {
   out.hosts.clear();
   for (std::size_t vm = 0; vm < out.vms.size(); ++vm) {
     HostModel host = kinds[vm % kinds.size()];
-    host.name().text = "host-of-" + out.vms[vm].name;
+    host.plan.name.text = "host-of-" + out.vms[vm].name;
     host.asleep = false;
-    out.vms[vm].on = host.name();
+    out.vms[vm].on = host.plan.name;
     out.hosts.push_back(std::move(host));
   }
   return out;

@@ -70,6 +70,7 @@ actors::Settings settings(Random random) {
   out.hold_manual = out.power.after_hand;
   if (random.chance(700)) out.policy = "pack";
   if (random.chance(200)) out.memory_overcommit_pct = 150;
+  if (random.chance(250)) out.migration.max_parallel = random.between(1, 2);
   return out;
 }
 
@@ -166,11 +167,11 @@ std::vector<VmModel> vms(const Random& random, const std::vector<HostModel>& hos
   std::vector<VmModel> out;
   for (const HostModel& host : hosts) {
     Random here = random.branch(out.size());
-    const std::int64_t most = host.actor.config().role == Role::warehouse ? here.between(1, 6) : 1;
-    if (host.asleep || (host.actor.config().role == Role::server && here.chance(700))) continue;
+    const std::int64_t most = host.plan.role == Role::warehouse ? here.between(1, 6) : 1;
+    if (host.asleep || (host.plan.role == Role::server && here.chance(700))) continue;
     for (std::int64_t i = 0; i < most; ++i) {
       const auto place = static_cast<std::int64_t>(out.size());
-      out.push_back(vm(here.branch(static_cast<std::uint64_t>(i)), place, host.name()));
+      out.push_back(vm(here.branch(static_cast<std::uint64_t>(i)), place, host.plan.name));
     }
   }
   return out;
@@ -193,7 +194,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
   for (const HostModel& host : out.hosts)
-    out.settings.hosts.push_back(host.actor.config());
+    out.settings.hosts.push_back(host.plan);
   return out;
 }
 

@@ -223,6 +223,10 @@ void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
   holders.insert(vm);
   if (std::ssize(holders) > pool.hosts.at(*host).terms.desk.tickets)
     broke("too many tickets out", host->text);
+  const auto limit = settings_.migration.max_parallel;
+  const auto is_ours = [&](const VmId& other) { return ticket_of(pool, other).has_value(); };
+  if (limit && std::ranges::count_if(pool.in_state(VmState::moving), is_ours) > *limit)
+    broke("too many migrations at a time", vm.text());
 }
 
 // A host that is in use must be awake. A crashed host is no violation: its VMs are already gone.

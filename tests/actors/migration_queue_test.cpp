@@ -1,0 +1,63 @@
+// The limit of parallel migrations (`migration.max_parallel`).
+#include <doctest/doctest.h>
+
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+namespace {
+
+/// Each of `count` VMs is told to move to a host of its own. They come from `sources` hosts.
+World all_move(int count, int sources, std::optional<std::int64_t> limit) {
+  Settings settings = pool_of(sources + count, 0);
+  settings.migration.max_parallel = limit;
+  settings.migration.doubt_limit = 1s;
+  settings.ticket_expiry = 3s;
+  settings.window = 2s;
+  for (HostPlan& host : settings.hosts)
+    host.may_sleep = false;
+  World world{settings, 8s};
+  const auto host = [](int place) { return "wh" + std::to_string(place + 1); };
+  for (int vm = 0; vm < count; ++vm)
+    world.add("v" + std::to_string(vm), host(vm % sources), 50, 1);
+  world.run(5s);
+  for (int vm = 0; vm < count; ++vm) {
+    world.give(input::MoveAsked{vm_id("v" + std::to_string(vm)), {host(sources + vm)}});
+    world.run(50ms);
+  }
+  world.run(500ms);
+  return world;
+}
+
+}  // namespace
+
+TEST_CASE("migration queue: VMs wait in order, for longer than a ticket lasts, and none fails") {
+  World world = all_move(3, 3, 1);
+  CHECK(world.migrations().size() == 1);
+  CHECK(world.count("v2", ReasonCode::no_slot) == 1);
+  REQUIRE(world.run_until([&] { return world.place("v2") == "wh6"; }, 1min));
+  REQUIRE(world.migrations().size() == 3);
+  CHECK(world.migrations()[1].call.vm == vm_id("v1"));
+  world.check_replays();
+}
+
+TEST_CASE("migration queue: the default grows with the pool, and one host cannot take all slots") {
+  CHECK(all_move(9, 5, std::nullopt).migrations().size() == 8);
+  CHECK(all_move(10, 10, std::nullopt).migrations().size() == 10);
+  CHECK(all_move(9, 1, std::nullopt).migrations().size() == 6);
+}
+
+TEST_CASE("migration queue: a broken postcopy is resumed while all slots are taken") {
+  World world = all_move(3, 3, 1);
+  world.break_postcopy("v0");
+  REQUIRE(world.run_until([&] { return !world.effects<effect::ResumePostcopy>().empty(); }, 1min));
+  CHECK(world.vm_state("v1") == VmState::moving);
+  CHECK(world.run_until([&] { return world.place("v0") == "wh4"; }, 1min));
+}
+
+TEST_CASE("migration queue: a pause empties it") {
+  World world = all_move(2, 2, 1);
+  world.give(input::PauseAsked{true, {}});
+  CHECK(world.vm_state("v1") == VmState::resting);
+  CHECK(world.seen("wh4").desk.tickets_out() == 0);
+}
