@@ -258,7 +258,6 @@ void Controller::carry(const Effect& effect) {
   const Overloaded calls{
       [&](const effect::OpenLink& it) { hypervisor.open(it.host, it.uri); },
       [&](const effect::CloseLink& it) { hypervisor.close(it.host); },
-      [&](const effect::Search& it) { search(it, {it.migration, {}}); },
       [&](const effect::Migrate& it) { hypervisor.migrate(it.call, reporter(it)); },
       [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
       [&](const effect::Act& it) { hypervisor.act(it, reporter(it)); },
@@ -303,15 +302,25 @@ void Controller::carry_out(const effect::LookAt& effect) {
 }
 
 // Asks one host after the other. Searches are rare, and a host without a link answers at once.
-void Controller::search(const effect::Search& effect, input::Searched so_far) {
-  if (so_far.answers.size() == effect.hosts.size()) return put(std::move(so_far));
-  const HostId& host = effect.hosts[so_far.answers.size()];
-  const auto done = [this, effect, host, so_far](const auto& result) {
-    input::Searched next = so_far;
-    next.answers.push_back({host, value_of(result)});
-    search(effect, std::move(next));
+void Controller::carry_out(const effect::Search& effect) {
+  const auto result = run_->searches.insert(run_->searches.end(), {effect.migration, {}});
+  for (const HostId& host : effect.hosts)
+    result->answers.push_back({host, std::nullopt});
+  search(effect.vm, result, 0);
+}
+
+void Controller::search(const VmId& vm, std::list<input::Searched>::iterator result,
+                        std::size_t next) {
+  if (next == result->answers.size()) {
+    put(std::move(*result));
+    run_->searches.erase(result);
+    return;
+  }
+  const auto done = [=, this](const auto& answer) {
+    result->answers[next].look = value_of(answer);
+    search(vm, result, next + 1);
   };
-  ports_.hypervisor.look_up(host, effect.vm, in_run(done));
+  ports_.hypervisor.look_up(result->answers[next].host, vm, in_run(done));
 }
 
 void Controller::carry_out(const effect::Survey& effect) {

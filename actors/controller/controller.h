@@ -85,6 +85,7 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
     std::map<VmId, std::string> definitions{};  ///< XML of the VMs to create
     /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
     std::map<std::pair<HostId, VmId>, bool> looks{};
+    std::list<input::Searched> searches{};
     std::set<VmId> to_drop{};  ///< saved migrations whose deletion is not confirmed
   };
 
@@ -109,7 +110,8 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void carry(const Effect& effect);
   void carry_out(const effect::ReadHello& effect);
   void carry_out(const effect::LookAt& effect);
-  void search(const effect::Search& effect, input::Searched so_far);
+  void carry_out(const effect::Search& effect);
+  void search(const VmId& vm, std::list<input::Searched>::iterator result, std::size_t next);
   void carry_out(const effect::Survey& effect);
   void carry_out(const effect::ReadPower& effect);
   void carry_out(const effect::KeepDefinition& effect);

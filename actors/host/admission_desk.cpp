@@ -61,10 +61,11 @@ void AdmissionDesk::take(const Withdrawn& event, Turn& turn) {
   if (request && request->state != moving) change(*request, closed, why(withdrawn), turn);
 }
 
-void AdmissionDesk::take(const Deferred& event, Turn& turn) {
-  if (Request* request = find(event.vm))
-    request->expires_at =
-        event.waits ? reactor::Instant::max() : turn.now + turn.limits.ticket_expiry;
+void AdmissionDesk::take(const Deferred& event, Turn&) {
+  Request* request = find(event.vm);
+  if (!request) return;
+  request->deferred = event.waits;
+  request->expires_at.reset();
 }
 
 void AdmissionDesk::take(const Starting& event, Turn& turn) {
@@ -95,7 +96,7 @@ void AdmissionDesk::expire(Turn& turn) {
     if (auto reason = why_closed()) {
       change(request, closed, *std::move(reason), turn);
     } else if (!request.expires_at) {
-      if (awake_) request.expires_at = turn.now + turn.limits.ticket_expiry;
+      if (awake_ && !request.deferred) request.expires_at = turn.now + turn.limits.ticket_expiry;
     } else if (turn.now >= *request.expires_at) {
       change(request, closed, why(ticket_expired, {turn.limits.ticket_expiry.count()}), turn);
     }

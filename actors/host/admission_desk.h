@@ -122,10 +122,11 @@ class AdmissionDesk {
     Reason why;  ///< reason for the move
     RequestState state = RequestState::asked;
     std::optional<reactor::Instant> expires_at{};  ///< set once the host is awake
+    bool deferred = false;
     static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("cpu", self.cpu)("measured", self.measured)("memory", self.memory);
       archive("motive", self.motive)("why", self.why);
-      archive("state", self.state)("expires_at", self.expires_at);
+      archive("state", self.state)("expires_at", self.expires_at)("deferred", self.deferred);
     }
   };
 

@@ -88,12 +88,13 @@ struct PendingRestore {
 /// A host's entry in the WorkQueue.
 struct QueueEntry {
   bool queued = false;
-  reactor::Instant deadline = reactor::Instant::max();
+  std::optional<reactor::Instant> deadline;
   std::set<reactor::Instant> alarms;
   reactor::Instant timer = reactor::Instant::max();  ///< derived; never later than next()
 
   reactor::Instant next() const {
-    return alarms.empty() ? deadline : std::min(deadline, *alarms.begin());
+    const reactor::Instant alarm = alarms.empty() ? reactor::Instant::max() : *alarms.begin();
+    return std::min(alarm, deadline.value_or(alarm));
   }
   static void fields(auto& archive, auto& self) {
     archive("queued", self.queued)("deadline", self.deadline)("alarms", self.alarms);

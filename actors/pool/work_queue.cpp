@@ -29,7 +29,8 @@ void WorkQueue::add_at(Host& host, Instant when) {
 }
 
 void WorkQueue::set_deadline(Host& host, Instant when) {
-  host.queue.deadline = std::min(host.queue.deadline, when);
+  if (when >= host.queue.deadline.value_or(Instant::max())) return;
+  host.queue.deadline = when;
   arm(host);
 }
 
@@ -51,7 +52,7 @@ std::vector<Host*> WorkQueue::take_hosts() {
   planning_ = false;
   for (Host* host : taken) {
     host->queue.queued = false;
-    host->queue.deadline = Instant::max();
+    host->queue.deadline.reset();
     arm(*host);
   }
   for (Host* host : std::exchange(again_, {}))

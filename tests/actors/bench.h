@@ -74,7 +74,8 @@ struct Bench {
     if (state != HostState::asleep) host.actor.accept_connection(turn(), {});
     measure(host.name());
     const bool sleeps = state == HostState::suspending || state == HostState::faulty;
-    host.actor.reconcile(turn(), host.load, {.may_act = sleeps, .may_test = true});
+    for (int step = 0; step < 2; ++step)
+      host.actor.reconcile(turn(), host.load, {.may_act = sleeps, .may_test = true});
     if (state == HostState::faulty) refuse_sleep(host);
     REQUIRE(host.actor.state() == state);
   }

@@ -179,7 +179,7 @@ TEST_CASE("director: after a restart, a machine keeps its name as long as its ag
   };
   CHECK_FALSE(stranger_is_linked());  // the right agent may not have connected yet
   for (std::int64_t seq = 1; seq <= 20; ++seq) {
-    input::Stats stats;
+    input::Stats stats{{"wh1"}};
     stats.samples = {{.host = {"wh1"}, .boot = {"pc2"}, .seq = seq}};
     names.turn({stats});
     CHECK_FALSE(stranger_is_linked());
@@ -239,7 +239,7 @@ TEST_CASE("director: a false host: it shows a new boot of another host first, bu
   names.meet({"s1"}, "new boot", {});
   names.turn({input::Linked{{"wh1"}, {}, "pc1"}});
   names.meet({"s1"}, "pc1", {});
-  CHECK(names.pool().hosts.at({"s1"}).machine == "pc1");
+  CHECK(names.pool().hosts.at({"s1"}).actor.record().machine() == "pc1");
 }
 
 TEST_CASE("director: a false host: after its copy of a VM, the real definition is read again") {
@@ -362,8 +362,8 @@ TEST_CASE("director: two hosts swap their names: both are used again") {
     names.meet({"s1"}, "pc2", {});
     names.meet({"wh1"}, "pc1", {});
   }
-  CHECK(names.pool().hosts.at({"s1"}).machine == "pc2");
-  CHECK(names.pool().hosts.at({"wh1"}).machine == "pc1");
+  CHECK(names.pool().hosts.at({"s1"}).actor.record().machine() == "pc2");
+  CHECK(names.pool().hosts.at({"wh1"}).actor.record().machine() == "pc1");
 }
 
 TEST_CASE("director: a false host: thousands of VMs are gone at once: its record is kept once") {
@@ -379,7 +379,9 @@ TEST_CASE("director: a false host: thousands of VMs are gone at once: its record
         {.vm = vm_id("vm" + std::to_string(i)), .state = ports::DomainState::running});
   turn({input::Linked{host, domains, "pc1"}});
   REQUIRE(director.pool().vms.size() == 2'000);
-  const Turn gone = turn({input::Linked{host, {}, "pc1"}});
+  for (ports::DomainLook& domain : domains)
+    domain.state = ports::DomainState::shut_off;
+  const Turn gone = turn({input::Linked{host, domains, "pc1"}});
   CHECK(director.pool().vms.empty());
   CHECK(std::ranges::count_if(gone.effects, [](const Effect& effect) {
           return std::holds_alternative<effect::KeepRecord>(effect);

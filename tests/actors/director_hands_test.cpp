@@ -108,7 +108,7 @@ TEST_CASE("hands: somebody migrates a VM just before nemuri does: it was migrate
   REQUIRE(world.run_until([&] { return world.pool().migration_of(vm_id("a")) != nullptr; }));
   world.give(input::News{{{"s1"}, vm_id("a"), ports::News::stopped_migrated}});
   world.run(100ms);
-  CHECK(world.pool().vms.at(vm_id("a")).migrated_away);
+  CHECK(world.pool().inventory.at(vm_id("a")).left_home);
 }
 
 TEST_CASE("hands: a move of ours is no sign of a person") {
@@ -159,7 +159,7 @@ TEST_CASE(
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.give(input::News{{{"s1"}, vm_id("a"), ports::News::saved}});
   world.run(100ms);
-  CHECK(world.seen("s1").actor.used_until() > world.now() + 9min);
+  CHECK(world.seen("s1").actor.power().used_until() > world.now() + 9min);
 }
 
 }  // namespace people

@@ -50,6 +50,7 @@ TEST_CASE("migration queue: the default grows with the pool, and one host cannot
 TEST_CASE("migration queue: a broken postcopy is resumed while all slots are taken") {
   World world = all_move(3, 3, 1);
   world.break_postcopy("v0");
+  world.mend("wh1", FaultKind::postcopy_broken);
   REQUIRE(world.run_until([&] { return !world.effects<effect::ResumePostcopy>().empty(); }, 1min));
   CHECK(world.vm_state("v1") == VmState::moving);
   CHECK(world.run_until([&] { return world.place("v0") == "wh4"; }, 1min));

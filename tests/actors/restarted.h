@@ -79,8 +79,8 @@ class Life {
     before.outdate_definitions(kVm);
     const SavedHost record{{}, before.saved(host)};
     input::Leading lead{1, {{host, record}}};
-    for (const auto& [vm, kept] : seen().kept)
-      lead.moves.push_back(kept.move);
+    for (const VmId& vm : seen().inventory.unfollowed())
+      lead.moves.push_back(seen().inventory.at(vm).operation->saved);
     turn({lead});
   }
 

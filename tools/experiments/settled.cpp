@@ -190,7 +190,7 @@ class Look {
 
   std::int64_t coming(const actors::Host& desk, VmState state) const {
     return std::ranges::count_if(director_.pool().in_state(state), [&](const VmId& vm) {
-      return director_.pool().vms.at(vm).actor.target() == desk.plan.name;
+      return director_.pool().vms.at(vm).actor.target() == desk.name();
     });
   }
 
