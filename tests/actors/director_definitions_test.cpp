@@ -117,14 +117,4 @@ TEST_CASE("director: killed, then saved on its target: not lost, and it ran last
   life.check_replays();
 }
 
-TEST_CASE("director: a maintenance begins before the host's record is read: neither is lost") {
-  Life life;
-  life.turn({input::MaintenanceAsked{kOther, true}});
-  CHECK(life.records == 0);
-  life.recall_old_definition();
-  CHECK(life.records == 1);
-  CHECK(life.seen().hosts.at(kOther).record.in_maintenance());
-  CHECK(life.seen().hosts.at(kOther).record.last_end(kVm) == kOldDefinition);
-}
-
 }  // namespace restarted

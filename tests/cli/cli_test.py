@@ -170,6 +170,8 @@ class Controller(unittest.TestCase):
             redis = int(text.read())
         os.kill(redis, signal.SIGSTOP)
         self.until(lambda: self.status()["state"] == "blind")
+        for command in (["pause"], ["maintenance", "--no-wait", "s1"]):  # they could not be saved
+            self.assertIn("nemuri cannot", nemuri(*command, "--socket", self.socket).stderr)
         os.kill(redis, signal.SIGCONT)
         self.until(lambda: self.status()["state"] == "leading")
 
