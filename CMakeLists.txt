@@ -82,7 +82,7 @@ endif()
 # These files are compiled alone (see compile_together()): they take long, two libraries contain them, or
 # their system headers clash with others.
 set_source_files_properties(
-  actors/controller/journal.cpp actors/director/state.cpp drivers/agent/power_keeper.cpp
+  actors/controller/journal.cpp actors/reconciler/state.cpp drivers/agent/suspend_machine.cpp
   drivers/agent/incoming.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 
@@ -137,7 +137,7 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS ports inventory messages vm host migration pool energy policy director controller)
+set(ROOMS ports inventory messages vm host migration pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
 nemuri_library(views actors/views actors)
@@ -162,7 +162,7 @@ target_compile_options(drivers_agent PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe
 nemuri_library(drivers_scenario drivers/sim/scenario drivers_config PkgConfig::ZLIB)
 nemuri_library(drivers_sim drivers/sim drivers_scenario)
 # The model of an agent answers orders by the real agent's own rules, which need no library.
-target_sources(drivers_sim PRIVATE drivers/agent/power_keeper.cpp)
+target_sources(drivers_sim PRIVATE drivers/agent/suspend_machine.cpp)
 nemuri_library(drivers_sim_live drivers/sim_live drivers_sim drivers_agent)
 nemuri_library(journal tools/journal drivers_redis)
 nemuri_library(experiments tools/experiments drivers_sim)

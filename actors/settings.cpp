@@ -30,13 +30,13 @@ bool is_named(const std::vector<std::string>& patterns, const std::string& name,
   });
 }
 
-bool never_sleeps(const HostPlan& plan, const PowerSettings& settings) {
-  return is_named(settings.never_sleep, plan.name.text, plan.labels);
+bool never_sleeps(const HostConfig& config, const PowerSettings& settings) {
+  return is_named(settings.never_sleep, config.name.text, config.labels);
 }
 
-std::string libvirt_uri(const Settings& settings, const HostPlan& plan,
+std::string libvirt_uri(const Settings& settings, const HostConfig& config,
                         const std::string& address) {
-  if (!plan.libvirt_uri.empty()) return plan.libvirt_uri;
+  if (!config.libvirt_uri.empty()) return config.libvirt_uri;
   constexpr std::string_view kPlace = "ADDRESS";
   std::string uri = settings.libvirt_uri;
   if (const auto at = uri.find(kPlace); at != uri.npos)
@@ -44,9 +44,9 @@ std::string libvirt_uri(const Settings& settings, const HostPlan& plan,
   return uri;
 }
 
-std::string way_name(const HostPlan& plan, std::int64_t way) {
-  const bool named = way >= 0 && way < std::ssize(plan.wake_ways);
-  return named ? plan.wake_ways[static_cast<std::size_t>(way)] : "its wake";
+std::string wake_method_name(const HostConfig& config, std::int64_t method) {
+  const bool named = method >= 0 && method < std::ssize(config.wake_methods);
+  return named ? config.wake_methods[static_cast<std::size_t>(method)] : "its wake";
 }
 
 }  // namespace actors

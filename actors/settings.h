@@ -19,35 +19,35 @@ constexpr auto names(Role) {
 }
 
 /// How nemuri checks that a host sleeps, after its agent said goodbye (`suspend.verify`).
-enum class SuspendProof {
+enum class SuspendCheck {
   none,     ///< the host is silent for `host.unreachable_after`
   command,  ///< also, power_command prints asleep
   s3,       ///< also, the BMC or AMT reports that the host sleeps or is off
   watts,    ///< also, its watt meter shows less than `suspend.below`
 };
-constexpr auto names(SuspendProof) {
+constexpr auto names(SuspendCheck) {
   return std::array{"none"sv, "command"sv, "s3"sv, "watts"sv};
 }
 
-struct HostPlan {
+struct HostConfig {
   HostId name;
   Role role = Role::server;
   bool may_sleep = true;
   bool sleeps_on_duty = false;  ///< may sleep even if others need it (HostFacts::duties)
-  SuspendProof verify = SuspendProof::none;
-  std::string libvirt_uri;             ///< empty: made from Settings::libvirt_uri
-  std::vector<std::string> labels;     ///< words for power.never_sleep, such as "nfs"
-  std::vector<std::string> wake_ways;  ///< names of its ways of waking, in order: "wol", "ipmi"
+  SuspendCheck verify = SuspendCheck::none;
+  std::string libvirt_uri;                ///< empty: made from Settings::libvirt_uri
+  std::vector<std::string> labels;        ///< words for power.never_sleep, such as "nfs"
+  std::vector<std::string> wake_methods;  ///< names of its ways of waking, in order: "wol", "ipmi"
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("role", self.role)("may_sleep", self.may_sleep);
     archive("sleeps_on_duty", self.sleeps_on_duty);
     archive("verify", self.verify)("libvirt_uri", self.libvirt_uri);
-    archive("labels", self.labels)("wake_ways", self.wake_ways);
+    archive("labels", self.labels)("wake_ways", self.wake_methods);
   }
 };
 
 /// The name of one way to wake the host, such as "ipmi". "its wake" if it has none.
-std::string way_name(const HostPlan& plan, std::int64_t way);
+std::string wake_method_name(const HostConfig& config, std::int64_t method);
 
 /// What to do with a VM that was lost in its migration.
 enum class OnLost {
@@ -63,82 +63,84 @@ struct MigrationSettings {
   std::optional<std::int64_t> max_parallel{};  ///< none: half the number of hosts, at least 8
   std::int64_t bandwidth_mib_s = 0;            ///< 0: no limit
   std::int64_t postcopy_bandwidth_mib_s = 0;   ///< 0: no limit
-  Duration precopy_limit_per_gib{800'000};     ///< precopy time limit per GiB of VM memory
-  Duration look_again{1'000};                  ///< interval for checking an unclear migration
-  Duration doubt_limit{60'000};                ///< after this time in doubt, the VM is stranded
-  std::int64_t resume_tries = 5;     ///< attempts to resume a postcopy; 0: an operator does it
-  Duration resume_wait{5'000};       ///< pause after a failed resume; doubles each time
-  Duration resume_limit{300'000};    ///< a resume that takes longer counts as stuck
-  Duration half_open_after{20'000};  ///< wait for the target to notice a broken link
+  Duration precopy_timeout_per_gib{800'000};   ///< precopy time limit per GiB of VM memory
+  Duration poll_interval{1'000};               ///< interval for checking an unclear migration
+  Duration status_timeout{60'000};             ///< after this time in doubt, the VM is stranded
+  std::int64_t resume_tries = 5;       ///< attempts to resume a postcopy; 0: an operator does it
+  Duration resume_wait{5'000};         ///< pause after a failed resume; doubles each time
+  Duration resume_timeout{300'000};    ///< a resume that takes longer counts as stuck
+  Duration half_open_timeout{20'000};  ///< wait for the target to notice a broken link
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< a VM stays this long after a failed migration; doubles
-  Duration cool_down_longest{1'800'000};
+  Duration max_cool_down{1'800'000};
   Duration quarantine{1'800'000};  ///< the target of a migration that lost a VM gets no VMs
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
-    archive("precopy_limit_per_gib_ms", self.precopy_limit_per_gib);
-    archive("look_again_ms", self.look_again)("doubt_limit_ms", self.doubt_limit);
+    archive("precopy_limit_per_gib_ms", self.precopy_timeout_per_gib);
+    archive("look_again_ms", self.poll_interval)("doubt_limit_ms", self.status_timeout);
     archive("resume_tries", self.resume_tries)("resume_wait_ms", self.resume_wait);
-    archive("resume_limit_ms", self.resume_limit)("half_open_after_ms", self.half_open_after);
+    archive("resume_limit_ms", self.resume_timeout)("half_open_after_ms", self.half_open_timeout);
     archive("on_lost", self.on_lost)("max_parallel", self.max_parallel);
     archive("quarantine_ms", self.quarantine);
-    archive("cool_down_ms", self.cool_down)("cool_down_longest_ms", self.cool_down_longest);
+    archive("cool_down_ms", self.cool_down)("cool_down_longest_ms", self.max_cool_down);
   }
 };
 
 /// Whether a host must have shown that it wakes before it may sleep (`power.wake_test.mode`).
-enum class Proof {
+enum class WakeTestMode {
   off,
   required  ///< the host must have woken within `power.wake_test.max_age`, or it is tested first
 };
-constexpr auto names(Proof) {
+constexpr auto names(WakeTestMode) {
   return std::array{"off"sv, "required"sv};
 }
 
 struct PowerSettings {
   Duration idle_before_sleep{0};
-  Duration awake_least{0};       ///< least time from a wake to the next sleep
-  Duration after_hand{600'000};  ///< a host stays awake this long after a person used it; 0: off
-  Duration silent_after{3'000};
-  Duration suspend_deadline{30'000};
-  Duration wake_each{60'000};                                  ///< time limit for one way of waking
-  Duration wake_deadline{180'000};                             ///< time limit for all ways together
-  Duration backoff_first{60'000}, backoff_longest{1'800'000};  ///< retry pauses for a faulty host
-  Proof proof = Proof::required;
-  Duration proof_max_age{30LL * 24 * 3'600'000};
-  Duration drill_sleep{10'000};            ///< how long a host sleeps in a wake test (drill)
+  Duration min_awake{0};           ///< least time from a wake to the next sleep
+  Duration manual_grace{600'000};  ///< a host stays awake this long after a person used it; 0: off
+  Duration unreachable_after{3'000};
+  Duration suspend_timeout{30'000};
+  Duration wake_method_timeout{60'000};                  ///< time limit for one way of waking
+  Duration wake_timeout{180'000};                        ///< time limit for all ways together
+  Duration min_backoff{60'000}, max_backoff{1'800'000};  ///< retry pauses for a faulty host
+  WakeTestMode wake_test = WakeTestMode::required;
+  Duration wake_test_max_age{30LL * 24 * 3'600'000};
+  Duration wake_test_sleep{10'000};        ///< how long a host sleeps in a wake test (drill)
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
   Duration reserve_window{3'600'000};      ///< an auto reserve is the peak demand in this time
-  std::int64_t spare = 0;  ///< keep room on awake hosts for the VMs of this many failed hosts
+  std::int64_t failover_hosts =
+      0;  ///< keep room on awake hosts for the VMs of this many failed hosts
   std::vector<std::string> never_sleep;  ///< host names or labels
   bool rotate = false;                   ///< hosts sleep about equally often
-  Duration dead_man{12LL * 3'600'000};   ///< a sleeping host wakes itself after this time; 0: off
+  Duration max_sleep{12LL * 3'600'000};  ///< a sleeping host wakes itself after this time; 0: off
   static void fields(auto& archive, auto& self) {
-    archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms", self.silent_after);
-    archive("suspend_deadline_ms", self.suspend_deadline)("wake_each_ms", self.wake_each);
-    archive("wake_deadline_ms", self.wake_deadline)("backoff_first_ms", self.backoff_first);
-    archive("backoff_longest_ms", self.backoff_longest);
-    archive("awake_least_ms", self.awake_least)("after_hand_ms", self.after_hand);
-    archive("proof", self.proof)("proof_max_age_ms", self.proof_max_age);
-    archive("drill_sleep_ms", self.drill_sleep)("reserve", self.reserve);
+    archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",
+                                                            self.unreachable_after);
+    archive("suspend_deadline_ms", self.suspend_timeout)("wake_each_ms", self.wake_method_timeout);
+    archive("wake_deadline_ms", self.wake_timeout)("backoff_first_ms", self.min_backoff);
+    archive("backoff_longest_ms", self.max_backoff);
+    archive("awake_least_ms", self.min_awake)("after_hand_ms", self.manual_grace);
+    archive("proof", self.wake_test)("proof_max_age_ms", self.wake_test_max_age);
+    archive("drill_sleep_ms", self.wake_test_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
-    archive("never_sleep", self.never_sleep)("spare", self.spare);
-    archive("dead_man_ms", self.dead_man);
+    archive("never_sleep", self.never_sleep)("spare", self.failover_hosts);
+    archive("dead_man_ms", self.max_sleep);
   }
 };
 
 /// True if power.never_sleep names the host. This overrides its may_sleep.
-bool never_sleeps(const HostPlan& plan, const PowerSettings& settings);
+bool never_sleeps(const HostConfig& config, const PowerSettings& settings);
 
 /// Limits for VMs that move back and forth, and for migrations in the whole pool.
 struct FlappingSettings {
   std::int64_t trips = 12;  ///< this many round trips within `window` are too many; 0: off
   Duration window{3'600'000};
-  std::int64_t moves_per_hour = 0;  ///< limit for the whole pool; 0: no limit
+  std::int64_t max_per_hour = 0;  ///< limit for the whole pool; 0: no limit
   static void fields(auto& archive, auto& self) {
     archive("trips", self.trips)("window_ms", self.window);
-    archive("moves_per_hour", self.moves_per_hour);
+    archive("moves_per_hour", self.max_per_hour);
   }
 };
 
@@ -155,9 +157,10 @@ struct AlertSettings {
 
 /// The limit for the share of unreachable hosts.
 struct GuardSettings {
-  std::int64_t silent_share_pct = 50;  ///< if more hosts than this are silent, nothing new starts
+  std::int64_t max_unreachable_pct =
+      50;  ///< if more hosts than this are silent, nothing new starts
   static void fields(auto& archive, auto& self) {
-    archive("silent_share_pct", self.silent_share_pct);
+    archive("silent_share_pct", self.max_unreachable_pct);
   }
 };
 
@@ -185,11 +188,11 @@ struct Settings {
   std::string policy = "paper2011";
   Duration window{10'000};
   std::int64_t pack_overload_now_pct = 95, pack_overload_average_pct = 80;
-  std::int64_t distribution_threshold_pct = 90;
-  std::int64_t distribution_min_relief_pct = 10;
-  std::int64_t distribution_parallel = 1;
+  std::int64_t overload_threshold_pct = 90;
+  std::int64_t min_relief_pct = 10;
+  std::int64_t max_outgoing = 1;
   std::int64_t vms_per_server_node = 1;
-  Duration hold_server{20'000}, hold_warehouse{20'000}, hold_manual{600'000};
+  Duration hold_default{20'000}, hold_warehouse{20'000}, hold_manual{600'000};
   std::int64_t return_threshold_pct = 50;
   std::int64_t tickets = 1;
   std::int64_t admission_max_cpu_pct = 85;
@@ -197,9 +200,9 @@ struct Settings {
   /// Limits the summed maximum memory of a host's VMs, in percent of the host's memory. Above 100,
   /// the memory that the VMs really use must also fit.
   std::int64_t memory_overcommit_pct = 100;
-  Duration ticket_expiry{60'000};
+  Duration ticket_timeout{60'000};
   Duration snapshot_every{300'000};
-  Duration start_patience{20'000};  ///< how long a new controller waits for missing hosts
+  Duration startup_timeout{20'000};  ///< how long a new controller waits for missing hosts
   /// The URI of libvirtd on every host. ADDRESS is replaced by the address that the host's agent
   /// reports.
   std::string libvirt_uri = "qemu+tls://ADDRESS/system";
@@ -209,7 +212,7 @@ struct Settings {
   GuardSettings guard;
   FlappingSettings flapping;
   AlertSettings alerts;
-  std::vector<HostPlan> hosts;        ///< in order of preference
+  std::vector<HostConfig> hosts;      ///< in order of preference
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
   std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
@@ -217,17 +220,17 @@ struct Settings {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
     archive("pack_overload_average_pct", self.pack_overload_average_pct);
-    archive("distribution_threshold_pct", self.distribution_threshold_pct);
-    archive("distribution_min_relief_pct", self.distribution_min_relief_pct);
-    archive("distribution_parallel", self.distribution_parallel);
+    archive("distribution_threshold_pct", self.overload_threshold_pct);
+    archive("distribution_min_relief_pct", self.min_relief_pct);
+    archive("distribution_parallel", self.max_outgoing);
     archive("vms_per_server_node", self.vms_per_server_node);
-    archive("hold_server_ms", self.hold_server)("hold_warehouse_ms", self.hold_warehouse);
+    archive("hold_server_ms", self.hold_default)("hold_warehouse_ms", self.hold_warehouse);
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve);
     archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_expiry_ms",
-                                                                 self.ticket_expiry);
-    archive("start_patience_ms", self.start_patience)("libvirt_uri", self.libvirt_uri);
+                                                                 self.ticket_timeout);
+    archive("start_patience_ms", self.startup_timeout)("libvirt_uri", self.libvirt_uri);
     archive("snapshot_every_ms", self.snapshot_every)("dry_run", self.dry_run);
     archive("migration", self.migration)("power", self.power)("guard", self.guard);
     archive("flapping", self.flapping)("alerts", self.alerts);
@@ -238,6 +241,7 @@ struct Settings {
 
 /// The URI of a host's libvirtd, for the controller and for the other hosts. Only conf.yaml decides
 /// what kind of URI it is; `address` comes from the host's agent.
-std::string libvirt_uri(const Settings& settings, const HostPlan& plan, const std::string& address);
+std::string libvirt_uri(const Settings& settings, const HostConfig& config,
+                        const std::string& address);
 
 }  // namespace actors

@@ -33,14 +33,14 @@ struct RedisSettings {
 
 struct LibvirtSettings {
   std::int64_t control_calls = 4;  ///< most short calls at a time; they have their own threads
-  reactor::Duration call_limit{10'000};
+  reactor::Duration call_timeout{10'000};
   reactor::Duration reconnect_longest{10'000};
 };
 
 /// The command socket's path is the tail socket's path plus this suffix.
 inline constexpr const char* kCommandSocketEnd = ".commands";
 
-struct TailSettings {
+struct SocketSettings {
   std::string socket;     ///< empty: `state_dir`/nemuri.sock
   std::string group;      ///< Unix group that may use the tail socket; empty: none
   std::string operators;  ///< Unix group that may use the command socket; empty: none
@@ -102,28 +102,28 @@ struct AmtSettings {
   reactor::Duration limit{30'000};  ///< sleeping firmware misses the first requests
 };
 
-using WaySettings =
+using WakeMethodSettings =
     std::variant<ExecSettings, WolSettings, IpmiSettings, RedfishSettings, AmtSettings>;
 
-inline std::string_view kind_of(const WaySettings& way) {
+inline std::string_view kind_of(const WakeMethodSettings& way) {
   return std::visit([](const auto& settings) { return settings.kKind; }, way);
 }
 
 /// True if this way can read the power state.
-inline bool reads(const WaySettings& way) {
+inline bool reads(const WakeMethodSettings& way) {
   return std::visit([](const auto& settings) { return settings.kReads; }, way);
 }
 
 /// How one host is woken, and how its power state is read.
 struct HostPower {
-  std::vector<WaySettings> wake;           ///< in the order they are tried
+  std::vector<WakeMethodSettings> wake;    ///< in the order they are tried
   std::vector<std::string> power_command;  ///< prints on, asleep or off; empty: ask the BMC
   std::int64_t asleep_below_mw = 15'000;   ///< for `suspend.verify: watts`
 };
 
 struct WakeSettings {
-  std::int64_t operations = 16;          ///< most power operations at a time, in the pool
-  reactor::Duration exec_limit{10'000};  ///< time limit of one command
+  std::int64_t operations = 16;               ///< most power operations at a time, in the pool
+  reactor::Duration command_timeout{10'000};  ///< time limit of one command
   std::map<actors::HostId, HostPower> hosts;
 };
 
@@ -167,7 +167,7 @@ struct DriverSettings {
   }
   RedisSettings redis;
   LibvirtSettings libvirt;
-  TailSettings tail;
+  SocketSettings tail;
   AlertCommand alert;
   WakeSettings wake;
   EnergySettings energy;

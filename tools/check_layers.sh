@@ -37,13 +37,13 @@ room migration inventory
 below='inventory messages vm host migration'
 room pool $below
 room policy $below pool
-room director $below pool policy
+room reconciler $below pool policy
 room energy $below pool
-room controller $below pool policy director energy
-room views $below pool policy director energy controller
+room controller $below pool policy reconciler energy
+room views $below pool policy reconciler energy controller
 # Only one class tells each kind of actor, so that no change misses the tail or an index.
-forbid actors/director '(actor|vm|desk|migration)\.on\(stage_' 'use Vms::tell() or Migrations::tell()' \
-  '^actors/director/(vms|migrations)\.cpp:'
+forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms::tell() or Migrations::tell()' \
+  '^actors/reconciler/(vms|migrations)\.cpp:'
 forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' \
   '"actors/ports/|drivers/(config|settings\.h|sim/scenario).*"actors/'
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'

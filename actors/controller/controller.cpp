@@ -57,7 +57,7 @@ Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup se
 
 void Controller::start_run() {
   ++runs_;
-  run_.reset(new Run{Director{setup_.settings},
+  run_.reset(new Run{Reconciler{setup_.settings},
                      {std::to_string(setup_.wall_clock().count()), setup_.version}});
   keep_state(EntryKind::start);
 }
@@ -73,7 +73,7 @@ bool Controller::end_turn() {
   if (run_->inbox.empty()) return false;
   std::vector<Input> inputs = std::exchange(run_->inbox, {});
   const reactor::Instant now = loop_.now();
-  const Turn turn = run_->director.turn(now, inputs);
+  const Turn turn = run_->reconciler.turn(now, inputs);
   auto entry = run_->journal.turn(now, setup_.wall_clock(), std::move(inputs), turn);
   if (!entry) return true;
   for (const Change& change : entry->changes) {
@@ -87,7 +87,7 @@ bool Controller::end_turn() {
 }
 
 std::size_t Controller::migrations() const {
-  const Pool& pool = director().pool();
+  const Pool& pool = reconciler().pool();
   std::size_t count = pool.migrations.size() - pool.in_state(VmState::stranded).size();
   for (const auto& [vm, restore] : pool.restores)
     if (restore.failures == 0 && pool.vms.contains(vm) && !pool.migration_of(vm)) ++count;
@@ -95,9 +95,9 @@ std::size_t Controller::migrations() const {
 }
 
 void Controller::keep_state(EntryKind kind) {
-  next_state_ = loop_.now() + director().pool().settings.snapshot_every;
+  next_state_ = loop_.now() + reconciler().pool().settings.snapshot_every;
   if (setup_.journaled)
-    keep(run_->journal.state(kind, loop_.now(), setup_.wall_clock(), director()));
+    keep(run_->journal.state(kind, loop_.now(), setup_.wall_clock(), reconciler()));
 }
 
 // Effects with consequences, except an abort, wait until the turn is in the journal. If the journal
@@ -121,7 +121,7 @@ void Controller::write(ports::JournalFields fields, std::vector<Effect> gated) {
     if (!result.ok()) keep_for_later(std::move(*entry));
     unconfirmed_.erase(entry);
   };
-  if (leading_) return ports_.stream.append(*entry, std::move(done));
+  if (leading_) return ports_.store.append(*entry, std::move(done));
   done(Error{Errc::unreachable, "not done: the journal can't be written now"});
 }
 
@@ -153,7 +153,7 @@ void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> d
     saved_[table].erase(key);
     if (text) saved_[table][key] = *text;
   }
-  ports_.stream.commit(writes.value(), in_run(std::move(done)));
+  ports_.store.commit(writes.value(), in_run(std::move(done)));
 }
 
 std::optional<input::PauseAsked> Controller::saved_pause() {
@@ -177,7 +177,7 @@ void Controller::commands(std::vector<Input> inputs) {
 // Keeps the XML of the new VM. First drops the XML of VMs that no longer wait to be started.
 void Controller::create(input::CreateAsked vm, std::string xml) {
   std::erase_if(run_->definitions, [this](const auto& kept) {
-    return std::ranges::none_of(director().pool().hosts, [&](const auto& host) {
+    return std::ranges::none_of(reconciler().pool().hosts, [&](const auto& host) {
       return host.second.to_start.contains(kept.first);
     });
   });
@@ -190,8 +190,8 @@ void Controller::tick() {
   put(input::Ticked{});
 }
 
-void Controller::news(ports::DomainNews news) {
-  put(input::News{std::move(news)});
+void Controller::domain_event(ports::EventReport domain_event) {
+  put(input::DomainEvent{std::move(domain_event)});
 }
 
 void Controller::stats(ports::MigrationStats stats) {
@@ -206,12 +206,12 @@ void Controller::deleted(HostId host, std::string why) {
   put(input::Deleted{std::move(host), std::move(why)});
 }
 
-void Controller::linked(const HostId& host, ports::HostLook look) {
-  put(input::Linked{host, std::move(look.domains), std::move(look.machine)});
+void Controller::connected(const HostId& host, ports::HostDomains status) {
+  put(input::Connected{host, std::move(status.domains), std::move(status.machine)});
 }
 
-void Controller::unlinked(const HostId& host, std::string why) {
-  put(input::Unlinked{host, std::move(why)});
+void Controller::disconnected(const HostId& host, std::string why) {
+  put(input::Disconnected{host, std::move(why)});
 }
 
 void Controller::stats(ports::StatsBatch batch) {
@@ -219,14 +219,14 @@ void Controller::stats(ports::StatsBatch batch) {
                    batch.malformed, std::move(batch.samples)});
 }
 
-// After another leader, all that the director knows may be outdated. A new director then starts as
-// after a restart: it connects to the hosts, and adopts the saved migrations.
+// After another leader, all that the reconciler knows may be outdated. A new reconciler then starts
+// as after a restart: it connects to the hosts, and adopts the saved migrations.
 void Controller::leading(ports::Leadership lead) {
   leading_ = true;
   saved_ = std::move(lead.tables);
   write_backlog();
   if (lead.other_led && run_->has_led) {
-    for (const auto& [id, host] : director().pool().hosts)
+    for (const auto& [id, host] : reconciler().pool().hosts)
       ports_.hypervisor.close(id);
     start_run();
   }
@@ -256,47 +256,47 @@ void Controller::blind(std::string why) {
 void Controller::carry(const Effect& effect) {
   ports::Hypervisor& hypervisor = ports_.hypervisor;
   const Overloaded calls{
-      [&](const effect::OpenLink& it) { hypervisor.open(it.host, it.uri); },
-      [&](const effect::CloseLink& it) { hypervisor.close(it.host); },
+      [&](const effect::Connect& it) { hypervisor.open(it.host, it.uri); },
+      [&](const effect::Disconnect& it) { hypervisor.close(it.host); },
       [&](const effect::Migrate& it) { hypervisor.migrate(it.call, reporter(it)); },
       [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
       [&](const effect::Act& it) { hypervisor.act(it, reporter(it)); },
       [&](const effect::Create& it) {
         hypervisor.start(it.host, run_->definitions[it.vm], ports::Definition::add, reporter(it));
       },
-      [&](const effect::Probe& it) { ports_.orders.give(it.host, it.order, [](const auto&) {}); },
+      [&](const effect::Probe& it) { ports_.orders.give(it.host, it.command, [](const auto&) {}); },
       [&](const effect::WakeHost& it) {
-        ports_.wake.wake(it.host, static_cast<int>(it.way), reporter(it));
+        ports_.wake.wake(it.host, static_cast<int>(it.method), reporter(it));
       },
-      [&](const effect::KeepRecord& it) {
-        commit(ports::Writes{{Table::hosts, it.host.text, it.record.kept(since_1970())}});
+      [&](const effect::SaveRecord& it) {
+        commit(ports::Writes{{Table::hosts, it.host.text, it.record.to_text(since_1970())}});
       },
       [&](const effect::SavePause& it) {
         commit(tables::save_pause({it.on, it.until}, since_1970()));
       },
-      [&](const effect::MarkDefinition& it) {
+      [&](const effect::UpdateMigration& it) {
         commit(tables::update_migration(saved_[Table::migrations], it.move), reporter(it));
       },
       [this](const auto& it) -> void { this->carry_out(it); }};
   std::visit(calls, effect);
 }
 
-void Controller::carry_out(const effect::ReadHello& effect) {
+void Controller::carry_out(const effect::ReadInfo& effect) {
   const auto done = [this, host = effect.host](const auto& result) {
-    put(input::Hello{host, value_of(result)});
+    put(input::InfoRead{host, value_of(result)});
   };
-  ports_.stream.read_hello(effect.host, in_run(done));
+  ports_.store.read_info(effect.host, in_run(done));
 }
 
 // Only one look runs at a time for each VM and host. Requests that arrive meanwhile cause a single
 // further look, so that a flood of events does not cause a flood of looks.
-void Controller::carry_out(const effect::LookAt& effect) {
-  const auto [look, is_first] = run_->looks.try_emplace({effect.host, effect.vm}, false);
-  look->second = !is_first;
+void Controller::carry_out(const effect::ReadStatus& effect) {
+  const auto [status, is_first] = run_->status_reads.try_emplace({effect.host, effect.vm}, false);
+  status->second = !is_first;
   if (!is_first) return;
   const auto done = [this, effect](const auto& result) {
-    put(input::LookDone{effect.host, effect.vm, value_of(result)});
-    if (run_->looks.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
+    put(input::StatusRead{effect.host, effect.vm, value_of(result)});
+    if (run_->status_reads.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
   };
   ports_.hypervisor.look_up(effect.host, effect.vm, in_run(done));
 }
@@ -317,17 +317,17 @@ void Controller::search(const VmId& vm, std::list<input::Searched>::iterator res
     return;
   }
   const auto done = [=, this](const auto& answer) {
-    result->answers[next].look = value_of(answer);
+    result->answers[next].status = value_of(answer);
     search(vm, result, next + 1);
   };
   ports_.hypervisor.look_up(result->answers[next].host, vm, in_run(done));
 }
 
-void Controller::carry_out(const effect::Survey& effect) {
+void Controller::carry_out(const effect::Inspection& effect) {
   const auto done = [this, host = effect.call.host](const auto& result) {
-    put(input::Surveyed{host, value_of(result)});
+    put(input::Inspected{host, value_of(result)});
   };
-  ports_.hypervisor.survey(effect.call, in_run(done));
+  ports_.hypervisor.inspect(effect.call, in_run(done));
 }
 
 void Controller::carry_out(const effect::ReadPower& effect) {
@@ -339,7 +339,7 @@ void Controller::carry_out(const effect::ReadPower& effect) {
 
 // A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
 // somebody may just have destroyed the domain. The next look at the host tells.
-void Controller::carry_out(const effect::KeepDefinition& effect) {
+void Controller::carry_out(const effect::SaveDefinition& effect) {
   const auto finish = reporter(effect);
   const auto keep = [this, effect, finish](const Result<ports::Description>& read) {
     if (!read.ok()) return finish(reactor::Error{reactor::Errc::busy, read.error().detail});
@@ -348,7 +348,7 @@ void Controller::carry_out(const effect::KeepDefinition& effect) {
       save_snapshots(effect, snapshots, finish);
     };
     // Save the definition only if the migration is not over. Otherwise it would stay in Redis.
-    if (!director().pool().migrations.contains(effect.migration)) return;
+    if (!reconciler().pool().migrations.contains(effect.migration)) return;
     run_->to_drop.erase(effect.move.vm);
     commit(tables::save_migration(effect.move, read.value().xml), kept);
   };
@@ -362,28 +362,28 @@ void Controller::carry_out(const effect::DropDefinition& effect) {
   });
 }
 
-void Controller::carry_out(const effect::StartAnew& effect) {
+void Controller::carry_out(const effect::RestartVm& effect) {
   const auto start = [this, effect, finish = reporter(effect)](const auto& xml) {
     if (!xml.ok()) return finish(Error{Errc::busy, xml.error().detail});
     if (!xml.value()) return finish(Error{Errc::refused, "no definition is saved"});
     ports_.hypervisor.start(effect.host, *xml.value(), ports::Definition::leave, finish);
   };
-  ports_.stream.read(Table::definitions, effect.vm.text(), in_run(start));
+  ports_.store.read(Table::definitions, effect.vm.text(), in_run(start));
 }
 
-void Controller::carry_out(const effect::GiveOrder& effect) {
-  const auto done = [this, effect](const Result<OrderId>& result) {
-    put(input::OrderDone{effect.host, effect.order.kind, value_of(result), detail_of(result),
-                         effect.order.vm});
+void Controller::carry_out(const effect::SendCommand& effect) {
+  const auto done = [this, effect](const Result<CommandId>& result) {
+    put(input::CommandSent{effect.host, effect.command.kind, value_of(result), detail_of(result),
+                           effect.command.vm});
   };
-  ports_.orders.give(effect.host, effect.order, in_run(done));
+  ports_.orders.give(effect.host, effect.command, in_run(done));
 }
 
 void Controller::carry_out(const effect::SendAlert& effect) {
   if (!setup_.alert) return;
   const Duration wall = setup_.wall_clock();
   const Duration since = wall - (loop_.now() - effect.alert.since);
-  setup_.alert(alert_line(effect.alert, director().pool().settings.pool, since, wall),
+  setup_.alert(alert_line(effect.alert, reconciler().pool().settings.pool, since, wall),
                reporter(effect));
 }
 
@@ -391,12 +391,13 @@ ports::Done<Unit> Controller::reporter(Effect effect) {
   return in_run([this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); });
 }
 
-// Tells the director how a call ended, or that it was not made. Of an Act, it hears only the result
-// of a start or a destroy, and the failure of a stop. The next look at the domain shows the rest.
+// Tells the reconciler how a call ended, or that it was not made. Of an Act, it hears only the
+// result of a start or a destroy, and the failure of a stop. The next look at the domain shows the
+// rest.
 void Controller::report(const Effect& effect, const std::optional<input::Failure>& failure) {
-  if (const auto* keep = std::get_if<effect::KeepDefinition>(&effect)) {
+  if (const auto* keep = std::get_if<effect::SaveDefinition>(&effect)) {
     put(input::DefinitionDone{keep->migration, failure});
-  } else if (const auto* mark = std::get_if<effect::MarkDefinition>(&effect)) {
+  } else if (const auto* mark = std::get_if<effect::UpdateMigration>(&effect)) {
     put(input::DefinitionDone{mark->migration, failure});
   } else if (const auto* restore = std::get_if<effect::RestoreSnapshots>(&effect)) {
     put(input::SnapshotsRestored{restore->host, restore->vm, failure});
@@ -409,7 +410,7 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
         act->act == ports::DomainAct::start || act->act == ports::DomainAct::destroy;
     if (always || (failure && stops(act->act)))
       put(input::ActDone{act->host, act->vm, act->act, failure});
-  } else if (const auto* anew = std::get_if<effect::StartAnew>(&effect)) {
+  } else if (const auto* anew = std::get_if<effect::RestartVm>(&effect)) {
     if (failure) put(input::ActDone{anew->host, anew->vm, ports::DomainAct::start, failure});
   } else if (const auto* create = std::get_if<effect::Create>(&effect)) {
     put(input::ActDone{create->host, create->vm, ports::DomainAct::start, failure});
@@ -417,9 +418,9 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
     put(input::WakeDone{wake->host, wake->attempt, failure});
   } else if (std::holds_alternative<effect::SendAlert>(effect)) {
     put(input::AlertDone{failure});
-  } else if (const auto* order = std::get_if<effect::GiveOrder>(&effect); order && failure) {
-    put(input::OrderDone{order->host, order->order.kind, std::nullopt, failure->detail,
-                         order->order.vm});
+  } else if (const auto* command = std::get_if<effect::SendCommand>(&effect); command && failure) {
+    put(input::CommandSent{command->host, command->command.kind, std::nullopt, failure->detail,
+                           command->command.vm});
   }
 }
 

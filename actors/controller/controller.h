@@ -1,4 +1,4 @@
-// Connects the director with the ports: collects the inputs of a turn, runs it, writes it to the
+// Connects the reconciler with the ports: collects the inputs of a turn, runs it, writes it to the
 // journal, and carries out its effects in the order that docs/design.md §5 gives.
 //
 // The controller uses ports, not drivers, so the same code runs live and on models. It decides
@@ -17,8 +17,8 @@ namespace actors {
 struct Ports {
   ports::Hypervisor& hypervisor;
   ports::HostWake& wake;
-  ports::Orders& orders;
-  ports::Stream& stream;
+  ports::AgentCommands& orders;
+  ports::Store& store;
 };
 
 struct ControllerSetup {
@@ -34,7 +34,7 @@ struct ControllerSetup {
   std::function<void(const Change&)> changed{};  ///< gets each change as a struct; may be empty
 };
 
-class Controller final : public ports::HypervisorListener, public ports::StreamListener {
+class Controller final : public ports::HypervisorListener, public ports::StoreListener {
  public:
   Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup setup);
 
@@ -53,8 +53,8 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
-  /// Do not keep the result: leading() may replace the director.
-  const Director& director() const { return run_->director; }
+  /// Do not keep the result: leading() may replace the reconciler.
+  const Reconciler& reconciler() const { return run_->reconciler; }
   /// The pause as it is in the store. None: the store says nothing about it.
   std::optional<input::PauseAsked> saved_pause();
   /// The number of running migrations. Broken ones do not count, because they may wait for a
@@ -65,9 +65,9 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   const std::map<std::string, std::int64_t>& reached() const { return reached_; }
 
   // Listeners.
-  void linked(const HostId& host, ports::HostLook look) override;
-  void unlinked(const HostId& host, std::string why) override;
-  void news(ports::DomainNews news) override;
+  void connected(const HostId& host, ports::HostDomains status) override;
+  void disconnected(const HostId& host, std::string why) override;
+  void domain_event(ports::EventReport domain_event) override;
   void stats(ports::MigrationStats stats) override;
   void stats(ports::StatsBatch batch) override;
   void reply(ports::Reply reply) override;
@@ -76,20 +76,20 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
   void blind(std::string why) override;
 
  private:
-  /// One director, and all that ends with it.
+  /// One reconciler, and all that ends with it.
   struct Run {
-    Director director;
+    Reconciler reconciler;
     Journal journal;
     bool has_led = false;
     std::vector<Input> inbox{};
     std::map<VmId, std::string> definitions{};  ///< XML of the VMs to create
     /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
-    std::map<std::pair<HostId, VmId>, bool> looks{};
+    std::map<std::pair<HostId, VmId>, bool> status_reads{};
     std::list<input::Searched> searches{};
     std::set<VmId> to_drop{};  ///< saved migrations whose deletion is not confirmed
   };
 
-  /// Wrap each callback of a port in this, so that a new director gets no answers to the old one.
+  /// Wrap each callback of a port in this, so that a new reconciler gets no answers to the old one.
   auto in_run(auto done) {
     return [this, run = runs_, done = std::move(done)](const auto& result) {
       if (run == runs_) done(result);
@@ -108,24 +108,24 @@ class Controller final : public ports::HypervisorListener, public ports::StreamL
       ports::Done<reactor::Unit> done = [](const auto&) {});
 
   void carry(const Effect& effect);
-  void carry_out(const effect::ReadHello& effect);
-  void carry_out(const effect::LookAt& effect);
+  void carry_out(const effect::ReadInfo& effect);
+  void carry_out(const effect::ReadStatus& effect);
   void carry_out(const effect::Search& effect);
   void search(const VmId& vm, std::list<input::Searched>::iterator result, std::size_t next);
-  void carry_out(const effect::Survey& effect);
+  void carry_out(const effect::Inspection& effect);
   void carry_out(const effect::ReadPower& effect);
-  void carry_out(const effect::KeepDefinition& effect);
+  void carry_out(const effect::SaveDefinition& effect);
   void carry_out(const effect::DropDefinition& effect);
   void carry_out(const effect::RestoreSnapshots& effect);
-  void carry_out(const effect::StartAnew& effect);
-  void carry_out(const effect::GiveOrder& effect);
+  void carry_out(const effect::RestartVm& effect);
+  void carry_out(const effect::SendCommand& effect);
   void carry_out(const effect::SendAlert& effect);
   ports::Done<reactor::Unit> reporter(Effect effect);
   void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
   // These are in snapshot_transfer.cpp.
   bool prepares(const MigrationId& id) const;
-  void save_snapshots(const effect::KeepDefinition& effect, const ports::VmSnapshots& snapshots,
+  void save_snapshots(const effect::SaveDefinition& effect, const ports::VmSnapshots& snapshots,
                       const ports::Done<reactor::Unit>& done);
   void read_snapshots(const VmId& vm, const ports::Done<ports::VmSnapshots>& done);
 

@@ -114,10 +114,10 @@ JournalEntry Journal::blank(EntryKind kind, reactor::Instant now, Duration wall)
 }
 
 JournalEntry Journal::state(EntryKind kind, reactor::Instant now, Duration wall,
-                            const Director& director) {
+                            const Reconciler& reconciler) {
   JournalEntry entry = blank(kind, now, wall);
   entry.version = version_;
-  entry.state = director.snapshot();
+  entry.state = reconciler.snapshot();
   return entry;
 }
 

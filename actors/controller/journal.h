@@ -5,12 +5,12 @@
 // entries of a run can be sorted. Source: design.md §5.
 #pragma once
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 
 namespace actors {
 
 enum class EntryKind {
-  start,     ///< a director started; has the version and its full state
+  start,     ///< a reconciler started; has the version and its full state
   turn,      ///< inputs, changes, effects
   snapshot,  ///< every `snapshot_every`; a replay may begin here
   gap        ///< entries were lost; a replay continues at the first full state from here on
@@ -21,7 +21,7 @@ constexpr auto names(EntryKind) {
 
 struct JournalEntry {
   EntryKind kind = EntryKind::turn;
-  std::string run;        ///< identifies the director's start: its wall time in ms
+  std::string run;        ///< identifies the reconciler's start: its wall time in ms
   std::int64_t turn = 0;  ///< the last turn that this entry covers
   reactor::Instant t{};   ///< time of that turn
   Duration wall{};
@@ -31,7 +31,7 @@ struct JournalEntry {
   std::vector<Effect> effects{};
   std::string version{};  ///< only in entries with a `state`
   std::optional<std::string>
-      state{};  ///< in start, snapshot, gap: Director::snapshot() after `turn`
+      state{};  ///< in start, snapshot, gap: Reconciler::snapshot() after `turn`
 };
 
 ports::JournalFields to_fields(JournalEntry entry);
@@ -44,8 +44,10 @@ class Journal {
   Journal(std::string run, std::string version)
       : run_(std::move(run)), version_(std::move(version)) {}
 
-  /// Returns an entry with the full state of the director. Before the first turn, use kind `start`.
-  JournalEntry state(EntryKind kind, reactor::Instant now, Duration wall, const Director& director);
+  /// Returns an entry with the full state of the reconciler. Before the first turn, use kind
+  /// `start`.
+  JournalEntry state(EntryKind kind, reactor::Instant now, Duration wall,
+                     const Reconciler& reconciler);
 
   /// Returns the entry of a turn. None: the turn had only a tick and no result, so the next entry
   /// lists it.

@@ -25,7 +25,7 @@ std::optional<Difference> compare(std::int64_t turn, const char* what,
 
 reactor::Result<std::optional<Difference>> Replay::feed(const JournalEntry& entry) {
   const bool anew = entry.kind == EntryKind::start || entry.kind == EntryKind::gap;
-  if (!director_ || (anew && entry.state)) return begin(entry);
+  if (!reconciler_ || (anew && entry.state)) return begin(entry);
   // An entry can appear twice, if the answer to the first write was lost.
   const bool known = entry.turn == last_turn_ && entry.kind == EntryKind::turn;
   if (entry.turn < last_turn_ || known) return std::optional<Difference>{};
@@ -35,14 +35,14 @@ reactor::Result<std::optional<Difference>> Replay::feed(const JournalEntry& entr
 }
 
 reactor::Result<std::optional<Difference>> Replay::begin(const JournalEntry& entry) {
-  director_.reset();
+  reconciler_.reset();
   if (!entry.state) {
     if (holes_ > 0) ++passed_over_;
     return std::optional<Difference>{};
   }
-  auto restored = Director::restore(*entry.state);
+  auto restored = Reconciler::restore(*entry.state);
   if (!restored.ok()) return restored.error();
-  director_ = std::move(restored).value();
+  reconciler_ = std::move(restored).value();
   last_turn_ = entry.turn;
   return std::optional<Difference>{};
 }
@@ -68,7 +68,7 @@ bool Replay::lacks_something(const JournalEntry& entry) const {
 std::optional<Difference> Replay::run_idle(const JournalEntry& entry) {
   for (const reactor::Instant t : entry.idle) {
     ++turns_;
-    const Turn turn = director_->turn(t, {input::Ticked{}});
+    const Turn turn = reconciler_->turn(t, {input::Ticked{}});
     if (turn.changes.empty() && turn.effects.empty()) continue;
     return Difference{entry.turn, "an idle tick", "nothing",
                       json_text(turn.changes) + json_text(turn.effects)};
@@ -78,14 +78,14 @@ std::optional<Difference> Replay::run_idle(const JournalEntry& entry) {
 
 std::optional<Difference> Replay::run(const JournalEntry& entry) {
   ++turns_;
-  const Turn turn = director_->turn(entry.t, entry.inputs);
+  const Turn turn = reconciler_->turn(entry.t, entry.inputs);
   if (auto different = compare(entry.turn, "change", entry.changes, turn.changes)) return different;
   return compare(entry.turn, "effect", entry.effects, turn.effects);
 }
 
 std::optional<Difference> Replay::compare_state(const JournalEntry& entry) {
   ++states_;
-  std::string here = director_->snapshot();
+  std::string here = reconciler_->snapshot();
   if (entry.state == here) return std::nullopt;
   return Difference{entry.turn, "state", entry.state.value_or(""), std::move(here)};
 }

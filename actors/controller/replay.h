@@ -1,5 +1,5 @@
-// Runs a journal again: a new director gets the inputs of each turn, and its decisions are compared
-// with the journal. Source: design.md §5, §8 (invariant 6).
+// Runs a journal again: a new reconciler gets the inputs of each turn, and its decisions are
+// compared with the journal. Source: design.md §5, §8 (invariant 6).
 #pragma once
 
 #include "actors/controller/journal.h"
@@ -22,8 +22,9 @@ class Replay {
   /// Errors: malformed (a state that does not parse).
   reactor::Result<std::optional<Difference>> feed(const JournalEntry& entry);
 
-  /// The director that replays. Null: no full state was read yet, or the last entries were skipped.
-  const Director* director() const { return director_.get(); }
+  /// The reconciler that replays. Null: no full state was read yet, or the last entries were
+  /// skipped.
+  const Reconciler* reconciler() const { return reconciler_.get(); }
   std::int64_t turns() const { return turns_; }    ///< turns replayed, including idle ones
   std::int64_t states() const { return states_; }  ///< states that were compared
   std::int64_t holes() const { return holes_; }    ///< gaps where entries or samples are missing
@@ -36,7 +37,7 @@ class Replay {
   std::optional<Difference> run(const JournalEntry& entry);
   std::optional<Difference> compare_state(const JournalEntry& entry);
 
-  std::unique_ptr<Director> director_;
+  std::unique_ptr<Reconciler> reconciler_;
   bool lacks_something(const JournalEntry& entry) const;
 
   std::int64_t turns_ = 0, states_ = 0, last_turn_ = 0, holes_ = 0, passed_over_ = 0;

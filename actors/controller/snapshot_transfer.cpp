@@ -30,7 +30,7 @@ VmSnapshots merged(VmSnapshots saved, const VmSnapshots& newer) {
 }  // namespace
 
 bool Controller::prepares(const MigrationId& id) const {
-  const auto& migrations = director().pool().migrations;
+  const auto& migrations = reconciler().pool().migrations;
   return migrations.contains(id) && migrations.at(id).phase() == Phase::preparing;
 }
 
@@ -41,11 +41,11 @@ void Controller::read_snapshots(const VmId& vm, const ports::Done<VmSnapshots>& 
     done(Error{Errc::malformed,
                "snapshots:" + vm.text() + " in Redis is damaged; see docs/failures.md"});
   };
-  ports_.stream.read(ports::Table::snapshots, vm.text(), in_run(parse));
+  ports_.store.read(ports::Table::snapshots, vm.text(), in_run(parse));
 }
 
 // Redis may still have snapshots that the VM's host did not accept. These stay saved, too.
-void Controller::save_snapshots(const effect::KeepDefinition& effect, const VmSnapshots& snapshots,
+void Controller::save_snapshots(const effect::SaveDefinition& effect, const VmSnapshots& snapshots,
                                 const ports::Done<Unit>& done) {
   const VmId vm = effect.move.vm;
   const HostId source = effect.move.source;
@@ -71,7 +71,7 @@ void Controller::carry_out(const effect::RestoreSnapshots& effect) {
   const auto done = reporter(effect);
   const auto restored = [=, this](const Result<Unit>& result) {
     if (!result.ok()) return done(result);
-    if (director().pool().migration_of(effect.vm))
+    if (reconciler().pool().migration_of(effect.vm))
       return done(Error{Errc::busy, "the VM migrates again"});
     commit(tables::drop_snapshots(effect.vm), done);
   };

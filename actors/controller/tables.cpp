@@ -21,10 +21,10 @@ input::HostRecords records(const Rows& hosts, Duration ahead) {
   return out;
 }
 
-std::vector<KeptMove> moves(const Rows& migrations) {
-  std::vector<KeptMove> out;
+std::vector<SavedMigration> moves(const Rows& migrations) {
+  std::vector<SavedMigration> out;
   for (const auto& [vm, text] : migrations)
-    if (KeptMove move; from_json_text(text, move)) out.push_back(std::move(move));
+    if (SavedMigration move; from_json_text(text, move)) out.push_back(std::move(move));
   return out;
 }
 
@@ -40,14 +40,14 @@ Writes save_pause(const input::PauseAsked& pause, Duration ahead) {
   return {{Table::pool, "pause", text}};
 }
 
-Writes save_migration(const KeptMove& move, const std::string& xml) {
+Writes save_migration(const SavedMigration& move, const std::string& xml) {
   const std::string vm = move.vm.text();
   return {{Table::definitions, vm, xml}, {Table::migrations, vm, json_text(move)}};
 }
 
-Result<Writes> update_migration(const Rows& migrations, const KeptMove& move) {
+Result<Writes> update_migration(const Rows& migrations, const SavedMigration& move) {
   const std::string vm = move.vm.text();
-  KeptMove saved;
+  SavedMigration saved;
   if (!migrations.contains(vm) || !from_json_text(migrations.at(vm), saved) ||
       (saved.source != move.source && !is_over(move.stage)))
     return Error{Errc::refused, "no definition is saved"};

@@ -1,4 +1,4 @@
-// Converts between the director's values and the tables of the store. Pure functions.
+// Converts between the reconciler's values and the tables of the store. Pure functions.
 //
 // Saved times count from 1970, because the next controller has another clock. `ahead` is the wall
 // clock minus the loop's clock.
@@ -11,16 +11,16 @@ namespace actors::tables {
 
 // These skip rows that do not parse. A host without a record is tested again.
 input::HostRecords records(const ports::Rows& hosts, Duration ahead);
-std::vector<ports::KeptMove> moves(const ports::Rows& migrations);
+std::vector<ports::SavedMigration> moves(const ports::Rows& migrations);
 
 input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead);
 ports::Writes save_pause(const input::PauseAsked& pause, Duration ahead);
 
-ports::Writes save_migration(const ports::KeptMove& move, const std::string& xml);
+ports::Writes save_migration(const ports::SavedMigration& move, const std::string& xml);
 /// If the saved migration has a different source, it can only be marked as over, so that no host
 /// gets another host's definition. Errors: refused (no such migration is saved).
 reactor::Result<ports::Writes> update_migration(const ports::Rows& migrations,
-                                                const ports::KeptMove& move);
+                                                const ports::SavedMigration& move);
 ports::Writes drop_migration(const VmId& vm);
 
 /// Errors: refused (they are too long, or too many VMs of this source have saved snapshots).

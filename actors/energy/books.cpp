@@ -24,7 +24,7 @@ std::optional<Cause> cause_of(HostState state) {
     case HostState::asleep: return Cause::sleep;
     case HostState::suspending:
     case HostState::waking: return Cause::transition;
-    case HostState::silent:
+    case HostState::unreachable:
     case HostState::faulty: return std::nullopt;
   }
   return std::nullopt;

@@ -8,7 +8,7 @@ namespace actors {
 using ports::AgentState;
 using reactor::Instant;
 
-Duration pause_after(const ports::HostHello& info) {
+Duration pause_after(const ports::HostInfo& info) {
   constexpr std::size_t kOfHost = 4'000, kOfVm = 100, kEachMs = 32;  // bytes
   std::size_t length = kOfHost;
   for (const ports::InventoryVm& vm : info.vms)
@@ -41,14 +41,14 @@ bool HostActor::take(const HostTurn& turn, const ports::HostSample& sample, Host
 bool HostActor::has_fresh_sample(const HostTurn& turn, const HostLoad& load) const {
   const auto sampled = load.sampled_at();
   return sampled && info_ && info_->state == AgentState::up && info_->boot == load.boot() &&
-         load.revision() >= info_->hello.count() &&
-         turn.now - *sampled < turn.settings.power.silent_after;
+         load.revision() >= info_->up_since.count() &&
+         turn.now - *sampled < turn.settings.power.unreachable_after;
 }
 
 void HostActor::read_info(const HostTurn& turn) {
   constexpr Duration kTimeout{5'000};
   read_info_at(turn.now + kTimeout);
-  turn.out.ask(effect::ReadHello{config_.name});
+  turn.out.ask(effect::ReadInfo{config_.name});
 }
 
 void HostActor::read_info_at(Instant when) {
@@ -56,7 +56,7 @@ void HostActor::read_info_at(Instant when) {
   read_info_at_ = when;
 }
 
-bool HostActor::is_foreign(const ports::HostHello& info, Instant now, Instant leads_since,
+bool HostActor::is_foreign(const ports::HostInfo& info, Instant now, Instant leads_since,
                            bool has_vms) const {
   constexpr Duration kAgentReports{10'000};  // an agent that runs sends a sample within this time
   if (!is_other_machine(info, record_.machine())) return false;
@@ -67,18 +67,18 @@ bool HostActor::is_foreign(const ports::HostHello& info, Instant now, Instant le
 
 // A host that slept continues its old boot. A new boot means that it lost its memory. Calls to a
 // sleeping host would only hang.
-void HostActor::take(const HostTurn& turn, const ports::HostHello& info) {
+void HostActor::take(const HostTurn& turn, const ports::HostInfo& info) {
   if (connected() && is_other_machine(info, record_.machine())) disconnect(turn);
   info_wanted_ = false;
   read_info_at_ = turn.now + pause_after(info);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
-  if (was_down && info_ && info_->boot != info.boot) report(turn, {ReasonCode::came_up_anew});
+  if (was_down && info_ && info_->boot != info.boot) report(turn, {ReasonCode::booted_instead});
   info_ = info;
   const bool could_sleep = may_sleep();
   apply_config(turn.settings);
   if (could_sleep && !may_sleep())
-    report(turn, {.code = ReasonCode::has_duties, .detail = duties()});
+    report(turn, {.code = ReasonCode::provides_services, .detail = duties()});
   info.state == AgentState::down ? disconnect(turn) : connect(turn);
 }
 
@@ -97,12 +97,12 @@ void HostActor::connect(const HostTurn& turn) {
   const std::string uri = libvirt_uri(turn.settings);
   if (std::exchange(connection_.uri, uri) == uri) return;
   connection_.state = Connection::State::connecting;
-  turn.out.ask(effect::OpenLink{config_.name, uri});
+  turn.out.ask(effect::Connect{config_.name, uri});
 }
 
 void HostActor::accept_connection(const HostTurn& turn, const std::string& machine) {
   connection_ = {Connection::State::connected, connection_.uri, turn.now, connection_.uri, {}};
-  if (record_.machine() != machine) edit_record().link_to(machine);
+  if (record_.machine() != machine) edit_record().set_machine(machine);
 }
 
 // The driver connects again by itself.
@@ -119,12 +119,12 @@ void HostActor::reject_connection(const HostTurn& turn, const Reason& why, Durat
 
 void HostActor::forget_identity(bool machine) {
   record_.booted({});
-  if (machine && !record_.machine().empty()) edit_record().link_to({});
+  if (machine && !record_.machine().empty()) edit_record().set_machine({});
 }
 
 void HostActor::disconnect(const HostTurn& turn) {
   connection_.state = Connection::State::closed;
-  if (!std::exchange(connection_.uri, {}).empty()) turn.out.ask(effect::CloseLink{config_.name});
+  if (!std::exchange(connection_.uri, {}).empty()) turn.out.ask(effect::Disconnect{config_.name});
 }
 
 }  // namespace actors

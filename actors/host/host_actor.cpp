@@ -9,7 +9,7 @@ using enum HostState;
 using enum ReasonCode;
 using reactor::Instant;
 
-void HostActor::configure(const HostTurn& turn, HostPlan config) {
+void HostActor::configure(const HostTurn& turn, HostConfig config) {
   config_ = std::move(config);
   apply_config(turn.settings);
   if (connection_.state != Connection::State::closed) connect(turn);  // the URI may be new
@@ -22,7 +22,7 @@ void HostActor::apply_config(const Settings& settings) {
   if (binding != record_.duties()) edit_record().serve(binding);
   effective_ = config_;
   if (!binding.empty() || never_sleeps(config_, settings.power)) effective_.may_sleep = false;
-  if (in_maintenance()) effective_.wake_ways.clear();
+  if (in_maintenance()) effective_.wake_methods.clear();
 }
 
 std::string HostActor::duties() const {
@@ -52,7 +52,7 @@ void HostActor::save(const HostTurn& turn, SavedCopies copies) {
   const auto size = [](const auto& list) { return list ? std::ssize(*list) : 0; };
   unsaved_ = false;
   save_at_ = turn.now + kForHundredVms * (std::max(size(copies.names), size(copies.ends)) / 100);
-  turn.out.ask(effect::KeepRecord{config_.name, {record_, std::move(copies)}});
+  turn.out.ask(effect::SaveRecord{config_.name, {record_, std::move(copies)}});
 }
 
 Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const Demand& demand) {
@@ -61,11 +61,11 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
   if (turn.now >= quarantined_until_.value_or(kNever)) quarantined_until_.reset();
   if (info_wanted_ && turn.now >= read_info_at_) read_info(turn);
   if (in_maintenance() && state() == faulty) tell(turn, Released{});  // no wake during the repair
-  tell(turn, Linked{connected()});
+  tell(turn, Connected{connected()});
   if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(turn, SaidDown{});
-  tell(turn, needs(turn, demand));
+  tell(turn, needed(turn, demand));
   report_idle(turn, demand.may_act && demand.vms == 0);
 
   const auto later = [&](Instant when) { return when > turn.now ? when : kNever; };
@@ -78,21 +78,22 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
 }
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
-Needed HostActor::needs(const HostTurn& turn, const Demand& demand) {
+Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
   if (in_maintenance()) return {};
   const PowerSettings& power = turn.settings.power;
   const bool act = demand.may_act && !turn.settings.dry_run;
-  const bool too_early = (since() == turn.now && (power.reserve != 0 || power.spare != 0)) ||
-                         turn.now < rejections_.awake_until(since());
+  const bool too_early =
+      (since() == turn.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
+      turn.now < rejections_.awake_until(since());
   const bool free = act && connected() && !too_early;
   if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
       may_begin_test(turn))
     test_ = WakeTest::running;
-  const bool tested = power.proof == Proof::off || record_.proven(turn.now, power);
+  const bool tested = power.wake_test == WakeTestMode::off || record_.proven(turn.now, power);
   return {.vms = demand.vms,
           .may_suspend = free && (tested || test_ == WakeTest::running),
           .stranger = !info_ && demand.leads && !turn.settings.dry_run,
-          .drill = test_ == WakeTest::running,
+          .wake_test = test_ == WakeTest::running,
           .reserve = demand.reserve && test_ == WakeTest::none};
 }
 
@@ -101,7 +102,7 @@ bool HostActor::may_begin_test(const HostTurn& turn) const {
   const PowerSettings& power = turn.settings.power;
   const bool idle = power_.idle(turn.now, effective_, power).has_value();
   if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
-  return idle && power.proof == Proof::required && !record_.proven(turn.now, power) &&
+  return idle && power.wake_test == WakeTestMode::required && !record_.proven(turn.now, power) &&
          turn.now >= test_at_;
 }
 
@@ -112,7 +113,7 @@ void HostActor::report_idle(const HostTurn& turn, bool may_act) {
   if (!why && turn.settings.dry_run && !in_maintenance())
     why = power_.idle(turn.now, effective_, turn.settings.power);
   if (!why) return reported_idle_.reset();
-  if (why->code != used_by_hand) why->code = dry_run_sleep;
+  if (why->code != manual_use) why->code = dry_run_sleep;
   if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
 }
 
@@ -123,29 +124,29 @@ void HostActor::tell(const HostTurn& turn, const HostEvent& event) {
   const HostOutcome outcome = power_.on(turn.now, effective_, turn.settings.power, event);
   for (const HostEffect& effect : outcome.effects) {
     if (const auto* wake = std::get_if<Wake>(&effect))
-      turn.out.ask(effect::WakeHost{config_.name, wake->way, wake->attempt});
-    if (const auto* order = std::get_if<TellAgent>(&effect)) send(turn, order->kind);
+      turn.out.ask(effect::WakeHost{config_.name, wake->method, wake->attempt});
+    if (const auto* command = std::get_if<TellAgent>(&effect)) send(turn, command->kind);
     if (std::holds_alternative<AskPower>(effect)) turn.out.ask(effect::ReadPower{config_.name});
   }
-  if (power_.used_until() - record_.used_until() > turn.settings.power.after_hand / 10)
+  if (power_.used_until() - record_.used_until() > turn.settings.power.manual_grace / 10)
     edit_record().use(power_.used_until());
   if (!outcome.change) return;
   const Reason& why = outcome.change->reason;
   const bool rejected = why.code == no_libvirt && connection_.rejected;
   report(turn, rejected ? *connection_.rejected : why, outcome.change->from);
-  if (why.code == used_by_hand) reported_idle_ = used_by_hand;
+  if (why.code == manual_use) reported_idle_ = manual_use;
   changed(turn, *outcome.change, turn.now - before);
 }
 
-void HostActor::send(const HostTurn& turn, ports::OrderKind kind) {
+void HostActor::send(const HostTurn& turn, ports::CommandKind kind) {
   const PowerSettings& power = turn.settings.power;
-  const bool suspends = kind == ports::OrderKind::suspend;
-  if (suspends) suspend_order_.reset();
-  const Duration ttl = std::min(Duration{10'000}, power.suspend_deadline);
-  ports::Order order{kind, boot(), epoch_for(turn.epoch), ttl, suspend_order_};
-  if (suspends && power.after_hand > Duration{}) order.after_hand = power.after_hand;
-  if (suspends && power.dead_man > Duration{}) order.wake_after = power.dead_man;
-  turn.out.ask(effect::GiveOrder{config_.name, std::move(order)});
+  const bool suspends = kind == ports::CommandKind::suspend;
+  if (suspends) suspend_command_.reset();
+  const Duration ttl = std::min(Duration{10'000}, power.suspend_timeout);
+  ports::AgentCommand command{kind, boot(), epoch_for(turn.epoch), ttl, suspend_command_};
+  if (suspends && power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
+  if (suspends && power.max_sleep > Duration{}) command.wake_after = power.max_sleep;
+  turn.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
 
 // Without `may_be_on`, the next controller would trust the agent's last report that the host
@@ -156,8 +157,9 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
   const bool woke = from == waking && to == awake;
   const bool resumed = woke && info_ && boot() == slept_boot_ && !power_.refused_sleep();
   if (woke)
-    edit_record().woke(turn.now, config_, wake.way(), took, turn.now - wake.turn_since(), resumed);
-  if (from == waking && to == faulty) edit_record().failed(config_, wake.way());
+    edit_record().woke(turn.now, config_, wake.method(), took, turn.now - wake.turn_since(),
+                       resumed);
+  if (from == waking && to == faulty) edit_record().failed(config_, wake.method());
   if (from == suspending && to == asleep) edit_record().slept();
   if (to == asleep) slept_boot_ = boot();
   const bool unsure = to == waking || to == faulty, answered = to == awake || from == awake;
@@ -166,39 +168,40 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
   if (test_ != WakeTest::running || to == suspending || to == asleep || to == waking) return;
   test_ = WakeTest::none;
   if (resumed)
-    return report(turn, {drill_passed, {took.count()}, {}, way_name(config_, wake.way())});
-  if (why.code != said_hello && why.code != woke_unasked) return;
-  test_at_ = turn.now + turn.settings.power.backoff_longest;
-  report(turn, {.code = drill_failed, .clears_at = test_at_});
+    return report(turn,
+                  {wake_test_passed, {took.count()}, {}, wake_method_name(config_, wake.method())});
+  if (why.code != host_answered && why.code != woke_unexpectedly) return;
+  test_at_ = turn.now + turn.settings.power.max_backoff;
+  report(turn, {.code = wake_test_failed, .clears_at = test_at_});
 }
 
 void HostActor::take(const HostTurn& turn, const ports::Reply& reply) {
   const bool suspends = state() == suspending;
-  if (suspends && !suspend_order_ && reply.kind == ports::ReplyKind::accepted)
-    suspend_order_ = reply.order;
-  if (suspend_order_ != reply.order) return;
+  if (suspends && !suspend_command_ && reply.kind == ports::ReplyKind::accepted)
+    suspend_command_ = reply.command;
+  if (suspend_command_ != reply.command) return;
   if (reply.kind == ports::ReplyKind::going_down && info_) {
     info_->state = ports::AgentState::down;
     info_->vms.clear();  // the agent has just checked that there are none
     disconnect(turn);
   }
-  tell(turn, OrderAnswered{reply.kind, reply.refusal, reply.detail});
+  tell(turn, CommandAnswered{reply.kind, reply.refusal, reply.detail});
   // The agent sees a domain that we do not know. A new connection lists all domains.
   if (!suspends || reply.refusal != ports::RefusalKind::in_use || connection_.uri.empty()) return;
   disconnect(turn);
   connect(turn);
 }
 
-void HostActor::suspend_sent(const HostTurn& turn, const std::optional<OrderId>& order,
+void HostActor::suspend_sent(const HostTurn& turn, const std::optional<CommandId>& command,
                              std::string detail) {
-  if (!order) return tell(turn, OrderLost{std::move(detail)});
-  suspend_order_ = order;
+  if (!command) return tell(turn, CommandLost{std::move(detail)});
+  suspend_command_ = command;
 }
 
 void HostActor::wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail) {
   report(turn, {ReasonCode::wake_failed,
                 {},
-                way_name(config_, power_.last_wake().way()),
+                wake_method_name(config_, power_.last_wake().method()),
                 std::move(detail)});
   tell(turn, WakeFailed{attempt});
 }
@@ -208,7 +211,7 @@ void HostActor::power_read(const HostTurn& turn, std::optional<ports::Power> pow
   if (power || !turn.settings.dry_run) tell(turn, PowerSaid{power});
 }
 
-void HostActor::use(const HostTurn& turn, UsedByHand how) {
+void HostActor::use(const HostTurn& turn, ManualUse how) {
   if (test_ == WakeTest::asked) cancel_wake_test(turn, "a person has begun to use the host");
   tell(turn, std::move(how));
 }
@@ -231,7 +234,7 @@ void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> u
 
 void HostActor::cancel_wake_test(const HostTurn& turn, std::string why) {
   test_ = WakeTest::none;
-  report(turn, {.code = drill_impossible, .detail = std::move(why)});
+  report(turn, {.code = wake_test_impossible, .detail = std::move(why)});
 }
 
 // These lines begin and end the alert `not_ready`.

@@ -62,14 +62,14 @@ constexpr auto names(WakeTest) {
 class HostActor {
  public:
   /// Its entry in conf.yaml.
-  const HostPlan& config() const { return config_; }
+  const HostConfig& config() const { return config_; }
   /// False if conf.yaml forbids it, or if other machines need the host.
   bool may_sleep() const { return effective_.may_sleep; }
   HostState state() const { return power_.state(); }
   reactor::Instant since() const { return power_.since(); }
   const PowerMachine& power() const { return power_; }
   /// The last report of its agent.
-  const std::optional<ports::HostHello>& info() const { return info_; }
+  const std::optional<ports::HostInfo>& info() const { return info_; }
   BootId boot() const { return info_ ? info_->boot : BootId{}; }
   const Connection& connection() const { return connection_; }
   bool connected() const { return connection_.state == Connection::State::connected; }
@@ -94,7 +94,7 @@ class HostActor {
     return std::max(ours, info_ ? info_->epoch : 0);
   }
 
-  void configure(const HostTurn& turn, HostPlan config);
+  void configure(const HostTurn& turn, HostConfig config);
   /// Takes the record of an earlier controller, or of this host's earlier name.
   void load(const HostTurn& turn, const HostRecord& record);
   /// Decides whether the host sleeps or wakes. Call it after any other call, and again at the time
@@ -112,9 +112,9 @@ class HostActor {
   void read_info_at(reactor::Instant when);
   /// True if `info` comes from another machine, while the old one still needs the name: its agent
   /// may still report, or VMs run at its address. Somebody has probably copied agent.ini.
-  bool is_foreign(const ports::HostHello& info, reactor::Instant now, reactor::Instant leads_since,
+  bool is_foreign(const ports::HostInfo& info, reactor::Instant now, reactor::Instant leads_since,
                   bool has_vms) const;
-  void take(const HostTurn& turn, const ports::HostHello& info);
+  void take(const HostTurn& turn, const ports::HostInfo& info);
   /// Another agent runs on this host's machine, and may have written its info.
   void distrust_info(const HostTurn& turn);
   void accept_connection(const HostTurn& turn, const std::string& machine);
@@ -128,12 +128,13 @@ class HostActor {
   // The results of its effects.
   void take(const HostTurn& turn, const ports::Reply& reply);
   /// No `order`: it may not have reached the agent.
-  void suspend_sent(const HostTurn& turn, const std::optional<OrderId>& order, std::string detail);
+  void suspend_sent(const HostTurn& turn, const std::optional<CommandId>& command,
+                    std::string detail);
   void wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail);
   void power_read(const HostTurn& turn, std::optional<ports::Power> power);
 
   // People.
-  void use(const HostTurn& turn, UsedByHand how);
+  void use(const HostTurn& turn, ManualUse how);
   void release(const HostTurn& turn);
   void maintain(const HostTurn& turn, bool on, std::optional<reactor::Instant> until);
   void ask_wake_test() { test_ = std::max(test_, WakeTest::asked); }
@@ -151,7 +152,7 @@ class HostActor {
     archive("config", self.config_)("effective", self.effective_)("power", self.power_);
     archive("guard", self.guard_)("info", self.info_)("info_wanted", self.info_wanted_);
     archive("read_info_at", self.read_info_at_)("own_sample_at", self.own_sample_at_);
-    archive("connection", self.connection_)("suspend_order", self.suspend_order_);
+    archive("connection", self.connection_)("suspend_order", self.suspend_command_);
     archive("slept_boot", self.slept_boot_)("test", self.test_)("test_at", self.test_at_);
     archive("rejections", self.rejections_)("quarantined_until", self.quarantined_until_);
     archive("record", self.record_)("unsaved", self.unsaved_)("save_at", self.save_at_);
@@ -162,24 +163,24 @@ class HostActor {
   void apply_config(const Settings& settings);
   void connect(const HostTurn& turn);
   bool has_fresh_sample(const HostTurn& turn, const HostLoad& load) const;
-  Needed needs(const HostTurn& turn, const Demand& demand);
+  Needed needed(const HostTurn& turn, const Demand& demand);
   bool may_begin_test(const HostTurn& turn) const;
   void report_idle(const HostTurn& turn, bool may_act);
   void tell(const HostTurn& turn, const HostEvent& event);
-  void send(const HostTurn& turn, ports::OrderKind kind);
+  void send(const HostTurn& turn, ports::CommandKind kind);
   void changed(const HostTurn& turn, const HostChanged& change, Duration took);
   HostRecord& edit_record();
 
-  HostPlan config_;
-  HostPlan effective_;  ///< with duties and maintenance applied
+  HostConfig config_;
+  HostConfig effective_;  ///< with duties and maintenance applied
   PowerMachine power_;
   SampleGuard guard_;
-  std::optional<ports::HostHello> info_;
+  std::optional<ports::HostInfo> info_;
   bool info_wanted_ = false;
   reactor::Instant read_info_at_{};   ///< the info is not read before this time
   reactor::Instant own_sample_at_{};  ///< when the last sample of the recorded boot arrived
   Connection connection_;
-  std::optional<OrderId> suspend_order_;
+  std::optional<CommandId> suspend_command_;
   BootId slept_boot_;  ///< the boot in which it fell asleep; empty: not known
   WakeTest test_ = WakeTest::none;
   reactor::Instant test_at_{};  ///< no test begins by itself before this time
@@ -193,6 +194,6 @@ class HostActor {
 
 /// The pause after which a host's info may be read again. The journal stores each info, so we read
 /// at most about 32 KB a second. That is a pause of 6 s for 1 000 VMs.
-Duration pause_after(const ports::HostHello& info);
+Duration pause_after(const ports::HostInfo& info);
 
 }  // namespace actors

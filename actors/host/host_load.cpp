@@ -43,7 +43,7 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
   if (sample.boot != boot_) *this = {};
   boot_ = sample.boot;
   if (offset_ && sample.t <= t_) return false;
-  if (offset_ && sample.t - sample.dt - t_ >= settings.power.silent_after) {
+  if (offset_ && sample.t - sample.dt - t_ >= settings.power.unreachable_after) {
     window_ = {};  // samples from before the gap are outdated
     vms_.clear();
   }

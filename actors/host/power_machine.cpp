@@ -11,7 +11,7 @@ namespace actors {
 
 using enum HostState;
 using enum ReasonCode;
-using ports::OrderKind;
+using ports::CommandKind;
 using ports::ReplyKind;
 using reactor::Instant;
 
@@ -20,43 +20,43 @@ namespace {
 constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
 constexpr Duration kAfterInUse{10'000};     // pause before the next order to a host that is in use
 constexpr Duration kBetweenPowerReads{1'000};
-constexpr Duration kBetweenSilentReads{10'000};
+constexpr Duration kBetweenUnreachableReads{10'000};
 
 // The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
 constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
-    {silent, silent},      // it may be asleep, so a wake is tried
-    {silent, awake},       // agent and libvirt answer
-    {silent, asleep},      // its agent last reported that the host goes to sleep
-    {awake, silent},       // no samples, or no libvirt
-    {awake, suspending},   // no VM on it, coming or leaving
+    {unreachable, unreachable},  // it may be asleep, so a wake is tried
+    {unreachable, awake},        // agent and libvirt answer
+    {unreachable, asleep},       // its agent last reported that the host goes to sleep
+    {awake, unreachable},        // no samples, or no libvirt
+    {awake, suspending},         // no VM on it, coming or leaving
     {suspending, asleep},  // the agent announced it, samples stopped, and the check confirmed it
     {suspending, awake},   // in use, order lost, or awake again at once
     {suspending, faulty},  // refused, or not asleep in time
     {asleep, waking},      // needed
     {asleep, awake},       // woken by a person or by its own alarm
     {waking, awake},
-    {waking, faulty},  // not awake in time
-    {faulty, awake},   // pause over: it answers
-    {faulty, asleep},  // pause over: it did not wake, and may be tried again
-    {faulty, waking},  // pause over: its agent said goodbye; a wake shows whether it sleeps
-    {faulty, silent},  // pause over: no answer, and no goodbye
+    {waking, faulty},       // not awake in time
+    {faulty, awake},        // pause over: it answers
+    {faulty, asleep},       // pause over: it did not wake, and may be tried again
+    {faulty, waking},       // pause over: its agent said goodbye; a wake shows whether it sleeps
+    {faulty, unreachable},  // pause over: no answer, and no goodbye
 }};
 
-std::string what_was_tried(const HostPlan& plan, const Waking& waking) {
+std::string what_was_tried(const HostConfig& config, const Waking& waking) {
   return std::to_string(waking.requests()) + " requests, the last by " +
-         way_name(plan, waking.way());
+         wake_method_name(config, waking.method());
 }
 
 // Most BMCs know only on and off, and report a host in S3 as off.
-bool sleeps(ports::Power power, SuspendProof verify) {
+bool sleeps(ports::Power power, SuspendCheck verify) {
   return power == ports::Power::asleep ||
-         (power == ports::Power::off && verify == SuspendProof::s3);
+         (power == ports::Power::off && verify == SuspendCheck::s3);
 }
 
-// True if the host slept so long that its own alarm (`power.dead_man`) may have woken it. The alarm
-// was set up to `suspend_deadline` before nemuri counted the host as asleep.
+// True if the host slept so long that its own alarm (`power.max_sleep`) may have woken it. The
+// alarm was set up to `suspend_timeout` before nemuri counted the host as asleep.
 bool woke_by_clock(Duration slept, const PowerSettings& settings) {
-  return settings.dead_man > Duration{} && slept + settings.suspend_deadline >= settings.dead_man;
+  return settings.max_sleep > Duration{} && slept + settings.suspend_timeout >= settings.max_sleep;
 }
 
 template <class... T>
@@ -70,7 +70,7 @@ Overloaded(T...) -> Overloaded<T...>;  // clang 14 needs this line
 
 struct PowerMachine::Turn {
   Instant now;
-  const HostPlan& plan;
+  const HostConfig& config;
   const PowerSettings& settings;
   const HostEvent& event;
   HostOutcome out{};
@@ -81,9 +81,9 @@ struct PowerMachine::Turn {
   }
 };
 
-HostOutcome PowerMachine::on(Instant now, const HostPlan& plan, const PowerSettings& settings,
+HostOutcome PowerMachine::on(Instant now, const HostConfig& config, const PowerSettings& settings,
                              const HostEvent& event) {
-  Turn turn{now, plan, settings, event};
+  Turn turn{now, config, settings, event};
   if (since_ == Instant{}) since_ = now;
   note(turn);
   Next next = step(turn);
@@ -103,46 +103,46 @@ HostOutcome PowerMachine::on(Instant now, const HostPlan& plan, const PowerSetti
 
 // Remembers events that describe a state, so that none is lost when the actor's state changes.
 void PowerMachine::note(const Turn& turn) {
-  const auto* answer = turn.get<OrderAnswered>();
+  const auto* answer = turn.get<CommandAnswered>();
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
-  if (const auto* person = turn.get<UsedByHand>()) used(turn, *person);
+  if (const auto* person = turn.get<ManualUse>()) used(turn, *person);
   if (turn.get<Released>() && state_ == faulty) {
     wanted_ = false;
     goodbye_at_.reset();
   }
   std::visit(Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
-                        [&](const Linked& link) {
-                          if (linked_ && !link.up) unlinked_at_ = turn.now;
-                          linked_ = link.up;
+                        [&](const Connected& link) {
+                          if (connected_ && !link.up) disconnected_at_ = turn.now;
+                          connected_ = link.up;
                         },
                         [&](const Needed& needed) {
                           if (vms_ > 0 && needed.vms == 0) empty_since_ = turn.now;
                           vms_ = needed.vms;
                           may_suspend_ = needed.may_suspend;
                           stranger_ = needed.stranger;
-                          drill_ = needed.drill;
+                          wake_test_ = needed.wake_test;
                           reserve_ = needed.reserve;
                         },
                         [&](const Doubted& doubted) { doubt_ = doubted.why; },
-                        [&](const Released&) { hand_.reset(); }, [](const auto&) {}},
+                        [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
              turn.event);
 }
 
-void PowerMachine::used(const Turn& turn, const UsedByHand& person) {
-  const Instant until = person.until.value_or(turn.now + turn.settings.after_hand);
+void PowerMachine::used(const Turn& turn, const ManualUse& person) {
+  const Instant until = person.until.value_or(turn.now + turn.settings.manual_grace);
   wanted_ = wanted_ || (person.wake && (state_ == suspending || state_ == asleep));
   if (until > std::max(turn.now, used_until()))
-    hand_ = Reason{.code = used_by_hand,
-                   .values = {(until - turn.now).count()},
-                   .detail = person.how,
-                   .clears_at = until};
+    manual_use_ = Reason{.code = manual_use,
+                         .values = {(until - turn.now).count()},
+                         .detail = person.how,
+                         .clears_at = until};
 }
 
 // No `default:`: a new state does not compile (-Werror=switch) until it is handled here.
 PowerMachine::Next PowerMachine::step(Turn& turn) {
   switch (state_) {
-    case silent: return on_silent(turn);
+    case unreachable: return on_unreachable(turn);
     case awake: return on_awake(turn);
     case suspending: return on_suspending(turn);
     case asleep: return on_asleep(turn);
@@ -153,20 +153,20 @@ PowerMachine::Next PowerMachine::step(Turn& turn) {
 }
 
 bool PowerMachine::heard(const Turn& turn) const {
-  return linked_ && sampled_ && turn.now - *sampled_ < turn.settings.silent_after;
+  return connected_ && sampled_ && turn.now - *sampled_ < turn.settings.unreachable_after;
 }
 
 // While a host is silent, no VM moves from or to it, and it gets no order to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
-PowerMachine::Next PowerMachine::on_silent(Turn& turn) {
+PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
   if (heard(turn))
-    return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};
-  if (turn.get<SaidDown>()) return Step{asleep, {.code = said_down}};
+    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
+  if (turn.get<SaidDown>()) return Step{asleep, {.code = reported_down}};
   const auto* said = turn.get<PowerSaid>();
   if (said && !said->power) return wake_unseen(turn);
   if (said && said->power != ports::Power::on) return Step{asleep, {.code = power_asleep}};
   const Instant asked = asked_power_ ? std::max(*asked_power_, since_) : since_;
-  if (turn.now - asked < kBetweenSilentReads) return {};
+  if (turn.now - asked < kBetweenUnreachableReads) return {};
   asked_power_ = turn.now;
   turn.out.effects.emplace_back(AskPower{});
   return {};
@@ -175,81 +175,82 @@ PowerMachine::Next PowerMachine::on_silent(Turn& turn) {
 // A silent host may be asleep, and a wake does no harm if it is not. Each way is tried once while
 // the host stays silent.
 PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
-  if (turn.plan.wake_ways.empty()) return {};
+  if (turn.config.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
-  const auto next =
-      first ? waking_.begin(turn.now) : waking_.failed(turn.now, waking_.requests() - 1, turn.plan);
+  const auto next = first ? waking_.begin(turn.now)
+                          : waking_.failed(turn.now, waking_.requests() - 1, turn.config);
   if (next) turn.out.effects.emplace_back(*next);
-  return first ? Next{Step{silent, {.code = host_unseen}}} : Next{};
+  return first ? Next{Step{unreachable, {.code = host_unseen}}} : Next{};
 }
 
 PowerMachine::Next PowerMachine::on_awake(Turn& turn) {
   if (Next gone = missing(turn)) return gone;
   if (!turn.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
-  auto why = idle(turn.now, turn.plan, turn.settings);
+  auto why = idle(turn.now, turn.config, turn.settings);
   if (!why || !may_suspend_) return {};
-  why->clears_at = until_ = turn.now + turn.settings.suspend_deadline;
-  turn.out.effects.emplace_back(TellAgent{OrderKind::suspend});
+  why->clears_at = until_ = turn.now + turn.settings.suspend_timeout;
+  turn.out.effects.emplace_back(TellAgent{CommandKind::suspend});
   return Step{suspending, *std::move(why)};
 }
 
 // True while the host stays awake because somebody has used it. `nemuri power test` overrides this,
 // because it is the newer request.
-bool PowerMachine::in_hands(Instant now) const {
-  return hand_ && now < *hand_->clears_at && !drill_;
+bool PowerMachine::in_manual_use(Instant now) const {
+  return manual_use_ && now < *manual_use_->clears_at && !wake_test_;
 }
 
-std::optional<Reason> PowerMachine::left_awake(Instant now, const HostPlan& plan,
+std::optional<Reason> PowerMachine::left_awake(Instant now, const HostConfig& config,
                                                const PowerSettings& settings) const {
-  if (!in_hands(now) || !unneeded(now, plan, settings)) return std::nullopt;
-  Reason out = *hand_;
+  if (!in_manual_use(now) || !unneeded(now, config, settings)) return std::nullopt;
+  Reason out = *manual_use_;
   out.values = {(*out.clears_at - now).count()};
   return out;
 }
 
-std::optional<Reason> PowerMachine::idle(Instant now, const HostPlan& plan,
+std::optional<Reason> PowerMachine::idle(Instant now, const HostConfig& config,
                                          const PowerSettings& settings) const {
-  return in_hands(now) ? std::nullopt : unneeded(now, plan, settings);
+  return in_manual_use(now) ? std::nullopt : unneeded(now, config, settings);
 }
 
-std::optional<Reason> PowerMachine::unneeded(Instant now, const HostPlan& plan,
+std::optional<Reason> PowerMachine::unneeded(Instant now, const HostConfig& config,
                                              const PowerSettings& settings) const {
-  if (state_ != awake || now < unneeded_at(plan, settings)) return {};
+  if (state_ != awake || now < unneeded_at(config, settings)) return {};
   const Duration empty = now - std::max(empty_since_, since_);
-  if (drill_) return Reason{.code = host_drilled, .values = {settings.drill_sleep.count()}};
+  if (wake_test_)
+    return Reason{.code = wake_test_started, .values = {settings.wake_test_sleep.count()}};
   return Reason{.code = host_empty, .values = {empty.count(), settings.idle_before_sleep.count()}};
 }
 
 PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
-  const Duration limit = turn.settings.silent_after;
+  const Duration limit = turn.settings.unreachable_after;
   const Duration silence = turn.now - std::max(sampled_.value_or(since_), since_);
-  const Duration unlinked = turn.now - std::max(unlinked_at_.value_or(since_), since_);
-  if (silence >= limit && doubt_) return Step{silent, *doubt_};
+  const Duration disconnected = turn.now - std::max(disconnected_at_.value_or(since_), since_);
+  if (silence >= limit && doubt_) return Step{unreachable, *doubt_};
   if (silence >= limit)
-    return Step{silent, {.code = no_sample, .values = {silence.count(), limit.count()}}};
-  if (!linked_ && unlinked >= limit)
-    return Step{silent, {.code = no_libvirt, .values = {unlinked.count(), limit.count()}}};
+    return Step{unreachable, {.code = no_sample, .values = {silence.count(), limit.count()}}};
+  if (!connected_ && disconnected >= limit)
+    return Step{unreachable, {.code = no_libvirt, .values = {disconnected.count(), limit.count()}}};
   return {};
 }
 
 // If a VM needs the host now, the host is woken as soon as it sleeps. After the deadline we cannot
 // tell whether it sleeps. So nemuri cancels the order, and finds out after the pause in `faulty`.
 PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
-  if (const auto* lost = turn.get<OrderLost>())
-    return Step{awake, {.code = order_lost, .detail = lost->detail}};
-  if (const auto* answer = turn.get<OrderAnswered>()) return answered(turn, *answer);
+  if (const auto* lost = turn.get<CommandLost>())
+    return Step{awake, {.code = command_not_sent, .detail = lost->detail}};
+  if (const auto* answer = turn.get<CommandAnswered>()) return answered(turn, *answer);
   if (goodbye_at_ && turn.get<Sampled>()) {
     used(turn, {"somebody woke it"});
-    return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};
+    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
   if (turn.now >= until_) {
-    turn.out.effects.emplace_back(TellAgent{OrderKind::cancel});
-    return fail(turn, suspend_late);
+    turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
+    return fail(turn, suspend_timed_out);
   }
   return proven(turn);
 }
 
-PowerMachine::Next PowerMachine::answered(Turn& turn, const OrderAnswered& answer) {
+PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& answer) {
   if (answer.refusal == ports::RefusalKind::too_late) return {};
   switch (answer.kind) {
     case ReplyKind::accepted:
@@ -257,7 +258,7 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const OrderAnswered& answe
     case ReplyKind::going_down:
       goodbye_at_ = turn.now;
       asked_power_.reset();
-      turn.out.effects.emplace_back(TellAgent{OrderKind::ack});
+      turn.out.effects.emplace_back(TellAgent{CommandKind::ack});
       return {};
     case ReplyKind::refused: break;
   }
@@ -269,7 +270,7 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const OrderAnswered& answe
   if (!in_use && !not_now && !person) return fail(turn, suspend_refused, answer.detail);
   not_before_ = turn.now + kAfterInUse;
   if (person) used(turn, {in_quotes(answer.detail)});
-  if (person && hand_) return Step{awake, *hand_};
+  if (person && manual_use_) return Step{awake, *manual_use_};
   return Step{awake,
               {.code = in_use ? suspend_in_use : suspend_not_now,
                .detail = answer.detail,
@@ -280,10 +281,10 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const OrderAnswered& answe
 PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
   if (const auto* said = turn.get<PowerSaid>())
-    return said->power && sleeps(*said->power, turn.plan.verify) ? fell_asleep(turn) : Next{};
+    return said->power && sleeps(*said->power, turn.config.verify) ? fell_asleep(turn) : Next{};
   const Instant quiet_since = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
-  if (turn.now - quiet_since < turn.settings.silent_after) return {};
-  if (turn.plan.verify == SuspendProof::none) return fell_asleep(turn);
+  if (turn.now - quiet_since < turn.settings.unreachable_after) return {};
+  if (turn.config.verify == SuspendCheck::none) return fell_asleep(turn);
   if (asked_power_ && turn.now - *asked_power_ < kBetweenPowerReads) return {};
   asked_power_ = turn.now;
   turn.out.effects.emplace_back(AskPower{});
@@ -293,21 +294,21 @@ PowerMachine::Next PowerMachine::proven(Turn& turn) {
 PowerMachine::Next PowerMachine::fell_asleep(const Turn& turn) {
   refused_ = false;
   failures_ = 0;
-  return Step{asleep, {.code = proven_asleep, .values = {(turn.now - since_).count()}}};
+  return Step{asleep, {.code = confirmed_asleep, .values = {(turn.now - since_).count()}}};
 }
 
 PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
   const Duration slept = turn.now - since_;
   if (heard(turn)) {
     if (!woke_by_clock(slept, turn.settings)) used(turn, {"somebody woke it"});
-    return Step{awake, {.code = woke_unasked, .values = {slept.count()}}};
+    return Step{awake, {.code = woke_unexpectedly, .values = {slept.count()}}};
   }
   if (stranger_) return begin_wake(turn, {.code = host_unknown});
   if (vms_ > 0) return begin_wake(turn, {.code = host_needed, .values = {vms_}});
   if (reserve_) return begin_wake(turn, {.code = reserve_wanted});
-  if (wanted_) return begin_wake(turn, {.code = wanted_back});
-  if (!drill_ || slept < turn.settings.drill_sleep) return {};
-  return begin_wake(turn, {.code = drill_over, .values = {slept.count()}});
+  if (wanted_) return begin_wake(turn, {.code = wake_requested});
+  if (!wake_test_ || slept < turn.settings.wake_test_sleep) return {};
+  return begin_wake(turn, {.code = wake_test_waking, .values = {slept.count()}});
 }
 
 // Only the agent's hello proves that a host is awake, not a BMC. After the deadline the host is
@@ -315,12 +316,12 @@ PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
 PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (heard(turn)) {
     failures_ = 0;
-    return Step{awake, {.code = said_hello, .values = {(turn.now - since_).count()}}};
+    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
-  if (turn.now >= until_) return fail(turn, wake_late, what_was_tried(turn.plan, waking_));
+  if (turn.now >= until_) return fail(turn, wake_timed_out, what_was_tried(turn.config, waking_));
   const auto* failed = turn.get<WakeFailed>();
-  const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.plan)
-                           : waking_.go_on(turn.now, turn.plan, turn.settings);
+  const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.config)
+                           : waking_.go_on(turn.now, turn.config, turn.settings);
   if (next) turn.out.effects.emplace_back(*next);
   return {};
 }
@@ -331,17 +332,19 @@ PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
   if (heard(turn)) return Step{awake, std::move(reason)};
   if (down_) return Step{asleep, std::move(reason)};
   if (goodbye_at_) return begin_wake(turn, std::move(reason));
-  return Step{silent, std::move(reason)};
+  return Step{unreachable, std::move(reason)};
 }
 
-std::optional<Instant> PowerMachine::due(const HostPlan& plan,
+std::optional<Instant> PowerMachine::due(const HostConfig& config,
                                          const PowerSettings& settings) const {
   switch (state_) {
-    case silent: return std::max(asked_power_.value_or(since_), since_) + kBetweenSilentReads;
-    case asleep: return drill_ ? std::optional{since_ + settings.drill_sleep} : std::nullopt;
+    case unreachable:
+      return std::max(asked_power_.value_or(since_), since_) + kBetweenUnreachableReads;
+    case asleep:
+      return wake_test_ ? std::optional{since_ + settings.wake_test_sleep} : std::nullopt;
     case awake:
       return std::min(missing_at(settings),
-                      may_suspend_ ? idle_at(plan, settings) : Instant::max());
+                      may_suspend_ ? idle_at(config, settings) : Instant::max());
     case suspending: return std::min(until_, proof_at(settings));
     case waking: return std::min(until_, waking_.due(settings));
     case faulty: return until_;
@@ -351,37 +354,37 @@ std::optional<Instant> PowerMachine::due(const HostPlan& plan,
 
 Instant PowerMachine::missing_at(const PowerSettings& settings) const {
   const Instant sampled = std::max(sampled_.value_or(since_), since_);
-  const Instant unlinked = std::max(unlinked_at_.value_or(since_), since_);
-  return (linked_ ? sampled : std::min(sampled, unlinked)) + settings.silent_after;
+  const Instant disconnected = std::max(disconnected_at_.value_or(since_), since_);
+  return (connected_ ? sampled : std::min(sampled, disconnected)) + settings.unreachable_after;
 }
 
-Instant PowerMachine::unneeded_at(const HostPlan& plan, const PowerSettings& settings) const {
-  if (vms_ > 0 || !plan.may_sleep || reserve_) return Instant::max();
+Instant PowerMachine::unneeded_at(const HostConfig& config, const PowerSettings& settings) const {
+  if (vms_ > 0 || !config.may_sleep || reserve_) return Instant::max();
   const Instant idle = std::max(empty_since_, since_) + settings.idle_before_sleep;
-  return std::max({idle, not_before_, since_ + settings.awake_least});
+  return std::max({idle, not_before_, since_ + settings.min_awake});
 }
 
-Instant PowerMachine::idle_at(const HostPlan& plan, const PowerSettings& settings) const {
-  return std::max(unneeded_at(plan, settings), hand_ && !drill_ ? *hand_->clears_at : Instant{});
+Instant PowerMachine::idle_at(const HostConfig& config, const PowerSettings& settings) const {
+  return std::max(unneeded_at(config, settings),
+                  manual_use_ && !wake_test_ ? *manual_use_->clears_at : Instant{});
 }
 
 Instant PowerMachine::proof_at(const PowerSettings& settings) const {
   if (!goodbye_at_) return Instant::max();
   const Instant quiet = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
-  return std::max(quiet + settings.silent_after,
+  return std::max(quiet + settings.unreachable_after,
                   asked_power_ ? *asked_power_ + kBetweenPowerReads : quiet);
 }
 
 PowerMachine::Step PowerMachine::begin_wake(Turn& turn, Reason reason) {
-  until_ = turn.now + turn.settings.wake_deadline;
+  until_ = turn.now + turn.settings.wake_timeout;
   reason.clears_at = until_;
   turn.out.effects.emplace_back(waking_.begin(turn.now));
   return {waking, std::move(reason)};
 }
 
 PowerMachine::Step PowerMachine::fail(const Turn& turn, ReasonCode code, std::string detail) {
-  until_ =
-      turn.now + doubled(turn.settings.backoff_first, failures_, turn.settings.backoff_longest);
+  until_ = turn.now + doubled(turn.settings.min_backoff, failures_, turn.settings.max_backoff);
   failures_ = std::min(failures_ + 1, kMostFailures);
   return {faulty,
           {.code = code, .values = {failures_}, .detail = std::move(detail), .clears_at = until_}};

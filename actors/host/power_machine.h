@@ -4,8 +4,8 @@
 #pragma once
 
 #include "actors/host/waking.h"
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/host_wake.h"
-#include "actors/ports/orders.h"
 #include "actors/reason.h"
 
 namespace actors {
@@ -16,10 +16,10 @@ struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
   bool stranger = false;     ///< no hello from its agent yet; nemuri may wake it to get one
-  bool drill = false;        ///< the host is being tested: it sleeps, then nemuri wakes it
+  bool wake_test = false;    ///< the host is being tested: it sleeps, then nemuri wakes it
   bool reserve = false;      ///< the host stays awake for the next busy VM
 };
-struct Linked {
+struct Connected {
   bool up = false;  ///< libvirt answers
 };
 struct Sampled {                         ///< a fresh sample; sent only after the agent's hello
@@ -28,31 +28,32 @@ struct Sampled {                         ///< a fresh sample; sent only after th
 struct Doubted {  ///< why its samples are ignored (sample_guard.h)
   std::optional<Reason> why;
 };
-struct SaidDown {};     ///< its agent's last report was that the host goes to sleep
-struct OrderAnswered {  ///< the answer of the agent
+struct SaidDown {};       ///< its agent's last report was that the host goes to sleep
+struct CommandAnswered {  ///< the answer of the agent
   ports::ReplyKind kind = ports::ReplyKind::accepted;
   ports::RefusalKind refusal = ports::RefusalKind::none;
   std::string detail;
 };
-struct OrderLost {  ///< the order could not be written to Redis
+struct CommandLost {  ///< the order could not be written to Redis
   std::string detail;
 };
 struct WakeFailed {  ///< the request could not be sent
   std::int64_t attempt = 0;
 };
-struct UsedByHand {   ///< a person or another tool uses the host
+struct ManualUse {    ///< a person or another tool uses the host
   std::string how;    ///< for people: "somebody woke it"
   bool wake = false;  ///< wants the host awake, also if it sleeps or falls asleep
-  std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.after_hand
+  std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.manual_grace
 };
 struct Released {};  ///< no person needs the host any more, so a failed wake is not repeated
 struct PowerSaid {
   std::optional<ports::Power> power;  ///< none: not known
 };
-using HostEvent = std::variant<Needed, Linked, Sampled, Doubted, SaidDown, OrderAnswered, OrderLost,
-                               WakeFailed, UsedByHand, Released, PowerSaid, reactor::Tick>;
+using HostEvent =
+    std::variant<Needed, Connected, Sampled, Doubted, SaidDown, CommandAnswered, CommandLost,
+                 WakeFailed, ManualUse, Released, PowerSaid, reactor::Tick>;
 
-enum class HostState { silent, awake, suspending, asleep, waking, faulty };
+enum class HostState { unreachable, awake, suspending, asleep, waking, faulty };
 constexpr auto names(HostState) {
   return std::array{"unreachable"sv, "awake"sv, "suspending"sv, "asleep"sv, "waking"sv, "faulty"sv};
 }
@@ -65,7 +66,7 @@ struct HostChanged {
 
 // Effects. TellAgent is sent only after the journal has the turn. The others do not wait.
 struct TellAgent {
-  ports::OrderKind kind;
+  ports::CommandKind kind;
   friend bool operator==(const TellAgent&, const TellAgent&) = default;
 };
 struct AskPower {
@@ -81,28 +82,31 @@ struct HostOutcome {
 
 class PowerMachine {
  public:
-  HostOutcome on(reactor::Instant now, const HostPlan& plan, const PowerSettings& settings,
+  HostOutcome on(reactor::Instant now, const HostConfig& config, const PowerSettings& settings,
                  const HostEvent& event);
 
   HostState state() const { return state_; }
   reactor::Instant since() const { return since_; }
   /// Why the host should go to sleep now; none: it should not. Looks only at its own state.
-  std::optional<Reason> idle(reactor::Instant now, const HostPlan& plan,
+  std::optional<Reason> idle(reactor::Instant now, const HostConfig& config,
                              const PowerSettings& settings) const;
   /// Why the host stays awake although no VM needs it: a person used it recently.
-  std::optional<Reason> left_awake(reactor::Instant now, const HostPlan& plan,
+  std::optional<Reason> left_awake(reactor::Instant now, const HostConfig& config,
                                    const PowerSettings& settings) const;
   /// When the host should go to sleep if nothing changes; `max()`: never. Only for an awake host.
-  reactor::Instant idle_at(const HostPlan& plan, const PowerSettings& settings) const;
+  reactor::Instant idle_at(const HostConfig& config, const PowerSettings& settings) const;
   /// When the actor wants to be called again if nothing happens; may be too early.
   /// None: only after an event.
-  std::optional<reactor::Instant> due(const HostPlan& plan, const PowerSettings& settings) const;
+  std::optional<reactor::Instant> due(const HostConfig& config,
+                                      const PowerSettings& settings) const;
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
   /// The agent said goodbye. From now on, samples count only after a new hello.
-  bool said_goodbye() const { return goodbye_at_.has_value(); }
+  bool announced_suspend() const { return goodbye_at_.has_value(); }
   /// The host stays awake until this time, because a person uses it.
-  reactor::Instant used_until() const { return hand_ ? *hand_->clears_at : reactor::Instant{}; }
+  reactor::Instant used_until() const {
+    return manual_use_ ? *manual_use_->clears_at : reactor::Instant{};
+  }
   /// True if the agent refused an order to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
   /// The last wake: what was tried, and since when.
@@ -110,12 +114,13 @@ class PowerMachine {
 
   static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
-    archive("sampled", self.sampled_)("unlinked_at", self.unlinked_at_)("linked", self.linked_);
+    archive("sampled", self.sampled_)("unlinked_at", self.disconnected_at_)("linked",
+                                                                            self.connected_);
     archive("empty_since", self.empty_since_)("vms", self.vms_)("may_suspend", self.may_suspend_);
     archive("failures", self.failures_)("waking", self.waking_)("goodbye_at", self.goodbye_at_);
     archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
-    archive("stranger", self.stranger_)("drill", self.drill_)("reserve", self.reserve_);
-    archive("doubt", self.doubt_)("hand", self.hand_)("refused", self.refused_);
+    archive("stranger", self.stranger_)("drill", self.wake_test_)("reserve", self.reserve_);
+    archive("doubt", self.doubt_)("hand", self.manual_use_)("refused", self.refused_);
     archive("wanted", self.wanted_);
   }
 
@@ -129,7 +134,7 @@ class PowerMachine {
 
   void note(const Turn& turn);
   Next step(Turn& turn);
-  Next on_silent(Turn& turn);
+  Next on_unreachable(Turn& turn);
   Next wake_unseen(Turn& turn);
   Next on_awake(Turn& turn);
   Next on_suspending(Turn& turn);
@@ -137,30 +142,30 @@ class PowerMachine {
   Next on_waking(Turn& turn);
   Next on_faulty(Turn& turn);
   Next missing(const Turn& turn) const;
-  Next answered(Turn& turn, const OrderAnswered& answer);
+  Next answered(Turn& turn, const CommandAnswered& answer);
   Next proven(Turn& turn);
   Next fell_asleep(const Turn& turn);
   Step begin_wake(Turn& turn, Reason reason);
   Step fail(const Turn& turn, ReasonCode code, std::string detail = {});
-  void used(const Turn& turn, const UsedByHand& person);
-  bool in_hands(reactor::Instant now) const;
-  std::optional<Reason> unneeded(reactor::Instant now, const HostPlan& plan,
+  void used(const Turn& turn, const ManualUse& person);
+  bool in_manual_use(reactor::Instant now) const;
+  std::optional<Reason> unneeded(reactor::Instant now, const HostConfig& config,
                                  const PowerSettings& settings) const;
   bool heard(const Turn& turn) const;
-  reactor::Instant unneeded_at(const HostPlan& plan, const PowerSettings& settings) const;
+  reactor::Instant unneeded_at(const HostConfig& config, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
   reactor::Instant proof_at(const PowerSettings& settings) const;
 
-  HostState state_ = HostState::silent;
+  HostState state_ = HostState::unreachable;
   reactor::Instant since_{};                 ///< when the current state began
   reactor::Instant until_{};                 ///< deadline of suspending and waking, end of faulty
   std::optional<reactor::Instant> sampled_;  ///< last fresh sample
-  std::optional<reactor::Instant> unlinked_at_;  ///< when libvirt stopped answering
-  bool linked_ = false;
+  std::optional<reactor::Instant> disconnected_at_;  ///< when libvirt stopped answering
+  bool connected_ = false;
   reactor::Instant empty_since_{};  ///< when vms_ last became 0
   std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
   bool may_suspend_ = false;
-  bool stranger_ = false, drill_ = false, reserve_ = false;
+  bool stranger_ = false, wake_test_ = false, reserve_ = false;
   std::optional<Reason> doubt_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;    ///< failures in a row
   Waking waking_;
@@ -168,9 +173,9 @@ class PowerMachine {
   bool down_ = false;                           ///< was `asleep`, and has not been `awake` since
   std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
-  reactor::Instant not_before_{};  ///< earliest time of the next suspend
-  std::optional<Reason> hand_;     ///< a person's last use of the host, and when it expires
-  bool wanted_ = false;            ///< a wake is due: `nemuri wake`, or a VM arrived late
+  reactor::Instant not_before_{};     ///< earliest time of the next suspend
+  std::optional<Reason> manual_use_;  ///< a person's last use of the host, and when it expires
+  bool wanted_ = false;               ///< a wake is due: `nemuri wake`, or a VM arrived late
 };
 
 }  // namespace actors

@@ -10,8 +10,8 @@ constexpr Duration kWakeResend{10'000};
 
 namespace {
 
-std::int64_t ways_of(const HostPlan& plan) {
-  return std::max<std::int64_t>(std::ssize(plan.wake_ways), 1);
+std::int64_t methods_of(const HostConfig& config) {
+  return std::max<std::int64_t>(std::ssize(config.wake_methods), 1);
 }
 
 }  // namespace
@@ -22,29 +22,29 @@ Wake Waking::begin(Instant now) {
   return last_;
 }
 
-std::optional<Wake> Waking::go_on(Instant now, const HostPlan& plan,
+std::optional<Wake> Waking::go_on(Instant now, const HostConfig& config,
                                   const PowerSettings& settings) {
-  if (now >= turn_since_ + settings.wake_each) {
+  if (now >= turn_since_ + settings.wake_method_timeout) {
     turn_since_ = now;
-    return send(now, (last_.way + 1) % ways_of(plan));
+    return send(now, (last_.method + 1) % methods_of(config));
   }
-  if (now >= sent_at_ + kWakeResend) return send(now, last_.way);
+  if (now >= sent_at_ + kWakeResend) return send(now, last_.method);
   return std::nullopt;
 }
 
-std::optional<Wake> Waking::failed(Instant now, std::int64_t attempt, const HostPlan& plan) {
-  const bool is_last = last_.way + 1 >= ways_of(plan);
+std::optional<Wake> Waking::failed(Instant now, std::int64_t attempt, const HostConfig& config) {
+  const bool is_last = last_.method + 1 >= methods_of(config);
   if (attempt != last_.attempt || is_last) return std::nullopt;
   turn_since_ = now;
-  return send(now, last_.way + 1);
+  return send(now, last_.method + 1);
 }
 
 Instant Waking::due(const PowerSettings& settings) const {
-  return std::min(turn_since_ + settings.wake_each, sent_at_ + kWakeResend);
+  return std::min(turn_since_ + settings.wake_method_timeout, sent_at_ + kWakeResend);
 }
 
-Wake Waking::send(Instant now, std::int64_t way) {
-  last_ = {way, last_.attempt + 1};
+Wake Waking::send(Instant now, std::int64_t method) {
+  last_ = {method, last_.attempt + 1};
   sent_at_ = now;
   return last_;
 }

@@ -2,10 +2,11 @@
 // follows.
 //
 // A request is repeated every ten seconds: a packet may be lost, and some BMCs drop an On
-// while the host is still on its way down. The next way is tried after `power.wake_each`, or at
-// once if the request failed. When the last way's time is over, the first way follows again. The
-// host's actor decides when the wake has succeeded or takes too long (actors/host/power_machine.h).
-// Pure. Source: design.md §7; Intel's AMT guide (10 s between two requests).
+// while the host is still on its way down. The next way is tried after `power.wake_method_timeout`,
+// or at once if the request failed. When the last way's time is over, the first way follows again.
+// The host's actor decides when the wake has succeeded or takes too long
+// (actors/host/power_machine.h). Pure. Source: design.md §7; Intel's AMT guide (10 s between two
+// requests).
 #pragma once
 
 #include "actors/settings.h"
@@ -13,7 +14,7 @@
 namespace actors {
 
 struct Wake {
-  std::int64_t way = 0;      ///< index in HostPlan::wake_ways
+  std::int64_t method = 0;   ///< index in HostConfig::wake_methods
   std::int64_t attempt = 0;  ///< number of the request in this wake, from 0
   friend bool operator==(const Wake&, const Wake&) = default;
 };
@@ -23,24 +24,24 @@ class Waking {
   /// Starts the wake and returns its first request.
   Wake begin(reactor::Instant now);
   /// Returns the next wake request if it is time to send it.
-  std::optional<Wake> go_on(reactor::Instant now, const HostPlan& plan,
+  std::optional<Wake> go_on(reactor::Instant now, const HostConfig& config,
                             const PowerSettings& settings);
   /// The request `attempt` failed. Returns the request of the next way, if one is left to try.
-  std::optional<Wake> failed(reactor::Instant now, std::int64_t attempt, const HostPlan& plan);
+  std::optional<Wake> failed(reactor::Instant now, std::int64_t attempt, const HostConfig& config);
   /// When go_on() will return a request.
   reactor::Instant due(const PowerSettings& settings) const;
 
-  std::int64_t way() const { return last_.way; }  ///< the way of the last request
+  std::int64_t method() const { return last_.method; }  ///< the way of the last request
   std::int64_t requests() const { return last_.attempt + 1; }
   reactor::Instant turn_since() const { return turn_since_; }  ///< when that way began
 
   static void fields(auto& archive, auto& self) {
-    archive("way", self.last_.way)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
+    archive("way", self.last_.method)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
     archive("turn_since", self.turn_since_);
   }
 
  private:
-  Wake send(reactor::Instant now, std::int64_t way);
+  Wake send(reactor::Instant now, std::int64_t method);
 
   Wake last_;
   reactor::Instant sent_at_{};

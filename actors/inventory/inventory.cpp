@@ -2,36 +2,38 @@
 
 namespace actors {
 
-using ports::DomainLook;
 using ports::DomainState;
-using ports::Ending;
+using ports::DomainStatus;
+using ports::ShutoffReason;
 
 namespace {
 
 // A managedsave image is fresh only while libvirt says that the VM ended by a save. Otherwise
 // somebody may have run the VM without the image. We also assume so if libvirtd forgot the reason.
 std::optional<SavedMemory> memory_after(std::optional<SavedMemory> known,
-                                        const DomainLook& status) {
+                                        const DomainStatus& status) {
   using enum SavedMemory;
   const auto& has_memory = status.has_memory;
-  if (status.ending != Ending::saved && has_memory == true) return outdated;
-  if (status.ending != Ending::saved && status.ending != Ending::unknown) return std::nullopt;
+  if (status.shutoff != ShutoffReason::saved && has_memory == true) return outdated;
+  if (status.shutoff != ShutoffReason::saved && status.shutoff != ShutoffReason::unknown)
+    return std::nullopt;
   if (known == outdated || known == old_file)
     return has_memory ? std::optional{*has_memory ? outdated : old_file} : known;
-  if (status.ending == Ending::saved) return has_memory == false ? in_file : fresh;
+  if (status.shutoff == ShutoffReason::saved) return has_memory == false ? in_file : fresh;
   return known ? std::optional{in_file} : std::nullopt;
 }
 
-std::int64_t end_after(const Copy& known, const DomainLook& status) {
-  const Ending how = likely_ending(status);
-  if (how == Ending::migrated) return kOldDefinition;
-  if (!is_meant(how) || known.last_end >= kSavedUnseen || known.is_old()) return known.last_end;
-  return how == Ending::saved ? kSavedUnseen : kEndedUnseen;
+std::int64_t end_after(const Copy& known, const DomainStatus& status) {
+  const ShutoffReason how = likely_shutoff(status);
+  if (how == ShutoffReason::migrated) return kOldDefinition;
+  if (!is_intentional(how) || known.last_end >= kSavedUnseen || known.is_old())
+    return known.last_end;
+  return how == ShutoffReason::saved ? kSavedUnseen : kEndedUnseen;
 }
 
 // A mark lasts while the copy stays what it was. A starting VM looks like an incomplete copy.
-Copy updated(const Copy& known, const DomainLook& status) {
-  Copy copy{status.state, status.run, status.job, status.name, status.max_memory};
+Copy updated(const Copy& known, const DomainStatus& status) {
+  Copy copy{status.state, status.domain_id, status.job, status.name, status.max_memory};
   const bool same = known.domain_id == copy.domain_id && !is_gone(copy.state) &&
                     runs_here(known.state) == runs_here(copy.state);
   if (same) copy.alone_since = known.alone_since;
@@ -147,7 +149,7 @@ void Inventory::rebuild_index() {
   }
 }
 
-Observed Inventory::observe(const HostId& host, DomainLook status, bool home_answers) {
+Observed Inventory::observe(const HostId& host, DomainStatus status, bool home_answers) {
   Observed out = Observed::nothing;
   edit(status.vm, host, [&](VmEntry& vm) {
     if (is_restored(status) && !vm.is_inherited() && !vm.is_followed(host))
@@ -159,7 +161,8 @@ Observed Inventory::observe(const HostId& host, DomainLook status, bool home_ans
     } else if (copy.rests()) {
       out = claim(vm, host, home_answers);
     } else if (is_gone(copy.state) && host == vm.home) {
-      if (status.ending == Ending::migrated) vm.left_home = true;  // the event may have been missed
+      if (status.shutoff == ShutoffReason::migrated)
+        vm.left_home = true;  // the event may have been missed
       out = Observed::gone;
     }
   });
@@ -168,12 +171,13 @@ Observed Inventory::observe(const HostId& host, DomainLook status, bool home_ans
 
 // After a migration the source has no definition, so only its event tells how the VM ended there.
 // A target forgets a shutdown when it crashes, and the next controller would start the VM again.
-void Inventory::observe(const ports::DomainNews& event) {
+void Inventory::observe(const ports::EventReport& event) {
   edit(event.vm, {}, [&](VmEntry& vm) {
-    if (vm.home == event.host && event.news != ports::News::suspended_migrating)
-      vm.left_home = event.news == ports::News::stopped_migrated;
+    if (vm.home == event.host && event.domain_event != ports::DomainEvent::suspended_migrating)
+      vm.left_home = event.domain_event == ports::DomainEvent::stopped_migrated;
     const bool on_target = vm.is_followed(event.host) && vm.home != event.host;
-    if (on_target && event.news == ports::News::shut_down && vm.on(event.host).last_end == kNoEnd)
+    if (on_target && event.domain_event == ports::DomainEvent::shut_down &&
+        vm.on(event.host).last_end == kNoEnd)
       vm.copies[event.host].last_end = kEndedUnseen;
   });
 }
@@ -212,7 +216,7 @@ void Inventory::outdate_definitions(const VmId& vm) {
 
 void Inventory::arrive(const VmId& vm) {
   edit(vm, {}, [](VmEntry& entry) {
-    const ports::KeptMove& saved = entry.operation->saved;
+    const ports::SavedMigration& saved = entry.operation->saved;
     if (!is_gone(entry.on(saved.source).state)) entry.copies.erase(saved.source);
     if (Copy& copy = entry.copies[saved.target]; !copy.rests())
       copy = {DomainState::running_migrated, 0, ports::Job::none, saved.name, saved.max_memory};

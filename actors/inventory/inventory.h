@@ -41,8 +41,8 @@ class Inventory {
   const std::set<VmId>& unfollowed() const { return unfollowed_; }
 
   /// Takes a host's report of its own copy. `home_answers`: nemuri is connected to the VM's home.
-  Observed observe(const HostId& host, ports::DomainLook status, bool home_answers);
-  void observe(const ports::DomainNews& event);
+  Observed observe(const HostId& host, ports::DomainStatus status, bool home_answers);
+  void observe(const ports::EventReport& event);
   /// The VM may run on this host.
   void expect(const VmId& vm, const HostId& host);
   void mark(const VmId& vm, const HostId& host, CopyMark mark,

@@ -87,7 +87,7 @@ bool is_alone(const VmEntry& vm, const HostId& host) {
 }
 
 bool is_overtaken(const VmEntry& vm, bool source_answers) {
-  const ports::KeptMove& saved = vm.operation->saved;
+  const ports::SavedMigration& saved = vm.operation->saved;
   const Copy& source = vm.on(saved.source);
   const bool left = source_answers && !vm.is_unsettled(saved.source);
   return saved.is_later(source.domain_id) || (left && has_switched(vm.on(saved.target).state));

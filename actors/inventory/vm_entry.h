@@ -5,7 +5,7 @@
 #include <set>
 
 #include "actors/inventory/both_ends.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 
 namespace actors {
 
@@ -81,7 +81,7 @@ struct Operation {
     return std::array{"followed"sv, "inherited"sv, "abandoned"sv, "lost"sv, "closed"sv};
   }
   Status status = Status::inherited;
-  ports::KeptMove saved;
+  ports::SavedMigration saved;
   MigrationId migration{};  ///< only if it is followed
 
   Ends ends() const { return {saved.source, saved.target}; }

@@ -18,8 +18,8 @@ namespace {
 // A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
 // true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
 bool old_cause_is_gone(const Change& change) {
-  constexpr std::array kOthers{excluded,        owner_at_work, paused_by_owner,
-                               broken_by_owner, unmovable,     no_host_can_take};
+  constexpr std::array kOthers{excluded,        foreign_job_running, paused_by_owner,
+                               broken_by_owner, unmovable,           no_host_can_take};
   const auto unmanaged = name_of(VmState::unmanaged);
   return change.from == unmanaged &&
          (change.to != unmanaged || std::ranges::count(kOthers, change.reason.code) > 0);
@@ -36,7 +36,7 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
     const Alert& alert = one.alert;
     const bool old =
         alert.kind == AlertKind::lost && alert.times > 0 && now - alert.since >= settings.lost_for;
-    if (old) clear(alert.kind, alert.id, {.code = told_long_enough, .values = {alert.times}});
+    if (old) clear(alert.kind, alert.id, {.code = alert_expired, .values = {alert.times}});
     if (take_step(now, settings, one)) out.push_back(alert);
   }
   std::erase_if(open_, [](const Open& one) { return one.over; });
@@ -67,7 +67,7 @@ bool Alerts::take_step(Instant now, const AlertSettings& settings, Open& one) {
 
 void Alerts::dropped(const HostId& host) {
   for (const AlertKind kind : {AlertKind::faulty, AlertKind::not_ready})
-    clear(kind, host.text, {.code = no_longer_named});
+    clear(kind, host.text, {.code = host_removed});
 }
 
 void Alerts::take(Instant now, const AlertSettings& settings, const Change& change) {
@@ -99,8 +99,8 @@ void Alerts::take_vm(Instant now, const Change& change) {
 // If the reason contains commands for an operator, repeats the `stranded` alert at once.
 void Alerts::take_migration(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
-  constexpr std::array kForPeople{needs_operator, ran_meanwhile,     resume_stuck,
-                                  half_open,      waits_for_nothing, runs_twice};
+  constexpr std::array kForPeople{needs_operator, ran_meanwhile,   resume_stuck,
+                                  half_open,      migration_hangs, runs_twice};
   if (std::ranges::count(kForPeople, code) == 0) return;
   for (Open& one : open_) {
     if (one.alert.kind != AlertKind::stranded || one.alert.id != change.vm || one.over) continue;

@@ -4,9 +4,9 @@
 
 #include "actors/messages/alerts.h"
 #include "actors/messages/host_record.h"
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
-#include "actors/ports/orders.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 
 namespace actors::effect {
 
@@ -26,7 +26,7 @@ struct OfDomain {
 /// A migration, with the data that Redis stores about it.
 struct OfMove {
   MigrationId migration;
-  ports::KeptMove move;
+  ports::SavedMigration move;
   static void fields(auto& archive, auto& self) {
     archive("migration", self.migration)("move", self.move);
   }
@@ -45,26 +45,26 @@ struct OfCall {
   }
 };
 
-struct ReadHello : OfHost {
-  static constexpr auto kKind = "read_hello"sv;
+struct ReadInfo : OfHost {
+  static constexpr auto kKind = "read_info"sv;
   static constexpr bool kConsequences = false;
 };
 
-struct OpenLink {
-  static constexpr auto kKind = "open_link"sv;
+struct Connect {
+  static constexpr auto kKind = "connect"sv;
   static constexpr bool kConsequences = false;
   HostId host;
   std::string uri;
   static void fields(auto& archive, auto& self) { archive("host", self.host)("uri", self.uri); }
 };
 
-struct CloseLink : OfHost {
-  static constexpr auto kKind = "close_link"sv;
+struct Disconnect : OfHost {
+  static constexpr auto kKind = "disconnect"sv;
   static constexpr bool kConsequences = false;
 };
 
-struct LookAt : OfDomain {
-  static constexpr auto kKind = "look_at"sv;
+struct ReadStatus : OfDomain {
+  static constexpr auto kKind = "read_status"sv;
   static constexpr bool kConsequences = false;
 };
 
@@ -80,10 +80,10 @@ struct Search {
   }
 };
 
-struct Survey {
-  static constexpr auto kKind = "survey"sv;
+struct Inspection {
+  static constexpr auto kKind = "inspection"sv;
   static constexpr bool kConsequences = false;
-  ports::SurveyCall call;
+  ports::InspectCall call;
   static void fields(auto& archive, auto& self) {
     auto& call = self.call;
     archive("host", call.host)("vms", call.vms)("cpus", call.cpus);
@@ -97,14 +97,14 @@ struct ReadPower : OfHost {
 
 /// Reads the VM's definition on the source, and saves it in Redis: before the migration, and again
 /// before a lost VM is restarted. Before the migration, also moves the VM's snapshots to Redis.
-struct KeepDefinition : OfMove {
-  static constexpr auto kKind = "keep_definition"sv;
+struct SaveDefinition : OfMove {
+  static constexpr auto kKind = "save_definition"sv;
   static constexpr bool kConsequences = true;
 };
 
 /// Saves the new stage of the migration beside the definition.
-struct MarkDefinition : OfMove {
-  static constexpr auto kKind = "mark_definition"sv;
+struct UpdateMigration : OfMove {
+  static constexpr auto kKind = "update_migration"sv;
   static constexpr bool kConsequences = true;
 };
 
@@ -140,8 +140,8 @@ struct Act : ports::ActCall {
 };
 
 /// Starts a lost VM from its saved definition.
-struct StartAnew : OfDomain {
-  static constexpr auto kKind = "start_anew"sv;
+struct RestartVm : OfDomain {
+  static constexpr auto kKind = "restart_vm"sv;
   static constexpr bool kConsequences = true;
 };
 
@@ -152,8 +152,8 @@ struct Create : OfDomain {
 };
 
 /// Saves the host's record for the next controller.
-struct KeepRecord {
-  static constexpr auto kKind = "keep_record"sv;
+struct SaveRecord {
+  static constexpr auto kKind = "save_record"sv;
   static constexpr bool kConsequences = false;
   HostId host;
   SavedHost record;
@@ -170,16 +170,18 @@ struct SavePause {
   static void fields(auto& archive, auto& self) { archive("on", self.on)("until", self.until); }
 };
 
-struct GiveOrder {
-  static constexpr auto kKind = "give_order"sv;
+struct SendCommand {
+  static constexpr auto kKind = "send_command"sv;
   static constexpr bool kConsequences = true;
   HostId host;
-  ports::Order order;
-  static void fields(auto& archive, auto& self) { archive("host", self.host)("order", self.order); }
+  ports::AgentCommand command;
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("order", self.command);
+  }
 };
 
 /// An order that only asks. If it gets lost, the next one follows.
-struct Probe : GiveOrder {
+struct Probe : SendCommand {
   static constexpr auto kKind = "probe"sv;
   static constexpr bool kConsequences = false;
 };
@@ -189,9 +191,9 @@ struct WakeHost {
   static constexpr auto kKind = "wake"sv;
   static constexpr bool kConsequences = false;
   HostId host;
-  std::int64_t way = 0, attempt = 0;  ///< as in actors/host/waking.h
+  std::int64_t method = 0, attempt = 0;  ///< as in actors/host/waking.h
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("way", self.way)("attempt", self.attempt);
+    archive("host", self.host)("way", self.method)("attempt", self.attempt);
   }
 };
 
@@ -208,11 +210,11 @@ struct SendAlert {
 namespace actors {
 
 using Effect =
-    std::variant<effect::ReadHello, effect::OpenLink, effect::CloseLink, effect::LookAt,
-                 effect::Search, effect::Survey, effect::ReadPower, effect::KeepDefinition,
-                 effect::MarkDefinition, effect::DropDefinition, effect::Migrate,
-                 effect::ResumePostcopy, effect::Act, effect::StartAnew, effect::Create,
-                 effect::KeepRecord, effect::SavePause, effect::GiveOrder, effect::Probe,
+    std::variant<effect::ReadInfo, effect::Connect, effect::Disconnect, effect::ReadStatus,
+                 effect::Search, effect::Inspection, effect::ReadPower, effect::SaveDefinition,
+                 effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
+                 effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
+                 effect::SaveRecord, effect::SavePause, effect::SendCommand, effect::Probe,
                  effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots>;
 
 /// The result of a turn.

@@ -32,20 +32,20 @@ std::optional<Duration> RecentTimes::percentile(std::int64_t pct) const {
   return sorted[static_cast<std::size_t>(std::max<std::int64_t>(rank, 1) - 1)];
 }
 
-void HostRecord::woke(Instant now, const HostPlan& plan, std::int64_t way, Duration took,
-                      Duration by_way, bool resumed) {
+void HostRecord::woke(Instant now, const HostConfig& config, std::int64_t method, Duration took,
+                      Duration by_method, bool resumed) {
   if (resumed) woke_at_ = now;
   count(true);
   took_.add(took);
-  had_turns(plan, way);
-  WayRecord& record = of(plan, way);
+  had_turns(config, method);
+  WakeMethodRecord& record = of(config, method);
   ++record.woke;
-  record.took.add(by_way);
+  record.took.add(by_method);
 }
 
-void HostRecord::failed(const HostPlan& plan, std::int64_t way) {
+void HostRecord::failed(const HostConfig& config, std::int64_t method) {
   count(false);
-  had_turns(plan, way);
+  had_turns(config, method);
 }
 
 void HostRecord::count(bool good) {
@@ -55,21 +55,21 @@ void HostRecord::count(bool good) {
   last_ += good ? '+' : '-';
 }
 
-void HostRecord::had_turns(const HostPlan& plan, std::int64_t way) {
-  for (std::int64_t i = 0; i <= way; ++i)
-    ++of(plan, i).tried;
+void HostRecord::had_turns(const HostConfig& config, std::int64_t method) {
+  for (std::int64_t i = 0; i <= method; ++i)
+    ++of(config, i).tried;
 }
 
 // Finds the way by name, because the order in conf.yaml may have changed.
-WayRecord& HostRecord::of(const HostPlan& plan, std::int64_t way) {
-  const std::string name = way_name(plan, way);
-  const auto found = std::ranges::find(ways_, name, &WayRecord::name);
-  if (found != ways_.end()) return *found;
-  return ways_.emplace_back(WayRecord{name, 0, 0, {}});
+WakeMethodRecord& HostRecord::of(const HostConfig& config, std::int64_t method) {
+  const std::string name = wake_method_name(config, method);
+  const auto found = std::ranges::find(methods_, name, &WakeMethodRecord::name);
+  if (found != methods_.end()) return *found;
+  return methods_.emplace_back(WakeMethodRecord{name, 0, 0, {}});
 }
 
 bool HostRecord::proven(Instant now, const PowerSettings& settings) const {
-  return woke_at_ && now - *woke_at_ < settings.proof_max_age;
+  return woke_at_ && now - *woke_at_ < settings.wake_test_max_age;
 }
 
 std::optional<std::int64_t> HostRecord::reliability_pct() const {
@@ -89,7 +89,7 @@ void HostRecord::shift(Duration by) {
     if (*time) **time += by;
 }
 
-std::string SavedHost::kept(Duration ahead) const {
+std::string SavedHost::to_text(Duration ahead) const {
   SavedHost out = *this;
   out.record.shift(ahead);
   return json_text(out);

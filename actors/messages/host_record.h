@@ -2,7 +2,7 @@
 // which machine it is, and whether it is in maintenance.
 //
 // A wake begins with the first request. It ends when the agent says hello, or when nemuri gives up.
-// Redis keeps the record (actors/ports/stream.h). Pure.
+// Redis keeps the record (actors/ports/store.h). Pure.
 #pragma once
 
 #include <map>
@@ -28,7 +28,7 @@ class RecentTimes {
   std::vector<Duration> took_;  ///< newest last
 };
 
-struct WayRecord {
+struct WakeMethodRecord {
   std::string name;
   std::int64_t tried = 0, woke = 0;  ///< how often this way was tried, and how often it worked
   RecentTimes took;                  ///< from the way's first request to the hello
@@ -40,12 +40,12 @@ struct WayRecord {
 class HostRecord {
  public:
   void slept() { ++sleeps_; }
-  /// Records a successful wake. `way`: index in wake_ways of the way that worked; earlier ways
+  /// Records a successful wake. `way`: index in wake_methods of the way that worked; earlier ways
   /// failed. `resumed`: the host did not reboot. Only then does the wake count for proven().
-  void woke(reactor::Instant now, const HostPlan& plan, std::int64_t way, Duration took,
-            Duration by_way, bool resumed);
+  void woke(reactor::Instant now, const HostConfig& config, std::int64_t method, Duration took,
+            Duration by_method, bool resumed);
   /// Records a failed wake. The ways up to `way` count as tried.
-  void failed(const HostPlan& plan, std::int64_t way);
+  void failed(const HostConfig& config, std::int64_t method);
 
   /// The host stays awake until this time, because a person uses it.
   void use(reactor::Instant until) { used_until_ = until; }
@@ -71,7 +71,7 @@ class HostRecord {
   std::string duties() const { return duties_.value_or(std::string{}); }
 
   /// The machine that nemuri last reached under this host's name; empty: not known.
-  void link_to(std::string machine) { machine_ = std::move(machine); }
+  void set_machine(std::string machine) { machine_ = std::move(machine); }
   std::string machine() const { return machine_.value_or(std::string{}); }
   /// The boot in the last hello of the host's agent; none: not known.
   void booted(BootId boot) { boot_ = std::move(boot); }
@@ -85,7 +85,7 @@ class HostRecord {
   /// The share of the last 32 wakes that succeeded; none: there was no wake.
   std::optional<std::int64_t> reliability_pct() const;
   std::optional<Duration> percentile(std::int64_t pct) const { return took_.percentile(pct); }
-  const std::vector<WayRecord>& ways() const { return ways_; }
+  const std::vector<WakeMethodRecord>& methods() const { return methods_; }
   /// For choosing which host to wake: lower is better. Reliable hosts come first, then fast ones,
   /// in coarse steps (15 s, 30 s, 1 min, 2 min), so that small differences do not matter. A host
   /// without wakes counts as one of the best.
@@ -94,7 +94,7 @@ class HostRecord {
   void shift(Duration by);
   static void fields(auto& archive, auto& self) {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
-    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.ways_);
+    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.methods_);
     archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
     archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
     archive("may_be_on", self.may_be_on_)("duties", self.duties_);
@@ -102,14 +102,14 @@ class HostRecord {
 
  private:
   void count(bool good);
-  void had_turns(const HostPlan& plan, std::int64_t way);
-  WayRecord& of(const HostPlan& plan, std::int64_t way);
+  void had_turns(const HostConfig& config, std::int64_t method);
+  WakeMethodRecord& of(const HostConfig& config, std::int64_t method);
 
   std::optional<reactor::Instant> woke_at_;
   std::int64_t tried_ = 0, woke_ = 0, sleeps_ = 0;
   std::string last_;  ///< results of the last 32 wakes, newest last: + woke, - failed
   RecentTimes took_;
-  std::vector<WayRecord> ways_;
+  std::vector<WakeMethodRecord> methods_;
   // These fields are none if they are not set, or if an older version saved the record.
   std::optional<bool> maintenance_, may_be_on_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
@@ -124,7 +124,7 @@ struct SavedHost {
 
   /// Returns the record as text for Redis, with times counted from 1970. `ahead`: the wall clock
   /// minus the loop's clock.
-  std::string kept(Duration ahead) const;
+  std::string to_text(Duration ahead) const;
   /// Parses the result of kept(). None: the text is malformed.
   static std::optional<SavedHost> read(std::string_view text, Duration ahead);
 

@@ -5,9 +5,9 @@
 #pragma once
 
 #include "actors/messages/host_record.h"
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/host_wake.h"
-#include "actors/ports/orders.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 
 namespace actors::input {
 
@@ -43,11 +43,11 @@ struct Deleted {
   static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
 };
 
-struct Hello {
-  static constexpr auto kKind = "hello"sv;
+struct InfoRead {
+  static constexpr auto kKind = "info"sv;
   HostId host;
-  std::optional<ports::HostHello> hello;  ///< none: the host never sent one, or reading failed
-  static void fields(auto& archive, auto& self) { archive("host", self.host)("hello", self.hello); }
+  std::optional<ports::HostInfo> info;  ///< none: the host never sent one, or reading failed
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("info", self.info); }
 };
 
 struct AgentReply {
@@ -56,27 +56,27 @@ struct AgentReply {
   static void fields(auto& archive, auto& self) { archive("reply", self.reply); }
 };
 
-struct Linked {
-  static constexpr auto kKind = "linked"sv;
+struct Connected {
+  static constexpr auto kKind = "connected"sv;
   HostId host;
-  std::vector<ports::DomainLook> domains;
-  std::string machine{};  ///< as in ports::HostLook
+  std::vector<ports::DomainStatus> domains;
+  std::string machine{};  ///< as in ports::HostDomains
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("domains", self.domains)("machine", self.machine);
   }
 };
 
-struct Unlinked {
-  static constexpr auto kKind = "unlinked"sv;
+struct Disconnected {
+  static constexpr auto kKind = "disconnected"sv;
   HostId host;
   std::string why;
   static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
 };
 
-struct News {
-  static constexpr auto kKind = "news"sv;
-  ports::DomainNews news;
-  static void fields(auto& archive, auto& self) { archive("news", self.news); }
+struct DomainEvent {
+  static constexpr auto kKind = "domain_event"sv;
+  ports::EventReport domain_event;
+  static void fields(auto& archive, auto& self) { archive("domain_event", self.domain_event); }
 };
 
 struct Counted {
@@ -85,20 +85,22 @@ struct Counted {
   static void fields(auto& archive, auto& self) { archive("stats", self.stats); }
 };
 
-struct LookDone {
-  static constexpr auto kKind = "looked"sv;
+struct StatusRead {
+  static constexpr auto kKind = "status_read"sv;
   HostId host;
   VmId vm;
-  std::optional<ports::DomainLook> look;  ///< none: the host did not answer
+  std::optional<ports::DomainStatus> status;  ///< none: the host did not answer
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("vm", self.vm)("look", self.look);
+    archive("host", self.host)("vm", self.vm)("status", self.status);
   }
 };
 
 struct HostAnswer {
   HostId host;
-  std::optional<ports::DomainLook> look;  ///< none: the host did not answer
-  static void fields(auto& archive, auto& self) { archive("host", self.host)("look", self.look); }
+  std::optional<ports::DomainStatus> status;  ///< none: the host did not answer
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("status", self.status);
+  }
 };
 
 /// The answers of the hosts that effect::Search asked for the VM of a migration.
@@ -111,12 +113,12 @@ struct Searched {
   }
 };
 
-struct Surveyed {
-  static constexpr auto kKind = "surveyed"sv;
+struct Inspected {
+  static constexpr auto kKind = "inspected"sv;
   HostId host;
-  std::optional<ports::Survey> survey;  ///< none: the host did not answer
+  std::optional<ports::Inspection> inspection;  ///< none: the host did not answer
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("survey", self.survey);
+    archive("host", self.host)("inspection", self.inspection);
   }
 };
 
@@ -154,15 +156,15 @@ struct ActDone {
   }
 };
 
-struct OrderDone {
-  static constexpr auto kKind = "order_given"sv;
+struct CommandSent {
+  static constexpr auto kKind = "command_sent"sv;
   HostId host;
-  ports::OrderKind order = ports::OrderKind::suspend;
-  std::optional<OrderId> id;  ///< none: the order may not have reached the stream
+  ports::CommandKind command = ports::CommandKind::suspend;
+  std::optional<CommandId> id;  ///< none: the order may not have reached the stream
   std::string detail;
   std::optional<VmId> vm{};  ///< the VM that the order names
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("order", self.order)("id", self.id)("detail", self.detail);
+    archive("host", self.host)("order", self.command)("id", self.id)("detail", self.detail);
     archive("vm", self.vm);
   }
 };
@@ -196,8 +198,8 @@ struct SnapshotsRestored {
 };
 
 /// An operator wants to test that these hosts wake.
-struct DrillAsked {
-  static constexpr auto kKind = "drill_asked"sv;
+struct WakeTestAsked {
+  static constexpr auto kKind = "wake_test_asked"sv;
   std::vector<HostId> hosts;
   static void fields(auto& archive, auto& self) { archive("hosts", self.hosts); }
 };
@@ -289,13 +291,13 @@ struct PowerDone {
 
 using HostRecords = std::map<HostId, SavedHost>;
 
-/// This controller leads, and this is the content of the store. A director gets `records` and
+/// This controller leads, and this is the content of the store. A reconciler gets `records` and
 /// `pause` only once. After an interruption its own are the newest, and it saves them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
   HostRecords records{};
-  std::vector<ports::KeptMove> moves{};
+  std::vector<ports::SavedMigration> moves{};
   std::vector<VmId> snapshots{};  ///< the VMs that have saved snapshots
   std::optional<PauseAsked> pause{};
   static void fields(auto& archive, auto& self) {
@@ -337,13 +339,15 @@ constexpr auto names(Errc) {
 
 namespace actors {
 
-using Input = std::variant<
-    input::Stats, input::Deleted, input::Hello, input::AgentReply, input::Linked, input::Unlinked,
-    input::News, input::Counted, input::LookDone, input::Searched, input::Surveyed,
-    input::DefinitionDone, input::MigrateDone, input::ResumeDone, input::ActDone, input::OrderDone,
-    input::WakeDone, input::PowerDone, input::DrillAsked, input::MaintenanceAsked,
-    input::HostWanted, input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
-    input::StartAsked, input::StopAsked, input::AlertDone, input::Leading, input::Blind,
-    input::NewSettings, input::Ticked, input::SnapshotsSaved, input::SnapshotsRestored>;
+using Input =
+    std::variant<input::Stats, input::Deleted, input::InfoRead, input::AgentReply, input::Connected,
+                 input::Disconnected, input::DomainEvent, input::Counted, input::StatusRead,
+                 input::Searched, input::Inspected, input::DefinitionDone, input::MigrateDone,
+                 input::ResumeDone, input::ActDone, input::CommandSent, input::WakeDone,
+                 input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
+                 input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
+                 input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
+                 input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
+                 input::SnapshotsRestored>;
 
 }  // namespace actors

@@ -26,7 +26,7 @@ constexpr auto names(Rebooted) {
 }
 
 struct Begin {};
-struct DefinitionKept {
+struct DefinitionSaved {
   std::optional<std::string> error;
   bool none = false;  ///< true: there is no definition
 };
@@ -39,33 +39,34 @@ struct ResumeEnded {
 /// libvirt has destroyed the remains, as nemuri asked.
 struct Destroyed {};
 /// The remains could not be destroyed, or the VM could not be started.
-struct NotCleared {
+struct ActFailed {
   ports::DomainAct act;
   std::string why;
   reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
   /// A third host that does not answer, and last had a part of the VM. nemuri waits for it.
-  std::optional<HostId> silent{};
+  std::optional<HostId> unreachable{};
 };
 /// The target's agent was ordered to close the migration's connection. This is the result.
-struct IncomingEnded {
+struct CloseAnswered {
   std::optional<std::string> why_not;
   bool answered = true;  ///< false: no answer; the agent may still follow the order
-  OrderId order{};       ///< the order that was answered
+  CommandId command{};   ///< the order that was answered
 };
 /// The order to close the connection was sent, with this id.
-struct IncomingOrdered {
-  OrderId order;
+struct CloseSent {
+  CommandId command;
 };
-struct Heard {
+struct EventReceived {
   End end;
-  ports::News news;
+  ports::DomainEvent domain_event;
 };
-struct Looked {
+struct Polled {
   End end;
-  std::optional<ports::DomainState> state;        ///< none: that host did not answer
-  bool job = false;                               ///< a migration job is active on that side
-  ports::Ending ending = ports::Ending::unknown;  ///< why the domain is shut off, if it is
-  std::int64_t run = 0;                           ///< as in ports::DomainLook
+  std::optional<ports::DomainState> state;  ///< none: that host did not answer
+  bool job = false;                         ///< a migration job is active on that side
+  ports::ShutoffReason shutoff =
+      ports::ShutoffReason::unknown;  ///< why the domain is shut off, if it is
+  std::int64_t domain_id = 0;         ///< as in ports::DomainStatus
   Rebooted rebooted = Rebooted::no;
   std::optional<HostId> rest_on{};  ///< a third host that may have the other part of this VM
 };
@@ -73,8 +74,8 @@ struct Looked {
 struct Searched {
   std::optional<HostId> found_on;  ///< this host has the VM, or a part of it
   std::optional<HostId> ended_on;  ///< somebody moved the VM there and ended it
-  ports::Ending ending = ports::Ending::unknown;
-  std::optional<HostId> silent;  ///< this host did not answer, so it may run the VM
+  ports::ShutoffReason shutoff = ports::ShutoffReason::unknown;
+  std::optional<HostId> unreachable;  ///< this host did not answer, so it may run the VM
   bool old_end = false;  ///< somebody ended the VM on a host, but probably before this migration
 };
 /// The VM runs, or ran, on a third host. A search may find no trace of that later.
@@ -84,11 +85,12 @@ struct StartedElsewhere {
 struct Counted {
   ports::MigrationStats stats;
 };
-struct EndUnlinked {
+struct EndDisconnected {
   End end;
 };
-using MigrationEvent = std::variant<Begin, DefinitionKept, CallEnded, ResumeEnded, IncomingOrdered,
-                                    IncomingEnded, Destroyed, NotCleared, Heard, Looked, Searched,
-                                    StartedElsewhere, Counted, EndUnlinked, reactor::Tick>;
+using MigrationEvent =
+    std::variant<Begin, DefinitionSaved, CallEnded, ResumeEnded, CloseSent, CloseAnswered,
+                 Destroyed, ActFailed, EventReceived, Polled, Searched, StartedElsewhere, Counted,
+                 EndDisconnected, reactor::Tick>;
 
 }  // namespace actors

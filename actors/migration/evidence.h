@@ -23,7 +23,7 @@ struct HostEvidence {
   bool complete = false;  ///< the target has all memory, or the source has removed its copy
   bool ran = false;       ///< the VM began to run here after it had left the source
   bool paused = false;    ///< by the VM's owner
-  ports::Ending ending = ports::Ending::unknown;
+  ports::ShutoffReason shutoff = ports::ShutoffReason::unknown;
   /// Set if the copy is gone for no known reason. Says whether the host rebooted.
   std::optional<Rebooted> vanished;
 
@@ -31,7 +31,7 @@ struct HostEvidence {
     archive("state", self.state)("job", self.job)("domain_id", self.domain_id);
     archive("handover_at", self.handover_at)("sent_events", self.sent_events);
     archive("missed_events", self.missed_events)("switched", self.switched)("ran", self.ran);
-    archive("complete", self.complete)("paused", self.paused)("ending", self.ending);
+    archive("complete", self.complete)("paused", self.paused)("ending", self.shutoff);
     archive("vanished", self.vanished);
   }
 };
@@ -39,7 +39,7 @@ struct HostEvidence {
 struct Evidence {
   struct Stop {
     End end = End::source;
-    ports::Ending how = ports::Ending::unknown;
+    ports::ShutoffReason how = ports::ShutoffReason::unknown;
     static void fields(auto& archive, auto& self) { archive("end", self.end)("how", self.how); }
   };
 
@@ -54,10 +54,10 @@ struct Evidence {
   HostEvidence& at(End end) { return end == End::source ? source : target; }
 
   // `restarting`: the VM is lost, and nemuri starts it again.
-  void record(reactor::Instant now, const Heard& event, bool restarting);
-  void record(const Looked& status, bool restarting);
+  void record(reactor::Instant now, const EventReceived& event, bool restarting);
+  void record(const Polled& status, bool restarting);
   /// `complete`: the host had the complete VM.
-  void record_stop(End end, ports::Ending how, bool complete);
+  void record_stop(End end, ports::ShutoffReason how, bool complete);
 
   bool switched() const { return source.switched || target.switched; }
   /// True if the complete VM is on this host, or was there when its domain ended.
@@ -78,6 +78,6 @@ struct Evidence {
 };
 
 /// How a domain ended. None: the event is not about an end.
-std::optional<ports::Ending> ending_of(const Heard& event);
+std::optional<ports::ShutoffReason> shutoff_of(const EventReceived& event);
 
 }  // namespace actors

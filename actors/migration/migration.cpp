@@ -5,8 +5,8 @@
 namespace actors {
 
 using Code = ReasonCode;
+using ports::DomainEvent;
 using ports::DomainState;
-using ports::News;
 using reactor::Instant;
 
 Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool ended) {
@@ -18,8 +18,8 @@ Migration Migration::adopted(MigrationPlan plan, Found how, Instant now, bool en
   out.reported_ = Phase::copying;
   out.call_ = Call::over;
   out.evidence_.target.missed_events = true;
-  if (ended || how == Found::ended) out.evidence_.target.ending = ports::Ending::destroyed;
-  out.reason_ = {.code = how == Found::under_way ? Code::adopted : Code::adopted_kept,
+  if (ended || how == Found::ended) out.evidence_.target.shutoff = ports::ShutoffReason::destroyed;
+  out.reason_ = {.code = how == Found::under_way ? Code::adopted : Code::adopted_saved,
                  .about = out.plan_.source.text,
                  .detail = out.plan_.target.text};
   out.cause_ = how == Found::nowhere
@@ -55,8 +55,8 @@ void Migration::record(const CallEnded& event, Turn& turn) {
 
 // A destroy that fails after the time limit is the last one. An earlier failure does not end the
 // attempts, because its cause may be gone soon. Waiting for Redis or a host has no time limit.
-void Migration::record(const NotCleared& event, Turn& turn) {
-  if (event.code == reactor::Errc::busy || (event.silent && !is<phase::Restarting>()))
+void Migration::record(const ActFailed& event, Turn& turn) {
+  if (event.code == reactor::Errc::busy || (event.unreachable && !is<phase::Restarting>()))
     remains_since_.reset();
   if (event.act == ports::DomainAct::destroy) destroying_ = remains_too_long(turn);
   if (remains_too_long(turn)) poll_soon(turn);
@@ -64,23 +64,26 @@ void Migration::record(const NotCleared& event, Turn& turn) {
 
 // If somebody pauses a VM during its migration, libvirt lets it run again at the end. So abort the
 // migration, and later pause the VM again wherever it is.
-void Migration::record(const Heard& event, Turn& turn) {
+void Migration::record(const EventReceived& event, Turn& turn) {
   const bool was_paused = evidence_.source.paused;
   evidence_.record(turn.now, event, is<phase::Restarting>());
   if (evidence_.source.paused && !was_paused) abort("its owner paused it", turn);
-  const auto from = [&](End end, News what) { return event.end == end && event.news == what; };
-  if (from(End::target, News::resumed_migrated)) {  // the source's last event may get lost
-    poll_at_ = turn.now + turn.settings.look_again;
+  const auto from = [&](End end, DomainEvent what) {
+    return event.end == end && event.domain_event == what;
+  };
+  if (from(End::target, DomainEvent::resumed_migrated)) {  // the source's last event may get lost
+    poll_at_ = turn.now + turn.settings.poll_interval;
     if (!unclear_since_) unclear_since_ = poll_at_;
   }
-  if (ending_of(event) || from(End::source, News::postcopy_failed_source) ||
-      from(End::target, News::postcopy_failed_target) || from(End::target, News::stopped_failed) ||
-      (from(End::source, News::started) && is<phase::Restarting>()) ||
-      (from(End::source, News::suspended_migrating) && call_ != Call::running))
+  if (shutoff_of(event) || from(End::source, DomainEvent::postcopy_failed_source) ||
+      from(End::target, DomainEvent::postcopy_failed_target) ||
+      from(End::target, DomainEvent::stopped_failed) ||
+      (from(End::source, DomainEvent::started) && is<phase::Restarting>()) ||
+      (from(End::source, DomainEvent::suspended_migrating) && call_ != Call::running))
     poll_soon(turn);
 }
 
-void Migration::record(const Looked& event, Turn& turn) {
+void Migration::record(const Polled& event, Turn& turn) {
   evidence_.record(event, is<phase::Restarting>());
   turn.polled = evidence_.source.state && evidence_.target.state;
   if (event.end != End::source || !event.state) return;
@@ -93,7 +96,7 @@ void Migration::record(const Looked& event, Turn& turn) {
 
 void Migration::record(const Searched& event, Turn& turn) {
   if (event.old_end || event.ended_on) evidence_.intervention = true;
-  const bool nowhere = !event.found_on && !event.ended_on && !event.silent;
+  const bool nowhere = !event.found_on && !event.ended_on && !event.unreachable;
   if (suspected_ >= Suspicion::lost) suspected_ = nowhere ? Suspicion::nowhere : Suspicion::lost;
   turn.polled = nowhere && evidence_.source.state && evidence_.target.state;
   if (nowhere && !turn.polled) poll_soon(turn);
@@ -106,7 +109,7 @@ void Migration::record(const StartedElsewhere& event, Turn& turn) {
   turn.ask(MigrationEffect::save_third_host);
 }
 
-void Migration::record(const EndUnlinked& event, Turn& turn) {
+void Migration::record(const EndDisconnected& event, Turn& turn) {
   evidence_.at(event.end).missed_events = true;
   poll_soon(turn);
 }
@@ -116,12 +119,12 @@ void Migration::poll(Turn& turn) {
   constexpr std::int64_t kSlower = 10;
   const auto* recovery = std::get_if<phase::Recovering>(&phase_);
   const bool waits = recovery ? !recovery->at_work() && !recovery->progresses() : broken();
-  poll_at_ = turn.now + turn.settings.look_again * (waits ? kSlower : 1);
+  poll_at_ = turn.now + turn.settings.poll_interval * (waits ? kSlower : 1);
   forget_poll();
-  turn.ask(MigrationEffect::look_at_source);
-  turn.ask(MigrationEffect::look_at_target);
+  turn.ask(MigrationEffect::poll_source);
+  turn.ask(MigrationEffect::poll_target);
   const Duration unclear = turn.now - *unclear_since_;
-  if (unclear < turn.settings.doubt_limit || broken() || is<phase::Preparing>()) return;
+  if (unclear < turn.settings.status_timeout || broken() || is<phase::Preparing>()) return;
   // An owner's pause looks like the pause before the switch. So after our abort, report a broken
   // postcopy only if a host showed the switch.
   const bool at_source = evidence_.was_complete(End::source) ||
@@ -156,7 +159,7 @@ Phase Migration::phase() const {
   if (is<phase::Preparing>()) return Phase::preparing;
   if (is<phase::Copying>()) return Phase::copying;
   if (is<phase::Postcopy>()) return evidence_.target.switched ? Phase::resumed : Phase::switched;
-  if (is<phase::Restarting>()) return Phase::clearing;
+  if (is<phase::Restarting>()) return Phase::restarting;
   if (over()) return result().result;
   const auto* recovery = std::get_if<phase::Recovering>(&phase_);
   return recovery && recovery->progresses() ? Phase::recovering : Phase::stranded;

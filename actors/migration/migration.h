@@ -35,10 +35,10 @@ struct PhaseChanged {  ///< `from` == `to`: only reports a new reason
 };
 
 enum class MigrationEffect {
-  keep_definition,
+  save_definition,
   call,
-  look_at_source,
-  look_at_target,
+  poll_source,
+  poll_target,
   search,  ///< asks all other hosts for the VM
   abort,
   pause_source,
@@ -52,7 +52,7 @@ enum class MigrationEffect {
   switch_over,
   suspend_source,
   suspend_target,
-  shun_target  ///< no other VM moves to the target for a while
+  quarantine_target  ///< no other VM moves to the target for a while
 };
 
 struct MigrationOutcome {
@@ -150,13 +150,13 @@ class Migration {
   ports::DomainState target() const;
 
   void record(const CallEnded& event, Turn& turn);
-  void record(const NotCleared& event, Turn& turn);
-  void record(const Heard& event, Turn& turn);
-  void record(const Looked& event, Turn& turn);
+  void record(const ActFailed& event, Turn& turn);
+  void record(const EventReceived& event, Turn& turn);
+  void record(const Polled& event, Turn& turn);
   void record(const Searched& event, Turn& turn);
   void record(const StartedElsewhere& event, Turn& turn);
   void record(const Counted& event, Turn&) { stats_ = event.stats; }
-  void record(const EndUnlinked& event, Turn& turn);
+  void record(const EndDisconnected& event, Turn& turn);
   void record(const auto&, Turn&) {}  // the answers that only one phase waits for
   void reconcile(Turn& turn);
   void poll(Turn& turn);
@@ -178,8 +178,8 @@ class Migration {
   void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Turn& turn);
   void take_answers(Recovery& recovery, Turn& turn);
   void take_step(const Recovery& recovery, RecoveryStep step, Turn& turn);
-  void restart(Clearing& restart, Turn& turn);
-  void take_step(ClearingStep step, Turn& turn);
+  void restart(Restart& restart, Turn& turn);
+  void take_step(RestartStep step, Turn& turn);
 
   // outcome.cpp
   void conclude(Turn& turn);
@@ -191,7 +191,7 @@ class Migration {
   void found_duplicate(Turn& turn);
   void found_lost(Turn& turn);
   std::optional<std::string> why_not_restart() const;
-  void stopped(const HostId& host, ports::Ending how, Turn& turn);
+  void stopped(const HostId& host, ports::ShutoffReason how, Turn& turn);
   bool destroy_remains(Turn& turn);
   bool remains_too_long(const Turn& turn) const;
   void arrive(Turn& turn);

@@ -32,10 +32,10 @@ std::string is_part(const std::string& state, const std::string& uri, const VmId
 // again before somebody pastes it. The command names the domain by its id. A later domain can get
 // this id only if libvirtd restarts.
 std::string destroy_if(const std::string& test, const std::string& uri, const VmId& vm,
-                       std::int64_t run) {
-  if (run == 0) return {};
-  return virsh(uri, "domid " + vm.text()) + " | grep -qx " + std::to_string(run) + " && " + test +
-         " && " + virsh(uri, "destroy " + std::to_string(run));
+                       std::int64_t domain_id) {
+  if (domain_id == 0) return {};
+  return virsh(uri, "domid " + vm.text()) + " | grep -qx " + std::to_string(domain_id) + " && " +
+         test + " && " + virsh(uri, "destroy " + std::to_string(domain_id));
 }
 
 // Closes the connections of all VMs that come from this source, because a person cannot easily find
@@ -55,7 +55,7 @@ std::string end_incoming(const Trouble& trouble) {
 // from or to a machine that nemuri does not see, while another host pretends to run the VM.
 std::string destroy_left_over(const Trouble& trouble) {
   const std::string failed = has_state(kFailed, trouble.source_uri, trouble.vm);
-  return destroy_if(failed, trouble.source_uri, trouble.vm, trouble.source_run) +
+  return destroy_if(failed, trouble.source_uri, trouble.vm, trouble.source_domain_id) +
          "  # if the copy stays, see docs/failures.md";
 }
 
@@ -65,8 +65,9 @@ std::string destroy_left_over(const Trouble& trouble) {
 std::string destroy_remains(const Trouble& trouble) {
   const std::string receives = is_part("running (post-copy", trouble.target_uri, trouble.vm);
   const std::string sends = is_part(kFailed, trouble.source_uri, trouble.vm);
-  const auto target = destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_run);
-  const auto source = destroy_if(sends, trouble.source_uri, trouble.vm, trouble.source_run);
+  const auto target =
+      destroy_if(receives, trouble.target_uri, trouble.vm, trouble.target_domain_id);
+  const auto source = destroy_if(sends, trouble.source_uri, trouble.vm, trouble.source_domain_id);
   return target + (target.empty() || source.empty() ? "" : "; ") + source;
 }
 
@@ -74,11 +75,11 @@ std::string destroy_remains(const Trouble& trouble) {
 // second time. --migrateuri keeps the VM's memory on the migration network.
 std::string resume(const Trouble& trouble) {
   const std::string& address = trouble.migration_address;
-  const std::string way =
+  const std::string method =
       address.empty() ? "" : " --migrateuri " + shell_word(ports::migration_uri(address));
   return virsh(trouble.source_uri,
                "migrate --live --p2p --persistent --undefinesource --postcopy --postcopy-resume " +
-                   trouble.vm.text() + " " + shell_word(trouble.target_uri) + way);
+                   trouble.vm.text() + " " + shell_word(trouble.target_uri) + method);
 }
 
 }  // namespace
@@ -89,15 +90,15 @@ std::string commands_for(ReasonCode code, const Trouble& trouble) {
       return end_incoming(trouble) + "  # if the VM stays stranded: " + resume(trouble);
     case ReasonCode::needs_operator: return resume(trouble);
     case ReasonCode::resume_stuck:
-    case ReasonCode::waits_for_nothing:
+    case ReasonCode::migration_hangs:
       return state_of(trouble.source_uri, trouble.vm) + "; " +
              state_of(trouble.target_uri, trouble.vm);
-    case ReasonCode::part_left_over: return destroy_left_over(trouble);
+    case ReasonCode::incomplete_copy_left: return destroy_left_over(trouble);
     case ReasonCode::runs_twice:
       // -w, because a resumed VM is `running (unpaused)`.
       return destroy_if(state_of(trouble.source_uri, trouble.vm) + " | grep -qw running && " +
                             state_of(trouble.target_uri, trouble.vm) + " | grep -qw paused",
-                        trouble.target_uri, trouble.vm, trouble.target_run);
+                        trouble.target_uri, trouble.vm, trouble.target_domain_id);
     case ReasonCode::lost: return destroy_remains(trouble);
     default: return {};
   }

@@ -12,8 +12,8 @@ namespace actors {
 struct Trouble {
   VmId vm;
   std::string source_uri{}, target_uri{};
-  /// libvirt's id of the VM's domain on each host (ports::DomainLook::run). 0: no domain.
-  std::int64_t source_run = 0, target_run = 0;
+  /// libvirt's id of the VM's domain on each host (ports::DomainStatus::run). 0: no domain.
+  std::int64_t source_domain_id = 0, target_domain_id = 0;
   /// The source's address, in the form that `ss` accepts. Empty: not known.
   std::string source_address{};
   std::string migration_address{};  ///< the target's; empty: libvirt chooses an address

@@ -11,16 +11,16 @@ void Migration::conclude(Turn& turn) {
   if (evidence_.source.complete && evidence_.target.complete && (stats_ || found_ != Found::begun))
     return arrive(turn);
   if (const auto* call = turn.get<CallEnded>(); call && call->error) conclude(*call->error, turn);
-  if (const auto* no = turn.get<NotCleared>(); no && no->silent && !is<phase::Restarting>())
-    wait_for(*no->silent, turn);
+  if (const auto* no = turn.get<ActFailed>(); no && no->unreachable && !is<phase::Restarting>())
+    wait_for(*no->unreachable, turn);
   if (const auto* search = turn.get<Searched>()) {
     if (search->found_on) return taken(*search->found_on, turn);
-    if (search->ended_on) return stopped(*search->ended_on, search->ending, turn);
-    if (search->silent) return wait_for(*search->silent, turn);
+    if (search->ended_on) return stopped(*search->ended_on, search->shutoff, turn);
+    if (search->unreachable) return wait_for(*search->unreachable, turn);
   }
   // libvirt does not tell whose job runs on the source. It is ours while our call runs. After the
   // switch, a new job needs a new start of the VM. It is not ours once the VM has rested there.
-  if (const auto* status = turn.get<Looked>();
+  if (const auto* status = turn.get<Polled>();
       status && status->end == End::source && status->state) {
     const bool ours =
         call_ == Call::running || (call_ == Call::over_after_switch && !evidence_.started_on);
@@ -109,24 +109,24 @@ void Migration::found_duplicate(Turn& turn) {
 void Migration::found_lost(Turn& turn) {
   const HostEvidence& there = evidence_.target;
   const bool lost_on_target = has_switched(source()) && is_gone(target());
-  if (lost_on_target) evidence_.record_stop(End::target, there.ending, false);
-  if (runs_in_part(target()) && evidence_.source.ending == ports::Ending::destroyed)
-    evidence_.stop = {End::source, ports::Ending::destroyed};
+  if (lost_on_target) evidence_.record_stop(End::target, there.shutoff, false);
+  if (runs_in_part(target()) && evidence_.source.shutoff == ports::ShutoffReason::destroyed)
+    evidence_.stop = {End::source, ports::ShutoffReason::destroyed};
   if (!evidence_.stop && !searched(turn)) return;
   if (!evidence_.stop && evidence_.ended_on_target())
-    evidence_.record_stop(End::target, there.ending, false);
+    evidence_.record_stop(End::target, there.shutoff, false);
   if (const auto stop = evidence_.stop) return stopped(host(stop->end), stop->how, turn);
 
   const bool restarts = turn.settings.on_lost == OnLost::restart;
   if (restarts && evidence_.vanished(Rebooted::unknown)) return;  // a later poll will tell
   // Only the target's own word can put it into quarantine.
   if (lost_on_target && (there.sent_events || there.domain_id != 0))
-    turn.ask(MigrationEffect::shun_target);
+    turn.ask(MigrationEffect::quarantine_target);
   const auto why_not = why_not_restart();
   evidence_.intervention = why_not.has_value();
   if (!restarts || why_not) return lose(restarts ? *why_not : cause_, turn);
-  enter(phase::Restarting{{}, turn.now + turn.settings.resume_limit},
-        {.code = Code::lost_started_anew, .detail = cause_}, turn);
+  enter(phase::Restarting{{}, turn.now + turn.settings.resume_timeout},
+        {.code = Code::lost_restarting, .detail = cause_}, turn);
   turn.polled = true;
 }
 
@@ -148,7 +148,7 @@ std::optional<std::string> Migration::why_not_restart() const {
 
 // Somebody stopped the VM, so it must not be started again. The migration is over when its remains
 // are gone. If they do not go in time, the operator decides.
-void Migration::stopped(const HostId& host, ports::Ending how, Turn& turn) {
+void Migration::stopped(const HostId& host, ports::ShutoffReason how, Turn& turn) {
   const bool remains = evidence_.source.state && evidence_.target.state &&
                        nothing_left(source(), target()) &&
                        (has_switched(source()) || runs_in_part(target()));
@@ -173,7 +173,7 @@ bool Migration::destroy_remains(Turn& turn) {
 }
 
 bool Migration::remains_too_long(const Turn& turn) const {
-  return remains_since_ && turn.now - *remains_since_ >= turn.settings.resume_limit;
+  return remains_since_ && turn.now - *remains_since_ >= turn.settings.resume_timeout;
 }
 
 void Migration::arrive(Turn& turn) {
@@ -190,8 +190,8 @@ void Migration::arrive(Turn& turn) {
 }
 
 void Migration::fail(Turn& turn) {
-  const Code code = is<phase::Restarting>() ? Code::started_anew : Code::migration_failed;
-  enter(phase::Finished{Phase::stayed},
+  const Code code = is<phase::Restarting>() ? Code::vm_restarted : Code::migration_failed;
+  enter(phase::Finished{Phase::failed},
         {code, {}, plan_.source.text, cause_.empty() ? "libvirt gave no reason" : cause_}, turn);
 }
 

@@ -1,8 +1,8 @@
 // The phases of a migration, each with its own data. Source: design.md §7.
 #pragma once
 
-#include "actors/migration/clearing.h"
 #include "actors/migration/recovery.h"
+#include "actors/migration/restart.h"
 
 namespace actors {
 
@@ -13,10 +13,10 @@ enum class Phase {
   switched,    ///< the VM left the source; never abort now, or touch the source's copy
   resumed,     ///< runs on the target; memory is still missing
   complete,    ///< runs on the target and has everything
-  stayed,      ///< failed; the VM is on the source as before, or was restarted there
+  failed,      ///< failed; the VM is on the source as before, or was restarted there
   stranded,    ///< broken, or its state is unclear; nemuri keeps checking both hosts
   recovering,  ///< nemuri resumes the broken postcopy
-  clearing,    ///< the VM is lost; nemuri removes the remains and starts it again
+  restarting,  ///< the VM is lost; nemuri removes the remains and starts it again
   lost,        ///< no host has a complete copy
   ended        ///< the VM ended, or somebody else moved or started it meanwhile
 };
@@ -61,7 +61,7 @@ struct Outdated {
 };
 struct Restarting {
   static constexpr auto kKind = "restarting"sv;
-  Clearing restart;
+  Restart restart;
   std::optional<reactor::Instant> overdue_at;  ///< none: that time has passed
   static void fields(auto& archive, auto& self) {
     archive("restart", self.restart)("overdue_at", self.overdue_at);

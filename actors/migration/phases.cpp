@@ -13,7 +13,7 @@ namespace {
 
 // True if somebody migrates the lost VM again, or another VM with its UUID. Those parts look like
 // remains. But remains are on one host only, never swap source and target, and never reappear.
-bool migrates_again(const Evidence& evidence, const Clearing& restart, DomainState source,
+bool migrates_again(const Evidence& evidence, const Restart& restart, DomainState source,
                     DomainState target) {
   const auto is_new = [&](End end) { return restart.was_empty(end) || evidence.started_on == end; };
   return (runs_here(source) && evidence.source.job) || (runs_here(target) && evidence.target.job) ||
@@ -22,7 +22,8 @@ bool migrates_again(const Evidence& evidence, const Clearing& restart, DomainSta
 }
 
 Reason progress(const MigrationPlan& plan, const Evidence& evidence, const MigrationEvent& event) {
-  const Code code = std::holds_alternative<Heard>(event) ? Code::news_heard : Code::looked;
+  const Code code =
+      std::holds_alternative<EventReceived>(event) ? Code::event_received : Code::status_checked;
   if (evidence.target.switched) return {code, {}, plan.target.text, "resumed"};
   return {code, {}, plan.source.text, "switched"};
 }
@@ -32,12 +33,12 @@ Reason progress(const MigrationPlan& plan, const Evidence& evidence, const Migra
 void Migration::step(phase::Preparing&, Turn& turn) {
   if (turn.get<Begin>()) {
     began_at_ = turn.now;
-    turn.ask(MigrationEffect::keep_definition);
-  } else if (const auto* saved = turn.get<DefinitionKept>(); saved && saved->error) {
+    turn.ask(MigrationEffect::save_definition);
+  } else if (const auto* saved = turn.get<DefinitionSaved>(); saved && saved->error) {
     cause_ = *saved->error;
     fail(turn);
   } else if (saved) {
-    enter(phase::Copying{}, {.code = Code::definition_kept}, turn);
+    enter(phase::Copying{}, {.code = Code::definition_saved}, turn);
     turn.ask(MigrationEffect::call);
   }
 }
@@ -66,12 +67,12 @@ void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Turn&
   constexpr Duration kActAgain{10'000};  // a request may get lost
   const Duration limit =
       plan_.mode == MigrationMode::postcopy
-          ? turn.settings.doubt_limit
-          : turn.settings.precopy_limit_per_gib * plan_.memory.count / kKibPerGib;
+          ? turn.settings.status_timeout
+          : turn.settings.precopy_timeout_per_gib * plan_.memory.count / kKibPerGib;
   if (turn.now < copying.act_again_at.value_or(began_at_ + limit)) return;
   const bool first = !std::exchange(copying.act_again_at, turn.now + kActAgain);
   if (is_switched(plan_.mode)) {
-    if (first) report({Code::switch_late, {limit.count()}, plan_.target.text}, turn);
+    if (first) report({Code::switch_overdue, {limit.count()}, plan_.target.text}, turn);
   } else if (mode == MigrationMode::precopy_then_postcopy) {
     turn.ask(MigrationEffect::switch_over);
     if (first) report({Code::switched_at_limit, {limit.count()}}, turn);
@@ -84,7 +85,7 @@ void Migration::keep_to_limit(phase::Copying& copying, MigrationMode mode, Turn&
 void Migration::step(phase::Postcopy&, Turn& turn) {
   if (phase() != reported_) report(progress(plan_, evidence_, turn.event), turn);
   const auto& stopped_at = evidence_.source.handover_at;
-  const bool late = stopped_at && turn.now - *stopped_at >= turn.settings.doubt_limit;
+  const bool late = stopped_at && turn.now - *stopped_at >= turn.settings.status_timeout;
   if (late && !evidence_.target.switched && !unclear_since_) poll_soon(turn);
 }
 
@@ -93,20 +94,20 @@ void Migration::step(phase::Recovering& recovery, Turn& turn) {
   if (turn.get<Tick>()) take_step(recovery, recovery.waited(turn.now, turn.settings), turn);
   if (!turn.polled) return;
   if (!recovery.progresses() && runs_here(source()) && evidence_.source.job)
-    return enter(phase::Copying{}, {Code::looked, {}, plan_.source.text, "copying"}, turn);
+    return enter(phase::Copying{}, {Code::status_checked, {}, plan_.source.text, "copying"}, turn);
   if (!recovery.progresses() && evidence_.ran_on && are_halves(source(), target()))
     return enter(phase::Outdated{}, {Code::ran_meanwhile, {}, evidence_.ran_on->text}, turn);
   // In an adopted migration, a working copy on the target may belong to another source.
   const bool unsure =
       found_ == Found::begun && (evidence_.target.missed_events || recovery.tries() > 0);
   const BothEnds ends{source(), target(), evidence_.source.job, unsure};
-  take_step(recovery, recovery.looked(turn.now, turn.settings, ends), turn);
+  take_step(recovery, recovery.polled(turn.now, turn.settings, ends), turn);
 }
 
 // After a failed resume the migration may still continue. After its connection was closed, the
 // target reports the failure. So poll after both answers.
 void Migration::take_answers(Recovery& recovery, Turn& turn) {
-  if (const auto* sent = turn.get<IncomingOrdered>()) recovery.ordered(sent->order);
+  if (const auto* sent = turn.get<CloseSent>()) recovery.ordered(sent->command);
   if (const auto* resume = turn.get<ResumeEnded>()) {
     poll_soon(turn);
     if (!resume->error || !recovery.resuming()) return;
@@ -114,23 +115,24 @@ void Migration::take_answers(Recovery& recovery, Turn& turn) {
     recovery.failed(turn.now, turn.settings, resume->error->code != reactor::Errc::busy);
     report({Code::resume_failed, attempt, {}, resume->error->detail}, turn);
   }
-  const auto* agent = turn.get<IncomingEnded>();
-  if (!agent || recovery.progresses() || (agent->answered && recovery.is_old(agent->order))) return;
+  const auto* agent = turn.get<CloseAnswered>();
+  if (!agent || recovery.progresses() || (agent->answered && recovery.is_old(agent->command)))
+    return;
   if (agent->why_not && recovery.orders() > 0 && !recovery.operator_told())
     report({Code::not_ended, {}, plan_.target.text, *agent->why_not}, turn);
-  agent->answered ? recovery.answered(!agent->why_not) : recovery.order_lost();
+  agent->answered ? recovery.answered(!agent->why_not) : recovery.command_not_sent();
   poll_soon(turn);
 }
 
 void Migration::take_step(const Recovery& recovery, RecoveryStep step, Turn& turn) {
   const auto say = [&](Code code, std::int64_t n) { report({code, {n}, plan_.target.text}, turn); };
-  const std::int64_t limit = turn.settings.resume_limit.count();
+  const std::int64_t limit = turn.settings.resume_timeout.count();
   const std::int64_t waited = recovery.half_open_for(turn.now).count();
   switch (step) {
     case RecoveryStep::wait: return;
     case RecoveryStep::tell_stuck: return say(Code::resume_stuck, limit);
     case RecoveryStep::tell_slow: return say(Code::resume_slow, limit);
-    case RecoveryStep::tell_waits: return say(Code::waits_for_nothing, limit);
+    case RecoveryStep::tell_waits: return say(Code::migration_hangs, limit);
     case RecoveryStep::tell_half_open: return say(Code::half_open, waited);
     case RecoveryStep::give_up: return say(Code::needs_operator, recovery.tries());
     case RecoveryStep::pause_source: return turn.ask(MigrationEffect::pause_source);
@@ -161,16 +163,16 @@ void Migration::step(phase::Restarting& restarting, Turn& turn) {
   auto& [steps, overdue_at] = restarting;
   if (overdue_at && turn.now >= *overdue_at) {
     overdue_at.reset();
-    report({Code::waits_for_nothing, {turn.settings.resume_limit.count()}, plan_.target.text},
+    report({Code::migration_hangs, {turn.settings.resume_timeout.count()}, plan_.target.text},
            turn);
   }
-  if (const auto* gap = turn.get<EndUnlinked>()) steps.unheard(gap->end);
+  if (const auto* gap = turn.get<EndDisconnected>()) steps.unheard(gap->end);
   if (turn.get<Destroyed>()) steps.destroyed(turn.now);
-  if (const auto* failure = turn.get<NotCleared>()) {
+  if (const auto* failure = turn.get<ActFailed>()) {
     if (failure->code != reactor::Errc::busy) cause_ = failure->why;
     steps.failed(turn.now, failure->act, failure->code);
   }
-  if (const auto* saved = turn.get<DefinitionKept>()) {
+  if (const auto* saved = turn.get<DefinitionSaved>()) {
     if (saved->none) return lose(*saved->error, turn);
     if (saved->error) return;  // the next poll checks again
     steps.found_definition();
@@ -182,44 +184,45 @@ void Migration::step(phase::Restarting& restarting, Turn& turn) {
 // Continues the restart, unless a person has intervened. One sign of a person: the VM was started
 // and then shut down. Another sign: the VM ran on the target and its definition is gone there,
 // because nemuri removes no definition.
-void Migration::restart(Clearing& restart, Turn& turn) {
+void Migration::restart(Restart& restart, Turn& turn) {
   const HostEvidence& there = evidence_.target;
   const bool starts_there = target() == DomainState::paused_migrating && !there.job;
   const DomainState from = source(), to = starts_there ? DomainState::paused : target();
   if (at_both(from, to) || migrates_again(evidence_, restart, from, to))
     return taken(is_gone(to) ? plan_.source : plan_.target, turn);
   if (const auto stop = evidence_.stop) return stopped(host(stop->end), stop->how, turn);
-  const ports::Ending how = evidence_.source.ending;
-  if (is_gone(from) && (how == ports::Ending::saved || how == ports::Ending::shut_down))
+  const ports::ShutoffReason how = evidence_.source.shutoff;
+  if (is_gone(from) &&
+      (how == ports::ShutoffReason::saved || how == ports::ShutoffReason::shut_down))
     return stopped(plan_.source, how, turn);
   if (restart.must_wait(turn.now, from, to)) {
-    poll_at_ = std::min(poll_at_, turn.now + Clearing::kForDelayedCommands);
+    poll_at_ = std::min(poll_at_, turn.now + Restart::kForDelayedCommands);
     return forget_poll();
   }
   const bool undefined = there.handover_at && there.domain_id != 0 && to == DomainState::absent &&
                          from == DomainState::shut_off;
-  if (undefined || restart.may_be_meant(End::source, from, how) ||
-      restart.may_be_meant(End::target, to, there.ending))
+  if (undefined || restart.may_be_intentional(End::source, from, how) ||
+      restart.may_be_intentional(End::target, to, there.shutoff))
     evidence_.intervention = true;
   if (evidence_.intervention) return lose(kMayBeIntentional, turn);
   if (is_gone(from) && is_gone(to) && restart.has_definition() && !searched(turn)) return;
-  for (const ClearingStep step : restart.looked(from, to))
+  for (const RestartStep step : restart.polled(from, to))
     take_step(step, turn);
   forget_poll();
 }
 
-void Migration::take_step(ClearingStep step, Turn& turn) {
+void Migration::take_step(RestartStep step, Turn& turn) {
   switch (step) {
-    case ClearingStep::check_definition:
+    case RestartStep::check_definition:
       // Prefer the definition in the source's remains: a disk may have changed after we saved ours.
-      return turn.ask(has_switched(source()) ? MigrationEffect::keep_definition
+      return turn.ask(has_switched(source()) ? MigrationEffect::save_definition
                                              : MigrationEffect::check_definition);
-    case ClearingStep::destroy_at_source: return turn.ask(MigrationEffect::destroy_at_source);
-    case ClearingStep::destroy_at_target:
+    case RestartStep::destroy_at_source: return turn.ask(MigrationEffect::destroy_at_source);
+    case RestartStep::destroy_at_target:
       evidence_.runs_on.reset();  // nemuri ends it, not a person
       return turn.ask(MigrationEffect::destroy_at_target);
-    case ClearingStep::start_at_source: return turn.ask(MigrationEffect::start_at_source);
-    case ClearingStep::give_up:
+    case RestartStep::start_at_source: return turn.ask(MigrationEffect::start_at_source);
+    case RestartStep::give_up:
       evidence_.intervention = why_not_restart().has_value();
       return lose(cause_, turn);
   }

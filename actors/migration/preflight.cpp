@@ -12,10 +12,10 @@
 namespace actors::preflight {
 
 using enum Severity;
+using ports::BlockerKind;
 using ports::CpuFit;
 using ports::HostFacts;
-using ports::TieKind;
-using ports::VmNeeds;
+using ports::VmRequirements;
 
 namespace {
 
@@ -29,7 +29,7 @@ constexpr Kib kUsualHugePage{2'048};
 constexpr reactor::Duration kClocksApart{1'000};
 
 bool precopy_is_safe(const Move& move) {
-  const ports::HostOffers* source = move.source.offers;
+  const ports::HostCapabilities* source = move.source.capabilities;
   return move.vm.virt != "qemu" || !source || source->qemu_version >= kEmulatedPrecopy;
 }
 
@@ -39,10 +39,10 @@ class Report {
   Report(const Move& move, Severity least) : move_(move), least_(least) {}
 
   template <class... Args>
-  void add(Severity severity, Check check, std::string_view mend, fmt::format_string<Args...> what,
+  void add(Severity severity, Check check, std::string_view fix, fmt::format_string<Args...> what,
            Args&&... args) {
     if (weigh(severity) < least_) return;
-    add({check, severity, fmt::format(what, std::forward<Args>(args)...), std::string{mend}});
+    add({check, severity, fmt::format(what, std::forward<Args>(args)...), std::string{fix}});
   }
   void add(Finding finding) {
     const auto severity = weigh(finding.severity);
@@ -75,49 +75,50 @@ std::string version(std::int64_t number) {
 }
 
 const HostFacts* facts_of(const HostSide& side) {
-  return side.hello && side.hello->facts ? &*side.hello->facts : nullptr;
+  return side.info && side.info->facts ? &*side.info->facts : nullptr;
 }
 
 const ports::InventoryVm* listed(const Move& move) {
-  if (!move.source.hello) return nullptr;
-  const auto& vms = move.source.hello->vms;
+  if (!move.source.info) return nullptr;
+  const auto& vms = move.source.info->vms;
   const auto found = std::ranges::find(vms, move.vm.vm, &ports::InventoryVm::vm);
   return found == vms.end() ? nullptr : &*found;
 }
 
 struct TieText {
   Check check;
-  const char* mend;
+  const char* fix;
 };
-TieText text_of(TieKind kind) {
+TieText text_of(BlockerKind kind) {
   switch (kind) {
-    case TieKind::host_device:
+    case BlockerKind::host_device:
       return {Check::device, "remove the device from the VM, or use an emulated or virtio one"};
-    case TieKind::vhost_user:
+    case BlockerKind::vhost_user:
       return {Check::device, "use a bridged interface or a disk of QEMU's own"};
-    case TieKind::local_disk:
+    case BlockerKind::local_disk:
       return {Check::disk, "give the VM a <disk> on storage that all hosts share"};
-    case TieKind::host_folder:
+    case BlockerKind::host_folder:
       return {Check::device, "remove the folder from the VM, or mount it in the guest by NFS"};
-    case TieKind::shared_memory: return {Check::memory_kind, "remove it from the VM"};
-    case TieKind::file_memory:
+    case BlockerKind::shared_memory: return {Check::memory_kind, "remove it from the VM"};
+    case BlockerKind::file_memory:
       return {Check::memory_kind, "use <source type='memfd'/> in <memoryBacking>"};
-    case TieKind::gigantic_pages:
+    case BlockerKind::gigantic_pages:
       return {Check::memory_kind, "use pages of 2 MiB in <memoryBacking>"};
-    case TieKind::encrypted_memory:
+    case BlockerKind::encrypted_memory:
       return {Check::memory_kind, "not possible with this QEMU; leave the VM where it is"};
-    case TieKind::cpu_not_migratable:
+    case BlockerKind::cpu_not_migratable:
       return {Check::cpu, "remove this setting from the VM, and restart it"};
-    case TieKind::not_migratable: return {Check::device, "change this in the VM, and restart it"};
-    case TieKind::other_manager: return {Check::manager, "migrate it with that software"};
+    case BlockerKind::not_migratable:
+      return {Check::device, "change this in the VM, and restart it"};
+    case BlockerKind::other_manager: return {Check::manager, "migrate it with that software"};
   }
   return {Check::device, ""};
 }
 
-void ties(const Move& move, Report& report) {
-  for (const ports::Tie& tie : move.vm.ties)
-    report.add(allows_precopy(tie.kind) ? precopy : no, text_of(tie.kind).check,
-               text_of(tie.kind).mend, "{}", tie.what);
+void blockers(const Move& move, Report& report) {
+  for (const ports::Blocker& blocker : move.vm.blockers)
+    report.add(allows_precopy(blocker.kind) ? precopy : no, text_of(blocker.kind).check,
+               text_of(blocker.kind).fix, "{}", blocker.what);
 }
 
 // A probe has just read the VM's definition. The hello may be older, and has only the blockers.
@@ -142,12 +143,13 @@ void resources(const Move& move, Report& report) {
 
 void libvirt(const Move& move, Report& report) {
   for (const HostSide* side : {&move.source, &move.target}) {
-    if (!side->offers || side->offers->libvirt_version >= kResumes) continue;
+    if (!side->capabilities || side->capabilities->libvirt_version >= kResumes) continue;
     report.add(precopy, Check::libvirt, "upgrade libvirt of " + side->host.text,
                "libvirt {} on {}: resuming a broken postcopy needs 8.5.0 or later",
-               version(side->offers->libvirt_version), side->host.text);
+               version(side->capabilities->libvirt_version), side->host.text);
   }
-  const std::int64_t there = move.target.offers ? move.target.offers->libvirt_version : 0;
+  const std::int64_t there =
+      move.target.capabilities ? move.target.capabilities->libvirt_version : 0;
   if (there < kResumeCrashes || there >= kResumeRepaired) return;
   report.add(precopy, Check::libvirt,
              "install libvirt 11.4 or later there; on Debian 13, enable backports and type "
@@ -158,13 +160,14 @@ void libvirt(const Move& move, Report& report) {
 
 void qemu(const Move& move, Report& report) {
   for (const HostSide* side : {&move.source, &move.target}) {
-    if (!side->offers || side->offers->qemu_version >= kQemuRecovers) continue;
+    if (!side->capabilities || side->capabilities->qemu_version >= kQemuRecovers) continue;
     report.add(precopy, Check::qemu, "upgrade QEMU of " + side->host.text,
                "QEMU {} on {}: resuming a broken postcopy needs 3.0.0 or later",
-               version(side->offers->qemu_version), side->host.text);
+               version(side->capabilities->qemu_version), side->host.text);
   }
-  if (!move.source.offers || !move.target.offers) return;
-  const auto from = move.source.offers->qemu_version, to = move.target.offers->qemu_version;
+  if (!move.source.capabilities || !move.target.capabilities) return;
+  const auto from = move.source.capabilities->qemu_version,
+             to = move.target.capabilities->qemu_version;
   if (to / kMinor < from / kMinor)
     report.add(precopy, Check::qemu, "upgrade QEMU of the target",
                "QEMU {} on {} is older than {} on {}, and may reject the VM", version(to),
@@ -173,9 +176,9 @@ void qemu(const Move& move, Report& report) {
 
 // A definition that has never run may leave architecture and machine type to libvirt.
 void guest_kind(const Move& move, Report& report) {
-  if (!move.target.offers) return;
-  const VmNeeds& vm = move.vm;
-  const auto& guests = move.target.offers->guests;
+  if (!move.target.capabilities) return;
+  const VmRequirements& vm = move.vm;
+  const auto& guests = move.target.capabilities->guests;
   const auto kind = std::ranges::find_if(guests, [&](const auto& one) {
     return one.virt == vm.virt && (one.arch == vm.arch || vm.arch.empty());
   });
@@ -189,7 +192,7 @@ void guest_kind(const Move& move, Report& report) {
     report.add(no, Check::machine,
                "upgrade QEMU of " + host + ", or restart the VM with a machine type that both have",
                "machine type {} is not known to QEMU {} of {}", as_name(vm.machine),
-               version(move.target.offers->qemu_version), host);
+               version(move.target.capabilities->qemu_version), host);
 }
 
 void cpu(const Move& move, Report& report) {
@@ -225,18 +228,18 @@ void userfaultfd(const Move& move, Report& report) {
 }
 
 void huge_pages(const Move& move, Report& report) {
-  if (!move.target.offers) return;
+  if (!move.target.capabilities) return;
   const std::string& host = move.target.host.text;
   for (const Kib& asked : move.vm.page_sizes) {
     const Kib size = asked.count > 0 ? asked : kUsualHugePage;
-    const auto& there = move.target.offers->huge_pages;
+    const auto& there = move.target.capabilities->huge_pages;
     const auto pages = std::ranges::find(there, size, &ports::FreePages::size);
     const std::int64_t wanted = move.vm.memory.count / size.count;
-    const auto mend = fmt::format("reserve {} pages there (vm.nr_hugepages)", wanted);
+    const auto fix = fmt::format("reserve {} pages there (vm.nr_hugepages)", wanted);
     if (pages == there.end())
-      report.add(no, Check::memory_kind, mend, "{} has no huge pages of {} KiB", host, size.count);
+      report.add(no, Check::memory_kind, fix, "{} has no huge pages of {} KiB", host, size.count);
     else if (pages->free < wanted)
-      report.add(warning, Check::memory_kind, mend,
+      report.add(warning, Check::memory_kind, fix,
                  "{} has {} huge pages of {} KiB free, the VM needs {}", host, pages->free,
                  size.count, wanted);
   }
@@ -244,22 +247,23 @@ void huge_pages(const Move& move, Report& report) {
 
 void memory(const Move& move, Report& report) {
   const HostSide& to = move.target;
-  if (!to.offers) return;
-  const Kib total = to.hello ? std::min(to.hello->memory, to.offers->memory) : to.offers->memory;
+  if (!to.capabilities) return;
+  const Kib total =
+      to.info ? std::min(to.info->memory, to.capabilities->memory) : to.capabilities->memory;
   const std::int64_t need = move.vm.memory.count / 1024;
   if (total < move.vm.memory)
     report.add(no, Check::memory, "give the VM less memory, or the host more",
                "it needs {} MiB, but {} has {} MiB in all", need, to.host.text, total.count / 1024);
-  else if (to.offers->free < move.vm.memory)
+  else if (to.capabilities->free < move.vm.memory)
     report.add(warning, Check::memory, "nothing to do if caches use the rest",
                "it needs {} MiB, but {} has {} MiB free", need, to.host.text,
-               to.offers->free.count / 1024);
+               to.capabilities->free.count / 1024);
 }
 
 // A definition with the same name and the same UUID is the VM's own. libvirt replaces it.
 void name(const Move& move, Report& report) {
   const std::string& host = move.target.host.text;
-  const auto look = [&](const std::vector<ports::DefinedDomain>& domains, bool running) {
+  const auto status = [&](const std::vector<ports::DefinedDomain>& domains, bool running) {
     for (const ports::DefinedDomain& other : domains) {
       const bool name = other.name == move.vm.name, uuid = other.vm == move.vm.vm;
       if (running && uuid)
@@ -273,15 +277,15 @@ void name(const Move& move, Report& report) {
                  running ? "runs" : "is defined");
     }
   };
-  if (move.target.offers) look(move.target.offers->defined, false);
-  if (move.target.running) look(*move.target.running, true);
+  if (move.target.capabilities) status(move.target.capabilities->defined, false);
+  if (move.target.running) status(*move.target.running, true);
 }
 
 // After a broken migration, libvirt on the target may keep an entry for the VM. It then refuses all
 // later migrations: "domain is already being started" (docs/failures.md).
 void half_started(const Move& move, Report& report) {
-  if (!move.target.offers) return;
-  for (const ports::DefinedDomain& left : move.target.offers->defined)
+  if (!move.target.capabilities) return;
+  for (const ports::DefinedDomain& left : move.target.capabilities->defined)
     if (left.vm == move.vm.vm && !left.persistent)
       report.add(no, Check::name, "restart libvirtd or virtqemud there; its VMs continue",
                  "libvirt of {} still waits for an earlier start of it", move.target.host.text);
@@ -290,8 +294,8 @@ void half_started(const Move& move, Report& report) {
 // libvirt would load an old managedsave image at the VM's next start on the target. That memory
 // would not match the disks any more.
 void saved_before(const Move& move, Report& report) {
-  if (!move.target.offers) return;
-  for (const ports::DefinedDomain& left : move.target.offers->defined)
+  if (!move.target.capabilities) return;
+  for (const ports::DefinedDomain& left : move.target.capabilities->defined)
     if (left.vm == move.vm.vm && left.saved)
       report.add(no, Check::name,
                  "if nobody needs that memory, type `virsh managedsave-remove` there",
@@ -299,9 +303,9 @@ void saved_before(const Move& move, Report& report) {
 }
 
 void same_host(const Move& move, Report& report) {
-  if (!move.source.offers || !move.target.offers) return;
-  const std::string& uuid = move.source.offers->uuid;
-  if (uuid.empty() || uuid != move.target.offers->uuid) return;
+  if (!move.source.capabilities || !move.target.capabilities) return;
+  const std::string& uuid = move.source.capabilities->uuid;
+  if (uuid.empty() || uuid != move.target.capabilities->uuid) return;
   report.add(no, Check::same_host,
              "give each host its own host_uuid in libvirtd.conf or virtqemud.conf",
              "libvirt takes {} and {} for the same host: both have UUID {}", move.source.host.text,
@@ -313,7 +317,7 @@ void address(const Move& move, Report& report) {
   const HostFacts* facts = facts_of(to);
   if (facts && facts->address_here == false)
     report.add(no, Check::address, "correct --migration-address of its agent",
-               "the migration address {} is on no interface of {}", to.hello->migration_address,
+               "the migration address {} is on no interface of {}", to.info->migration_address,
                to.host.text);
   if (!to.silent_port) return;
   const HostFacts ports = facts ? *facts : HostFacts{};
@@ -325,14 +329,14 @@ void address(const Move& move, Report& report) {
 }
 
 void clock(const Move& move, Report& report) {
-  constexpr auto kMend = "run chrony or systemd-timesyncd on all hosts";
+  constexpr auto kFix = "run chrony or systemd-timesyncd on all hosts";
   const HostFacts* facts = facts_of(move.target);
   if (facts && facts->clock == ports::ClockState::free_running)
-    report.add(warning, Check::clock, kMend, "the clock of {} is not synchronized",
+    report.add(warning, Check::clock, kFix, "the clock of {} is not synchronized",
                move.target.host.text);
   const auto &from = move.source.clock_ahead, &to = move.target.clock_ahead;
   if (!from || !to || (*to - *from < kClocksApart && *from - *to < kClocksApart)) return;
-  report.add(warning, Check::clock, kMend, "the clock of {} is {} ms ahead of that of {}",
+  report.add(warning, Check::clock, kFix, "the clock of {} is {} ms ahead of that of {}",
              move.target.host.text, (*to - *from).count(), move.source.host.text);
 }
 
@@ -348,7 +352,7 @@ void agent(const Move& move, Report& report) {
                  side->host.text);
 }
 
-constexpr std::array kChecks{ties,        resources,  libvirt, qemu, guest_kind,   cpu,
+constexpr std::array kChecks{blockers,    resources,  libvirt, qemu, guest_kind,   cpu,
                              userfaultfd, huge_pages, memory,  name, half_started, saved_before,
                              same_host,   address,    clock,   agent};
 

@@ -50,24 +50,24 @@ constexpr auto names(Check) {
 struct Finding {
   Check check = Check::device;
   Severity severity = Severity::warning;
-  std::string what, mend;  ///< the problem and its fix, as text for people
+  std::string what, fix;  ///< the problem and its fix, as text for people
   /// The problem concerns all VMs that would use this backend on the target (ports/probe.h).
   std::string backend{};
   static void fields(auto& archive, auto& self) {
     archive("check", self.check)("severity", self.severity)("what", self.what);
-    archive("mend", self.mend);
+    archive("mend", self.fix);
   }
 };
 
 inline std::string with_fix(const Finding& finding) {
-  return finding.what + "; to fix this: " + finding.mend;
+  return finding.what + "; to fix this: " + finding.fix;
 }
 
 /// Source or target, as far as it is known. Null pointers mean unknown.
 struct HostSide {
   HostId host;
-  const ports::HostOffers* offers = nullptr;
-  const ports::HostHello* hello = nullptr;
+  const ports::HostCapabilities* capabilities = nullptr;
+  const ports::HostInfo* info = nullptr;
   const std::vector<ports::DefinedDomain>* running = nullptr;
   std::optional<std::int64_t> silent_port;         ///< this migration port did not answer
   std::optional<reactor::Duration> clock_ahead{};  ///< how far its clock is ahead of a common clock
@@ -75,7 +75,7 @@ struct HostSide {
 };
 
 struct Move {
-  const ports::VmNeeds& vm;
+  const ports::VmRequirements& vm;
   HostSide source, target;
   const ports::GuestCpu* cpu = nullptr;    ///< the VM's CPU model
   const ports::CpuVerdict* fit = nullptr;  ///< whether the target has this CPU

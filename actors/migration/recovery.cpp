@@ -10,11 +10,11 @@ namespace actors {
 
 using reactor::Instant;
 
-RecoveryStep Recovery::looked(Instant now, const MigrationSettings& settings,
+RecoveryStep Recovery::polled(Instant now, const MigrationSettings& settings,
                               const BothEnds& ends) {
   note_half_open(now, ends);
   const RecoveryStep next = step(now, settings, ends);
-  const bool tries = is_broken(ends.source, ends.target) || half_open_.ordered_at;
+  const bool tries = is_broken(ends.source, ends.target) || half_open_.commanded_at;
   at_work_ = !gave_up_ && pace_ == Pace::in_time && (resuming_since_ || tries);
   return next;
 }
@@ -29,7 +29,7 @@ void Recovery::note_half_open(Instant now, const BothEnds& ends) {
 
 // If the source has failed and the VM never ran on the target, the migration cannot be recovered.
 // But libvirt also reports a failed source when only the migration call broke, and then the VM
-// still arrives. So in this case wait for `resume_limit`, and never stop the source.
+// still arrives. So in this case wait for `resume_timeout`, and never stop the source.
 RecoveryStep Recovery::step(Instant now, const MigrationSettings& settings, const BothEnds& ends) {
   goes_on_ = are_halves(ends.source, ends.target) && !is_broken(ends.source, ends.target);
   if (gave_up_ || resuming_since_) return waited(now, settings);
@@ -40,7 +40,7 @@ RecoveryStep Recovery::step(Instant now, const MigrationSettings& settings, cons
     return may_hold_on_ ? end_old(now, settings) : resume(now);
   if (broken && may_hide_failure(now, settings, ends)) return resume(now);
   if (broken) return make_both_fail(now, settings);
-  return end_half_open(now, settings, settings.resume_limit, RecoveryStep::end_incoming);
+  return end_half_open(now, settings, settings.resume_timeout, RecoveryStep::end_incoming);
 }
 
 // If neither host reports a failure, the migration may still complete by itself. Wait longer if
@@ -49,7 +49,7 @@ RecoveryStep Recovery::not_broken(Instant now, const MigrationSettings& settings
                                   const BothEnds& ends) {
   if (!waits_since_) waits_since_ = now;
   const bool may_stop = are_halves(ends.source, ends.target) && tries_ < settings.resume_tries;
-  const Duration limit = ends.job ? settings.resume_limit : settings.half_open_after;
+  const Duration limit = ends.job ? settings.resume_timeout : settings.half_open_timeout;
   const Instant since = std::max(*waits_since_, paused_at_.value_or(*waits_since_));
   if (!may_stop || now - since < limit) return waited(now, settings);
   paused_at_ = now;
@@ -60,24 +60,24 @@ RecoveryStep Recovery::waited(Instant now, const MigrationSettings& settings) {
   if (gave_up_) return RecoveryStep::wait;
   if (resuming_since_) return resuming(now, settings);
   if (!waits_since_) waits_since_ = now;
-  if (waits_told_ || now - *waits_since_ < settings.resume_limit) return RecoveryStep::wait;
+  if (waits_told_ || now - *waits_since_ < settings.resume_timeout) return RecoveryStep::wait;
   waits_told_ = true;
   return RecoveryStep::tell_waits;
 }
 
 // If postcopy runs again, the resume ends by itself when all memory has crossed the network.
 RecoveryStep Recovery::resuming(Instant now, const MigrationSettings& settings) {
-  if (pace_ != Pace::in_time || now - *resuming_since_ < settings.resume_limit)
+  if (pace_ != Pace::in_time || now - *resuming_since_ < settings.resume_timeout)
     return RecoveryStep::wait;
   pace_ = goes_on_ ? Pace::slow : Pace::stuck;
   return goes_on_ ? RecoveryStep::tell_slow : RecoveryStep::tell_stuck;
 }
 
 RecoveryStep Recovery::resume(Instant now) {
-  if (now < std::max(not_before_, order_out_until_.value_or(now))) return RecoveryStep::wait;
+  if (now < std::max(not_before_, command_valid_until_.value_or(now))) return RecoveryStep::wait;
   ++tries_;
   paused_at_.reset();
-  order_out_until_.reset();
+  command_valid_until_.reset();
   waits_since_.reset();
   waits_told_ = goes_on_ = false;
   pace_ = Pace::in_time;
@@ -89,7 +89,7 @@ RecoveryStep Recovery::resume(Instant now) {
 // After libvirt has failed to resume, closes the old connection once before the next attempt. If
 // no connection is open, the agent says so and nothing happens.
 RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
-  note_order(now, settings);
+  note_command(now, settings);
   return RecoveryStep::end_incoming;
 }
 
@@ -98,19 +98,19 @@ RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
 // still waits. Keep one attempt for the time after an operator has closed the connection.
 bool Recovery::may_hide_failure(Instant now, const MigrationSettings& settings,
                                 const BothEnds& ends) const {
-  return ends.target_unsure && order_failed(now, settings) && !half_open_.resumed &&
+  return ends.target_unsure && command_failed(now, settings) && !half_open_.resumed &&
          tries_ + 1 < settings.resume_tries;
 }
 
-bool Recovery::order_failed(Instant now, const MigrationSettings& settings) const {
-  return half_open_.ordered_at &&
-         (half_open_.refused || now >= *half_open_.ordered_at + settings.half_open_after);
+bool Recovery::command_failed(Instant now, const MigrationSettings& settings) const {
+  return half_open_.commanded_at &&
+         (half_open_.refused || now >= *half_open_.commanded_at + settings.half_open_timeout);
 }
 
 RecoveryStep Recovery::make_both_fail(Instant now, const MigrationSettings& settings) {
-  const bool due = !paused_at_ || now - *paused_at_ >= settings.half_open_after;
+  const bool due = !paused_at_ || now - *paused_at_ >= settings.half_open_timeout;
   if (paused_at_ && half_open_.since)
-    return end_half_open(now, settings, settings.half_open_after, RecoveryStep::pause_and_end);
+    return end_half_open(now, settings, settings.half_open_timeout, RecoveryStep::pause_and_end);
   if (!due) return waited(now, settings);
   paused_at_ = now;
   return RecoveryStep::pause_source;
@@ -123,27 +123,27 @@ RecoveryStep Recovery::end_half_open(Instant now, const MigrationSettings& setti
   waits_since_.reset();
   waits_told_ = false;
   const bool may_end = settings.resume_tries > 0;
-  const bool ordered = half_open_.ordered_at.has_value();
+  const bool ordered = half_open_.commanded_at.has_value();
   const Instant due =
-      ordered ? *half_open_.ordered_at + settings.half_open_after : *half_open_.since + waits;
-  const bool in_vain = ordered ? order_failed(now, settings) : !may_end && now >= due;
+      ordered ? *half_open_.commanded_at + settings.half_open_timeout : *half_open_.since + waits;
+  const bool in_vain = ordered ? command_failed(now, settings) : !may_end && now >= due;
   if (in_vain && !std::exchange(half_open_.told, true)) return RecoveryStep::tell_half_open;
   if (now < due || !may_end) return RecoveryStep::wait;
-  half_open_.ordered_at = now;
+  half_open_.commanded_at = now;
   half_open_.refused = false;
   ++half_open_.orders;
-  note_order(now, settings);
+  note_command(now, settings);
   return how;
 }
 
-void Recovery::note_order(Instant now, const MigrationSettings& settings) {
-  order_out_until_ = now + settings.half_open_after;
-  order_.reset();
+void Recovery::note_command(Instant now, const MigrationSettings& settings) {
+  command_valid_until_ = now + settings.half_open_timeout;
+  command_.reset();
   may_hold_on_ = false;
 }
 
 void Recovery::answered(bool ended) {
-  order_out_until_.reset();
+  command_valid_until_.reset();
   if (!ended) half_open_.refused = true;
 }
 

@@ -41,31 +41,31 @@ class Recovery {
 
   /// How long the order to close a connection is valid. It expires before the next step, so that it
   /// can never close the new connection of a resume.
-  static Duration order_holds(const MigrationSettings& settings) {
-    return settings.half_open_after / 2;
+  static Duration command_ttl(const MigrationSettings& settings) {
+    return settings.half_open_timeout / 2;
   }
 
   /// Call this when both hosts have answered a look. Returns the next step. A step that becomes
   /// due between two looks waits for the next one.
-  RecoveryStep looked(reactor::Instant now, const MigrationSettings& settings,
+  RecoveryStep polled(reactor::Instant now, const MigrationSettings& settings,
                       const BothEnds& ends);
   /// Call this on each tick. Returns `wait`, or a step that reports a wait that takes too long.
   RecoveryStep waited(reactor::Instant now, const MigrationSettings& settings);
   /// Resuming failed. `begun`: the call reached libvirt, so this attempt counts.
   void failed(reactor::Instant now, const MigrationSettings& settings, bool begun);
   /// Remembers the id of the order to close the connection.
-  void ordered(const OrderId& order) { order_ = order; }
+  void ordered(const CommandId& command) { command_ = command; }
   /// True if this is an older order, whose answer does not matter.
-  bool is_old(const OrderId& order) const { return order_ && *order_ != order; }
+  bool is_old(const CommandId& command) const { return command_ && *command_ != command; }
   /// The agent answered the order. `ended`: it closed the connection.
   void answered(bool ended);
   /// The order may not have reached the agent.
-  void order_lost() { half_open_.refused = true; }
+  void command_not_sent() { half_open_.refused = true; }
 
   std::int64_t tries() const { return tries_; }
   /// A resume is running.
   bool resuming() const { return resuming_since_.has_value(); }
-  /// A resume is running, and has not hung for `resume_limit`.
+  /// A resume is running, and has not hung for `resume_timeout`.
   bool progresses() const { return resuming() && pace_ != Pace::stuck; }
   /// True while something is being tried, so that looks should be frequent.
   bool at_work() const { return at_work_; }
@@ -79,11 +79,11 @@ class Recovery {
 
   static void fields(auto& archive, auto& self) {
     archive("tries", self.tries_)("gave_up", self.gave_up_)("at_work", self.at_work_);
-    archive("not_before", self.not_before_)("order_out_until", self.order_out_until_);
+    archive("not_before", self.not_before_)("order_out_until", self.command_valid_until_);
     archive("paused_at", self.paused_at_)("resuming_since", self.resuming_since_);
     archive("half_open", self.half_open_)("waits_since", self.waits_since_);
     archive("waits_told", self.waits_told_)("may_hold_on", self.may_hold_on_);
-    archive("goes_on", self.goes_on_)("pace", self.pace_)("order", self.order_);
+    archive("goes_on", self.goes_on_)("pace", self.pace_)("order", self.command_);
   }
 
  private:
@@ -91,14 +91,14 @@ class Recovery {
   friend constexpr auto names(Pace) { return std::array{"in_time"sv, "slow"sv, "stuck"sv}; }
   /// A target that waits for a source that is gone.
   struct HalfOpen {
-    std::optional<reactor::Instant> since;       ///< none: the target does not wait
-    std::optional<reactor::Instant> ordered_at;  ///< when its agent was last told to disconnect
+    std::optional<reactor::Instant> since;         ///< none: the target does not wait
+    std::optional<reactor::Instant> commanded_at;  ///< when its agent was last told to disconnect
     std::int64_t orders = 0;
     bool refused = false;  ///< the agent refused, or the order was lost
     bool resumed = false;  ///< a resume has been tried during this wait
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
-      archive("since", self.since)("ordered_at", self.ordered_at)("orders", self.orders);
+      archive("since", self.since)("ordered_at", self.commanded_at)("orders", self.orders);
       archive("refused", self.refused)("resumed", self.resumed)("told", self.told);
     }
   };
@@ -108,13 +108,13 @@ class Recovery {
   RecoveryStep not_broken(reactor::Instant now, const MigrationSettings& settings,
                           const BothEnds& ends);
   RecoveryStep end(RecoveryStep how);
-  void note_order(reactor::Instant now, const MigrationSettings& settings);
+  void note_command(reactor::Instant now, const MigrationSettings& settings);
   RecoveryStep resume(reactor::Instant now);
   RecoveryStep resuming(reactor::Instant now, const MigrationSettings& settings);
   RecoveryStep end_old(reactor::Instant now, const MigrationSettings& settings);
   bool may_hide_failure(reactor::Instant now, const MigrationSettings& settings,
                         const BothEnds& ends) const;
-  bool order_failed(reactor::Instant now, const MigrationSettings& settings) const;
+  bool command_failed(reactor::Instant now, const MigrationSettings& settings) const;
   RecoveryStep make_both_fail(reactor::Instant now, const MigrationSettings& settings);
   RecoveryStep end_half_open(reactor::Instant now, const MigrationSettings& settings,
                              Duration waits, RecoveryStep how);
@@ -122,13 +122,14 @@ class Recovery {
   std::int64_t tries_ = 0;
   bool gave_up_ = false;
   bool at_work_ = false;
-  reactor::Instant not_before_{};                    ///< earliest time of the next attempt
-  std::optional<reactor::Instant> order_out_until_;  ///< the agent may follow its order until then
-  std::optional<OrderId> order_;                     ///< id of that order; none: not known yet
-  std::optional<reactor::Instant> paused_at_;        ///< when this attempt paused the source
-  std::optional<reactor::Instant> resuming_since_;   ///< a resume is running since then
-  bool goes_on_ = false;                             ///< postcopy ran again at the last look
-  Pace pace_ = Pace::in_time;                        ///< of the last resume
+  reactor::Instant not_before_{};  ///< earliest time of the next attempt
+  std::optional<reactor::Instant>
+      command_valid_until_;                         ///< the agent may follow its order until then
+  std::optional<CommandId> command_;                ///< id of that order; none: not known yet
+  std::optional<reactor::Instant> paused_at_;       ///< when this attempt paused the source
+  std::optional<reactor::Instant> resuming_since_;  ///< a resume is running since then
+  bool goes_on_ = false;                            ///< postcopy ran again at the last look
+  Pace pace_ = Pace::in_time;                       ///< of the last resume
   HalfOpen half_open_;
   std::optional<reactor::Instant> waits_since_;  ///< nothing could be tried since then
   bool waits_told_ = false;

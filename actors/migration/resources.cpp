@@ -18,7 +18,7 @@ namespace {
 
 /// `{it}` is the resource, `{host}` its host, and `{rule}` the rule that allows it.
 struct Problem {
-  std::string_view what, mend;
+  std::string_view what, fix;
   Severity severity = Severity::no;
 };
 
@@ -102,7 +102,7 @@ Finding describe(const Problem& problem, const ResourceStatus& status, const Hos
   };
   const std::string detail = status.detail.empty() ? "" : ": " + in_quotes(status.detail);
   return {check_of(resource.kind), problem.severity, fill(problem.what) + detail,
-          fill(problem.mend)};
+          fill(problem.fix)};
 }
 
 bool is_allowed(const Move& move, const Resource& resource) {

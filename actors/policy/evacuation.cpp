@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/policy/rooms.h"
+#include "actors/policy/cluster_view.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
@@ -16,36 +16,36 @@ struct Need {
   Partners partners = Partners::follow;
 };
 
-bool start_needs_room(const Room& room) {
+bool start_needs_room(const HostView& room) {
   const auto waits = [](const auto& vm) { return vm.second.step == StartStep::no_room; };
   return room.used.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
 }
 
-std::optional<Need> why_leave(const Pool& pool, const Rooms& rooms, const Host& host,
+std::optional<Need> why_leave(const Pool& pool, const ClusterView& cluster, const Host& host,
                               const VmId& vm) {
   const std::string& there = host.name().text;
   const std::string name = as_name(pool.name_of_vm(vm));
   if (host.actor.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  if (host.order && !host.to_start.empty() && start_needs_room(rooms.of(host)))
+  if (host.position && !host.to_start.empty() && start_needs_room(cluster.of(host)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
-  const auto rule = broken_rule(pool, vm, rooms.planned());
+  const auto rule = broken_rule(pool, vm, cluster.planned());
   if (!rule) return std::nullopt;
   return Need{
       {.code = ReasonCode::rule_broken, .about = there, .detail = *rule},
       {.code = ReasonCode::rule_stays_broken, .about = there, .detail = name + " (" + *rule + ")"},
       // A VM that leaves to join its group must not leave partners behind here. Otherwise it would
       // move back and forth for ever.
-      must_join(pool, vm, rooms.planned()) ? Partners::stay : Partners::follow};
+      must_join(pool, vm, cluster.planned()) ? Partners::stay : Partners::follow};
 }
 
 // True if this plan already moves a partner of the VM. The VM then queues at once, so that no other
 // VM takes its room.
-bool follows_partner(const Pool& pool, const Rooms& rooms, const VmId& vm) {
+bool follows_partner(const Pool& pool, const ClusterView& cluster, const VmId& vm) {
   return std::ranges::any_of(with_partners(pool, vm), [&](const VmId& other) {
-    return rooms.planned().targets.contains(other);
+    return cluster.planned().targets.contains(other);
   });
 }
 
@@ -55,7 +55,7 @@ bool follows_partner(const Pool& pool, const Rooms& rooms, const VmId& vm) {
 // place now may have one after these moves.
 std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
                                const std::vector<const Host*>& hosts) {
-  Rooms rooms{pool};
+  ClusterView cluster{pool};
   std::vector<Proposal> out, in_vain;
   for (const Host* host : hosts)
     for (const VmId& vm : host->use.residents) {
@@ -63,13 +63,13 @@ std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
       const bool stays = actor.state() == VmState::unmanaged && !host->actor.in_maintenance();
       const bool has_target = !actor.target().text.empty();
       if (!stays && (has_target || actor.fixed(now))) continue;
-      auto need = why_leave(pool, rooms, *host, vm);
+      auto need = why_leave(pool, cluster, *host, vm);
       if (!need) continue;
-      const Host* to = stays ? nullptr : rooms.place(vm, need->partners);
+      const Host* to = stays ? nullptr : cluster.place(vm, need->partners);
       if (!to) {
         in_vain.emplace_back(Say{host->name(), why_must_stay(pool, vm).value_or(need->stays)});
-      } else if (rooms.of(*to).has_ticket() || follows_partner(pool, rooms, vm)) {
-        rooms.move(vm, *host, *to);
+      } else if (cluster.of(*to).has_ticket() || follows_partner(pool, cluster, vm)) {
+        cluster.move(vm, *host, *to);
         out.emplace_back(Move{vm, to->name(), Motive::evacuation, std::move(need->leaves)});
       }
     }

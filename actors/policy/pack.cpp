@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "actors/policy/cluster_view.h"
 #include "actors/policy/places.h"
-#include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
@@ -24,7 +24,7 @@ bool is_full(const Pool& pool, const Host& host) {
   const std::int64_t all = pool.capacity(host).count;
   const bool busy = host.load.latest().count * 100 >= all * pool.settings.pack_overload_now_pct &&
                     pool.load_pct(host).value_or(0) >= pool.settings.pack_overload_average_pct;
-  return host.order && host.actor.state() == HostState::awake && host.use.residents.size() > 1 &&
+  return host.position && host.actor.state() == HostState::awake && host.use.residents.size() > 1 &&
          (busy || pool.short_of_memory(host));
 }
 
@@ -56,7 +56,7 @@ void call_off_drains(const Pool& pool, const Scope& scope, std::vector<Proposal>
 /// The work of one plan() call.
 class Packer {
  public:
-  Packer(Instant now, const Pool& pool) : now_(now), pool_(pool), rooms_(pool) {}
+  Packer(Instant now, const Pool& pool) : now_(now), pool_(pool), cluster_(pool) {}
 
   std::vector<Proposal> run(const std::vector<const Host*>& full, bool drains) {
     for (const Host* host : full)
@@ -72,29 +72,29 @@ class Packer {
   // Moves one VM in each turn, with those that a rule keeps together with it, until the host is no
   // longer full.
   void relieve(const Host& host) {
-    const Room room = rooms_.of(host);
+    const HostView room = cluster_.of(host);
     if (room.vms < 2 || room.fits({})) return;  // enough VMs are leaving already
     if (auto doubt = why_in_doubt(pool_, host.name())) return say(host, *std::move(doubt));
     const std::vector<VmId> vms = cheapest_first(room);
     for (const VmId& vm : vms)
       if (const Host* to = place_with_partners(vm)) return send_away(vm, host, *to);
-    if (vms.empty()) return say(host, figures(ReasonCode::held_back_top, host));
+    if (vms.empty()) return say(host, figures(ReasonCode::no_vm_may_leave, host));
     say(host, why_must_stay(pool_, vms.front()).value_or(figures(ReasonCode::no_host_free, host)));
   }
 
   const Host* place_with_partners(const VmId& vm) const {
-    const Host* to = rooms_.place(vm, Partners::follow);
-    for (const VmId& each : rooms_.group_of(vm))
-      if (!to || why_not(pool_, *to, each, Partners::follow, rooms_.planned())) return nullptr;
+    const Host* to = cluster_.place(vm, Partners::follow);
+    for (const VmId& each : cluster_.group_of(vm))
+      if (!to || why_not(pool_, *to, each, Partners::follow, cluster_.planned())) return nullptr;
     return to;
   }
 
   void send_away(const VmId& vm, const Host& from, const Host& to) {
     const bool in_queue = pool_.vms.at(vm).actor.state() == VmState::asking;
-    if (in_queue && !rooms_.of(to).has_ticket()) return;
-    for (const VmId& each : rooms_.group_of(vm)) {
+    if (in_queue && !cluster_.of(to).has_ticket()) return;
+    for (const VmId& each : cluster_.group_of(vm)) {
       Reason why = figures(ReasonCode::host_overloaded, from);
-      why.values.push_back(rooms_.need(each).cpu.count);
+      why.values.push_back(cluster_.need(each).cpu.count);
       move(each, from, to, Motive::overload,
            pool_.short_of_memory(from) ? memory_left(from, each) : why);
     }
@@ -119,19 +119,19 @@ class Packer {
   }
 
   void move(const VmId& vm, const Host& from, const Host& to, Motive motive, Reason why) {
-    rooms_.move(vm, from, to);
+    cluster_.move(vm, from, to);
     proposals_.emplace_back(Move{vm, to.name(), motive, std::move(why)});
   }
 
-  std::vector<VmId> cheapest_first(const Room& room) const {
+  std::vector<VmId> cheapest_first(const HostView& room) const {
     std::multimap<Cost, VmId> by_cost;
     for (const VmId& vm : room.host->use.residents) {
-      const std::set<VmId> group = rooms_.group_of(vm);
+      const std::set<VmId> group = cluster_.group_of(vm);
       const auto fixed = [&](const VmId& one) {
         return pool_.vms.at(one).actor.fixed(now_).has_value();
       };
       if (std::ssize(group) >= room.vms || std::ranges::any_of(group, fixed)) continue;
-      const Load need = rooms_.need(group);
+      const Load need = cluster_.need(group);
       if (!helps(room, need)) continue;
       by_cost.emplace(is_pinned(vm, *room.host) ? kPinned : cost_of_leaving(room, need), vm);
     }
@@ -144,12 +144,12 @@ class Packer {
   // True if the rules forbid all other hosts.
   bool is_pinned(const VmId& vm, const Host& here) const {
     return !pool_.rules.all().empty() && std::ranges::all_of(pool_.in_order(), [&](const Host* to) {
-      return to == &here || rule_against(pool_, vm, *to, Partners::follow, rooms_.planned());
+      return to == &here || rule_against(pool_, vm, *to, Partners::follow, cluster_.planned());
     });
   }
 
   // An idle VM takes no CPU from the others, so nothing is gained if it leaves.
-  bool helps(const Room& room, const Load& need) const {
+  bool helps(const HostView& room, const Load& need) const {
     constexpr Mcores kIdle{20};
     return need.cpu > kIdle || pool_.short_of_memory(*room.host);
   }
@@ -157,7 +157,7 @@ class Packer {
   // Of the VMs that use enough to end the overload, the one with the least memory to copy is
   // cheapest. If there is none, the VM that uses the most. If there are only two VMs, either one
   // ends it. The quiet one more often fits on a host that is awake.
-  Cost cost_of_leaving(const Room& room, const Load& need) const {
+  Cost cost_of_leaving(const HostView& room, const Load& need) const {
     const bool swaps = pool_.short_of_memory(*room.host);
     if (room.vms == 2 && !swaps) return {0, need.memory.count, need.cpu.count};
     const bool enough = room.used.cpu <= room.most.cpu + need.cpu &&
@@ -171,7 +171,7 @@ class Packer {
   void drain() {
     for (const Host* host : pool_.in_order())
       if (host->actor.state() == HostState::awake) awake_.push_back(host);
-    if (pool_.settings.power.spare == 0) rooms_ = Rooms{pool_, awake_};
+    if (pool_.settings.power.failover_hosts == 0) cluster_ = ClusterView{pool_, awake_};
     const std::size_t most = std::max(awake_.size() / kDrainsShare, kDrainsLeast);
     std::size_t left = most - std::min(draining(), most), tries = kMostTries;
     for (const Host* host : by_memory())
@@ -199,13 +199,13 @@ class Packer {
 
   static bool may_be_emptied(const Host& host) {
     return host.actor.may_sleep() && !host.reserve && !host.use.residents.empty() &&
-           host.watched().empty() && host.use.moves == 0 && host.desk.tickets_out() == 0 &&
-           host.desk.newcomers().empty();
+           host.watched().empty() && host.use.moves == 0 && host.admission.tickets_out() == 0 &&
+           host.admission.newcomers().empty();
   }
 
   // False if this plan sends a VM there.
   bool all_may_leave(const Host& host) const {
-    const bool same = rooms_.of(host).vms == std::ssize(host.use.residents);
+    const bool same = cluster_.of(host).vms == std::ssize(host.use.residents);
     return same && now_ >= drain_pays_at(pool_, host) &&
            std::ranges::all_of(host.use.residents, [&](const VmId& vm) {
              const Vm& known = pool_.vms.at(vm);
@@ -214,13 +214,14 @@ class Packer {
            });
   }
 
-  // Moves all VMs of the host, or none. None if the host would then stay awake for power.spare.
+  // Moves all VMs of the host, or none. None if the host would then stay awake for
+  // power.failover_hosts.
   bool empty(const Host& host) {
     const std::size_t moves = proposals_.size();
-    const bool no_spare = pool_.settings.power.spare == 0;
-    const std::int64_t needed = no_spare ? 0 : rooms_.hosts_needed();
-    if (move_all(host) && (no_spare || rooms_.hosts_needed() < needed)) return true;
-    rooms_.undo(moves);
+    const bool no_spare = pool_.settings.power.failover_hosts == 0;
+    const std::int64_t needed = no_spare ? 0 : cluster_.hosts_needed();
+    if (move_all(host) && (no_spare || cluster_.hosts_needed() < needed)) return true;
+    cluster_.undo(moves);
     proposals_.resize(moves);
     return false;
   }
@@ -228,7 +229,7 @@ class Packer {
   bool move_all(const Host& host) {
     const Reason why{.code = ReasonCode::host_drained, .about = host.name().text};
     for (const auto& [size, vm] : largest_first(host)) {
-      const Host* to = rooms_.place_in_use(vm);
+      const Host* to = cluster_.place_in_use(vm);
       if (!to || is_better_to_empty(*to, host)) return false;
       move(vm, host, *to, Motive::drain, why);
     }
@@ -254,24 +255,24 @@ class Packer {
   std::multimap<std::int64_t, VmId, std::greater<>> largest_first(const Host& host) const {
     std::multimap<std::int64_t, VmId, std::greater<>> out;
     for (const VmId& vm : host.use.residents)
-      out.emplace(
-          Room{.used = {host.load.needed(vm), pool_.memory_of(vm)}, .most = host.terms.desk.most}
-              .fullness(),
-          vm);
+      out.emplace(HostView{.used = {host.load.needed(vm), pool_.memory_of(vm)},
+                           .most = host.terms.admission.most}
+                      .fullness(),
+                  vm);
     return out;
   }
 
   Instant now_;
   const Pool& pool_;
   std::vector<const Host*> awake_;
-  Rooms rooms_;
+  ClusterView cluster_;
   std::vector<Proposal> proposals_;
 };
 
 }  // namespace
 
 Terms Pack::terms(const Pool& pool, const Host& host) const {
-  return {.stay = {.hold = pool.settings.hold_server}, .desk = desk_limits(pool, host)};
+  return {.stay = {.hold = pool.settings.hold_default}, .admission = admission_limits(pool, host)};
 }
 
 std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& scope) const {
@@ -280,7 +281,7 @@ std::vector<Proposal> Pack::plan(Instant now, const Pool& pool, const Scope& sco
                        [&](const Host* host) { return is_full(pool, *host); });
   std::vector<Proposal> stays =
       needless_moves(pool, scope, pool.settings.pack_overload_average_pct);
-  if (scope.rooms && !pool.in_state(VmState::unmanaged).empty())
+  if (scope.room_changed && !pool.in_state(VmState::unmanaged).empty())
     call_off_drains(pool, scope, stays);
   if (!stays.empty() || (full.empty() && !scope.drains)) return stays;
   return Packer{now, pool}.run(full, scope.drains);

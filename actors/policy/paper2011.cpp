@@ -23,7 +23,7 @@ class Planner {
       : now_(now), pool_(pool), scope_(scope) {}
 
   std::vector<Proposal> run() {
-    proposals_ = needless_moves(pool_, scope_, pool_.settings.distribution_threshold_pct);
+    proposals_ = needless_moves(pool_, scope_, pool_.settings.overload_threshold_pct);
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
     for (const VmId& vm : pool_.asking(now_))
@@ -36,14 +36,14 @@ class Planner {
   // some host has changed.
   std::vector<const Host*> warehouses() const {
     std::vector<const Host*> out;
-    for (const Host* host : scope_.rooms ? pool_.in_order() : scope_.hosts)
-      if (is_warehouse(*host) && pool_.overloaded(*host) && host->order) out.push_back(host);
-    std::ranges::sort(out, {}, &Host::order);
+    for (const Host* host : scope_.room_changed ? pool_.in_order() : scope_.hosts)
+      if (is_warehouse(*host) && pool_.overloaded(*host) && host->position) out.push_back(host);
+    std::ranges::sort(out, {}, &Host::position);
     return out;
   }
 
   void distribute(const Host& warehouse) {
-    if (underway(warehouse) >= pool_.settings.distribution_parallel) return;
+    if (underway(warehouse) >= pool_.settings.max_outgoing) return;
     if (auto doubt = why_in_doubt(pool_, warehouse.name()))
       return say(warehouse, *std::move(doubt));
     const std::vector<VmId> vms = greediest_first(warehouse);
@@ -55,7 +55,7 @@ class Planner {
                                    overload(ReasonCode::host_overloaded, warehouse, vm)});
       return;
     }
-    const auto code = vms.empty() ? ReasonCode::held_back_top : ReasonCode::no_host_free;
+    const auto code = vms.empty() ? ReasonCode::no_vm_may_leave : ReasonCode::no_host_free;
     say(warehouse, overload(code, warehouse, {}));
   }
 
@@ -79,7 +79,7 @@ class Planner {
         by_use.emplace_back(-average->count, vm);
     std::ranges::sort(by_use);
     const std::int64_t relief =
-        pool_.capacity(warehouse).count * pool_.settings.distribution_min_relief_pct / 100;
+        pool_.capacity(warehouse).count * pool_.settings.min_relief_pct / 100;
     std::vector<VmId> out;
     for (std::size_t i = 0; i < by_use.size(); ++i) {
       const auto& [use, vm] = by_use[i];
@@ -93,7 +93,8 @@ class Planner {
     const Host* best = nullptr;
     const VmActor& actor = pool_.vms.at(vm).actor;
     for (const Host* host : pool_.in_order()) {
-      if (is_warehouse(*host) || host->desk.is_taken(host->terms.desk) || !wait_for(*host))
+      if (is_warehouse(*host) || host->admission.is_taken(host->terms.admission) ||
+          !wait_for(*host))
         continue;
       if (best && merit(*best, actor) <= merit(*host, actor)) continue;
       if (!taken_.contains(host->name()) && !why_not(pool_, *host, vm)) best = host;
@@ -114,7 +115,7 @@ class Planner {
   Reason overload(ReasonCode code, const Host& warehouse, const std::optional<VmId>& vm) const {
     Reason why{.code = code,
                .values = {pool_.load_pct(warehouse).value_or(0), pool_.settings.window.count(),
-                          pool_.settings.distribution_threshold_pct},
+                          pool_.settings.overload_threshold_pct},
                .about = warehouse.name().text};
     if (vm) why.values.push_back(pool_.average(*vm).value_or(Mcores{}).count);
     return why;
@@ -144,8 +145,9 @@ class Planner {
 
   std::pair<int, bool> cost(const Host& host) const {
     const auto asked = asked_.find(host.name());
-    const std::int64_t out = host.desk.tickets_out() + (asked == asked_.end() ? 0 : asked->second);
-    return {*wait_for(host), out >= host.terms.desk.tickets};
+    const std::int64_t out =
+        host.admission.tickets_out() + (asked == asked_.end() ? 0 : asked->second);
+    return {*wait_for(host), out >= host.terms.admission.tickets};
   }
 
   Instant now_;
@@ -162,12 +164,12 @@ class Planner {
 Terms Paper2011::terms(const Pool& pool, const Host& host) const {
   const Settings& settings = pool.settings;
   const bool warehouse = is_warehouse(host);
-  Terms out{.stay = {.hold = warehouse ? settings.hold_warehouse : settings.hold_server},
-            .desk = desk_limits(pool, host),
+  Terms out{.stay = {.hold = warehouse ? settings.hold_warehouse : settings.hold_default},
+            .admission = admission_limits(pool, host),
             .spare = !warehouse};
   if (warehouse) return out;
   out.stay.leave_below_pct = settings.return_threshold_pct;
-  out.desk.vms = out.desk.tickets = settings.vms_per_server_node;
+  out.admission.vms = out.admission.tickets = settings.vms_per_server_node;
   return out;
 }
 

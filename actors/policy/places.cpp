@@ -13,7 +13,7 @@ std::optional<int> wait_for(const Host& host) {
     case HostState::waking: return 1;
     case HostState::asleep: return 2;
     case HostState::suspending: return 3;
-    case HostState::silent:
+    case HostState::unreachable:
     case HostState::faulty: return std::nullopt;
   }
   return std::nullopt;
@@ -23,9 +23,10 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
                               Partners partners, const Planned& planned) {
   const HostId& there = target.name();
   const Vm& known = pool.vms.at(vm);
-  if (there == known.actor.host() || !target.order || !target.actor.info() || !wait_for(target))
+  if (there == known.actor.host() || !target.position || !target.actor.info() || !wait_for(target))
     return Reason{.code = ReasonCode::host_unusable, .about = there.text};
-  if (auto misfit = target.desk.misfit(target.terms.desk, pool.need_of(vm))) return misfit;
+  if (auto misfit = target.admission.misfit(target.terms.admission, pool.need_of(vm)))
+    return misfit;
   if (auto stays = why_must_stay(pool, vm)) return stays;
   if (auto doubt = why_in_doubt(pool, there)) return doubt;
   if (auto rule = rule_against(pool, vm, target, partners, planned))
@@ -73,14 +74,14 @@ reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
   return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * wake;
 }
 
-DeskLimits desk_limits(const Pool& pool, const Host& host) {
+AdmissionLimits admission_limits(const Pool& pool, const Host& host) {
   const Settings& settings = pool.settings;
   const Kib ram = host.actor.info() ? host.actor.info()->memory : Kib{};
   return {.tickets = settings.tickets,
           .queue_limit = 1'000,
           .most = {Mcores{pool.capacity(host).count * settings.admission_max_cpu_pct / 100},
                    Kib{std::max(ram.count - settings.memory_reserve.count, std::int64_t{0})}},
-          .ticket_expiry = settings.ticket_expiry};
+          .ticket_timeout = settings.ticket_timeout};
 }
 
 }  // namespace actors

@@ -26,6 +26,6 @@ std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::
 reactor::Instant drain_pays_at(const Pool& pool, const Host& host);
 
 /// The limits for the host's admission desk, from the settings and the host's capacity.
-DeskLimits desk_limits(const Pool& pool, const Host& host);
+AdmissionLimits admission_limits(const Pool& pool, const Host& host);
 
 }  // namespace actors

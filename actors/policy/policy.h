@@ -31,7 +31,7 @@ using Proposal = std::variant<Move, Stay, Say>;
 /// What may have changed since the last plan.
 struct Scope {
   std::vector<const Host*> hosts;  ///< hosts whose load, VMs or tickets changed
-  bool rooms = true;               ///< some host has more or less room for VMs, or another state
+  bool room_changed = true;        ///< some host has more or less room for VMs, or another state
   bool drains = true;  ///< hosts may be emptied now; rarely true, because planning this is slow
 };
 

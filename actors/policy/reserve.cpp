@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/policy/cluster_view.h"
 #include "actors/policy/places.h"
-#include "actors/policy/rooms.h"
 
 namespace actors {
 
@@ -19,16 +19,16 @@ Duration longest_wake(const Pool& pool) {
   Duration longest{};
   for (const Host* host : pool.in_order())
     longest = std::max(longest, host->actor.record().percentile(95).value_or(Duration{}));
-  return longest > Duration{} ? longest : pool.settings.power.wake_each;
+  return longest > Duration{} ? longest : pool.settings.power.wake_method_timeout;
 }
 
-/// How many empty hosts `power.spare` needs.
+/// How many empty hosts `power.failover_hosts` needs.
 std::int64_t spare_hosts(const Pool& pool) {
-  if (pool.settings.power.spare == 0) return 0;
+  if (pool.settings.power.failover_hosts == 0) return 0;
   const auto in_use = [](const Host* host) {
     return Pool::needed_by(*host) > 0 && wait_for(*host);
   };
-  return Rooms{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
+  return ClusterView{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
 
 }  // namespace
@@ -68,7 +68,7 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
     if (const auto place = wait_for(*host);
         place && Pool::needed_by(*host) == 0 && host->terms.spare)
       ranked.emplace_back(Rank{*place, host->actor.may_sleep(), host->actor.record().grade(),
-                               rotate ? -host->actor.record().sleeps() : 0, *host->order},
+                               rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
   if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));

@@ -11,7 +11,7 @@ namespace {
 
 using Group = RuleGroups::Group;
 
-bool allows(const VmRule& rule, const HostPlan& host) {
+bool allows(const VmRule& rule, const HostConfig& host) {
   return rule.hosts.empty() || is_named(rule.hosts, host.name.text, host.labels);
 }
 
@@ -93,7 +93,7 @@ std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const 
   return std::nullopt;
 }
 
-std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm,
+std::optional<std::string> rule_against(const Pool& pool, const ports::VmRequirements& vm,
                                         const Host& to) {
   for (const std::string& label : vm.labels)
     if (const auto rule = rule_of(label); rule && !allows(*rule, to.actor.config()))

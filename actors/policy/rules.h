@@ -28,7 +28,8 @@ std::array<const std::set<VmId>*, 3> vms_around(const Host& host, const Planned&
 std::optional<std::string> rule_against(const Pool& pool, const VmId& vm, const Host& to,
                                         Partners partners, const Planned& planned = {});
 /// The rule that forbids creating this VM on `to`; none: it is allowed.
-std::optional<std::string> rule_against(const Pool& pool, const ports::VmNeeds& vm, const Host& to);
+std::optional<std::string> rule_against(const Pool& pool, const ports::VmRequirements& vm,
+                                        const Host& to);
 /// The VM itself, and those on its host that a rule keeps together with it.
 std::set<VmId> with_partners(const Pool& pool, const VmId& vm, const Planned& planned = {});
 /// True if a `together` rule covers the VM, and the rule's first VM is on another host.

@@ -11,7 +11,7 @@ namespace {
 /// True if the VM allocates the rest of its memory on its source when it migrates. Huge pages do
 /// not count, because the host has set them aside.
 bool grows(const Vm& vm) {
-  return fills_memory(vm) && vm.needs->page_sizes.empty();
+  return fills_memory(vm) && vm.requirements->page_sizes.empty();
 }
 
 // An agent reports exactly the maximum for a VM that it could not measure yet.
@@ -30,7 +30,7 @@ std::int64_t left_for(const Pool& pool, const Host& host, const VmId& vm) {
   std::int64_t free = host.actor.info()->memory.count - host.load.memory().count - kForQemu;
   for (const VmId& id : host.use.residents) {
     const Vm& other = pool.vms.at(id);
-    if (id != vm && (!other.needs || grows(other)) && pool.migration_of(id))
+    if (id != vm && (!other.requirements || grows(other)) && pool.migration_of(id))
       free -= unused_kib(host, id, other.max_memory);
   }
   for (const VmId& id : host.watched()) {
@@ -103,7 +103,7 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();
-  if (state == HostState::silent || state == HostState::faulty)
+  if (state == HostState::unreachable || state == HostState::faulty)
     return "it is " + std::string{name_of(state)};
   return {};
 }

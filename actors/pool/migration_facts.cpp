@@ -9,8 +9,8 @@ namespace {
 /// The source address of the host's migrations. Empty: not known.
 std::string address_of(const Host& host) {
   if (!host.actor.info()) return {};
-  const ports::HostHello& hello = *host.actor.info();
-  return ports::in_uri(hello.migration_address.empty() ? hello.address : hello.migration_address);
+  const ports::HostInfo& info = *host.actor.info();
+  return ports::in_uri(info.migration_address.empty() ? info.address : info.migration_address);
 }
 
 /// The last URI that led to this host, if there is one. An agent may report another host's address.
@@ -40,9 +40,9 @@ Trouble trouble_of(const Pool& pool, const Migration& migration) {
 Rebooted rebooted_since(const BootId& old, const Host& host, reactor::Instant now) {
   constexpr Duration kAgentFollows{30'000};
   if (!old.text.empty() && host.actor.info() && host.actor.boot() != old) return Rebooted::yes;
-  const bool silent = host.actor.state() == HostState::silent;
-  return silent && now < host.actor.connection().since + kAgentFollows ? Rebooted::unknown
-                                                                       : Rebooted::no;
+  const bool unreachable = host.actor.state() == HostState::unreachable;
+  return unreachable && now < host.actor.connection().since + kAgentFollows ? Rebooted::unknown
+                                                                            : Rebooted::no;
 }
 
 /// Returns a third host that may have the rest of the incomplete copy at `end`. That copy may then
@@ -60,7 +60,7 @@ std::optional<HostId> completed_by(const Pool& pool, const MigrationPlan& plan, 
 
 ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
   const Host& target = pool.hosts.at(plan.target);
-  const auto& hello = target.actor.info();
+  const auto& info = target.actor.info();
   const MigrationSettings& settings = pool.settings.migration;
   return {.vm = plan.vm,
           .source = plan.source,
@@ -69,17 +69,17 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
           .bandwidth_mib_s = settings.bandwidth_mib_s,
           .postcopy_bandwidth_mib_s = settings.postcopy_bandwidth_mib_s,
           .target_uri = checked_uri(pool, target),
-          .migration_address = hello ? hello->migration_address : std::string{}};
+          .migration_address = info ? info->migration_address : std::string{}};
 }
 
-Looked event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& plan, End end,
-                const ports::DomainLook& status) {
+Polled event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& plan, End end,
+                const ports::DomainStatus& status) {
   const Rebooted rebooted = end == End::source
                                 ? rebooted_since(plan.source_boot, pool.hosts.at(plan.source), now)
                                 : rebooted_since(plan.target_boot, pool.hosts.at(plan.target), now);
   const bool job = status.job == ports::Job::migration;
   const auto third = completed_by(pool, plan, end);
-  return {end, status.state, job, likely_ending(status), status.run, rebooted, third};
+  return {end, status.state, job, likely_shutoff(status), status.domain_id, rebooted, third};
 }
 
 Reason with_commands(const Pool& pool, const Migration& migration, Reason reason) {
@@ -93,13 +93,13 @@ Reason with_commands(const Pool& pool, const Migration& migration, Reason reason
   return reason;
 }
 
-std::optional<NotCleared> why_not_destroy(const Pool& pool, const MigrationPlan& plan, End end) {
-  NotCleared no{ports::DomainAct::destroy, "nemuri may not destroy its incomplete copy"};
+std::optional<ActFailed> why_not_destroy(const Pool& pool, const MigrationPlan& plan, End end) {
+  ActFailed no{ports::DomainAct::destroy, "nemuri may not destroy its incomplete copy"};
   if (pool.settings.dry_run) return no;
   const auto third = completed_by(pool, plan, end);
   if (!third) return std::nullopt;
   const Host& host = pool.hosts.at(*third);
-  if (!host.actor.connected() && host.order) no.silent = third;
+  if (!host.actor.connected() && host.position) no.unreachable = third;
   return no;
 }
 

@@ -24,14 +24,14 @@ Place place_of(const Vm& known) {
           .memory = known.max_memory,
           .listens = vm.listens(),
           .flaps = vm.ping_pong(),
-          .unread = !known.needs,
+          .unread = !known.requirements,
           .slot = vm.slot(),
           .asks_at = vm.asks_at()};
 }
 
 const std::vector<std::string>& labels_of(const Vm& vm) {
   static const std::vector<std::string> kNoLabels;
-  return vm.needs ? vm.needs->labels : kNoLabels;
+  return vm.requirements ? vm.requirements->labels : kNoLabels;
 }
 
 using Domains = std::vector<ports::DefinedDomain>;
@@ -50,8 +50,8 @@ Domains running_as(const std::string& name, const Host& host) {
 // `silent_port` and `clock_ahead` stay empty, because only `nemuri doctor` measures them.
 preflight::HostSide side_of(const Host& host) {
   return {.host = host.name(),
-          .offers = host.capabilities.offers() ? &*host.capabilities.offers() : nullptr,
-          .hello = host.actor.info() ? &*host.actor.info() : nullptr,
+          .capabilities = host.capabilities.last() ? &*host.capabilities.last() : nullptr,
+          .info = host.actor.info() ? &*host.actor.info() : nullptr,
           .silent_port = {},
           .clock_ahead = {}};
 }
@@ -63,7 +63,7 @@ std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
   Mcores sum;
   for (const VmId& vm : host.use.residents) {
     const auto average = host.load.average(vm, pool.settings);
-    if (!average && host.desk.state_of(vm) != RequestState::settling) return std::nullopt;
+    if (!average && host.admission.state_of(vm) != RequestState::settling) return std::nullopt;
     sum = sum + average.value_or(Mcores{});
   }
   return sum;
@@ -96,11 +96,11 @@ bool is_named(const std::vector<std::string>& patterns, const VmId& id, const Vm
 }
 
 bool fills_memory(const Vm& vm) {
-  return vm.needs && vm.needs->fills_memory.value_or(false);
+  return vm.requirements && vm.requirements->fills_memory.value_or(false);
 }
 
 bool has_label(const Vm& vm, std::string_view label) {
-  return vm.needs && std::ranges::count(vm.needs->labels, label) > 0;
+  return vm.requirements && std::ranges::count(vm.requirements->labels, label) > 0;
 }
 
 Host* Pool::find(const HostId& host) {
@@ -116,14 +116,14 @@ bool Pool::connected(const HostId& host) const {
 void Pool::order_hosts() {
   in_order_.clear();
   for (auto& [id, host] : hosts) {
-    host.order.reset();
+    host.position.reset();
     host.copies = &inventory.on(id);
   }
   for (std::size_t place = 0; place < settings.hosts.size(); ++place) {
-    const HostPlan& plan = settings.hosts[place];
+    const HostConfig& plan = settings.hosts[place];
     Host* host = find(plan.name);
     if (!host) continue;
-    host->order = place;
+    host->position = place;
     in_order_.push_back(host);
   }
 }
@@ -159,7 +159,7 @@ const Migration* Pool::migration_of(const VmId& vm) const {
 }
 
 // With overcommit, a VM counts with 110 % of what it uses, but with at least its maximum divided by
-// memory.overcommit.
+// pack.memory_overcommit.
 Kib Pool::memory_of(const VmId& id) const {
   constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
@@ -221,14 +221,15 @@ Mcores Pool::capacity(const Host& host) const {
 // A host that is not awake has no CPU load.
 Measured Pool::measure(const Host& host) const {
   const HostState state = host.actor.state();
-  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
-               .awake = state == HostState::awake,
-               .usable = host.order && state != HostState::silent && state != HostState::faulty,
-               .refuses = why_in_doubt(*this, host.name())};
+  Measured out{
+      .vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
+      .awake = state == HostState::awake,
+      .usable = host.position && state != HostState::unreachable && state != HostState::faulty,
+      .refuses = why_in_doubt(*this, host.name())};
   auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
   if (!load) load = load_by_vms(*this, host);
   if (load && host.actor.info()) out.used = Load{*load, memory_of(host)};
-  for (const VmId& vm : host.desk.newcomers())
+  for (const VmId& vm : host.admission.newcomers())
     out.newcomers.push_back(newcomer(*this, host, vm));
   return out;
 }
@@ -241,7 +242,7 @@ std::optional<std::int64_t> Pool::load_pct(const Host& host) const {
 }
 
 bool Pool::overloaded(const Host& host) const {
-  return load_pct(host).value_or(0) >= settings.distribution_threshold_pct;
+  return load_pct(host).value_or(0) >= settings.overload_threshold_pct;
 }
 
 std::optional<Mcores> Pool::average(const VmId& vm) const {
@@ -265,7 +266,7 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
     return preflight::Finding{.check = preflight::Check::name,
                               .severity = preflight::Severity::no,
                               .what = words_for_copy(inventory.at(id).on(target.name()).state),
-                              .mend = "see nemuri status"};
+                              .fix = "see nemuri status"};
   auto move = move_to(target, id);
   if (!move) return std::nullopt;
   const Domains running = running_as(known->second.name, target);
@@ -275,18 +276,19 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
 
 std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id) const {
   const auto known = vms.find(id);
-  if (known == vms.end() || !known->second.needs) return std::nullopt;
-  const ports::VmNeeds& needs = *known->second.needs;
+  if (known == vms.end() || !known->second.requirements) return std::nullopt;
+  const ports::VmRequirements& requirements = *known->second.requirements;
   const auto source = hosts.find(known->second.actor.host());
   if (source == hosts.end()) return std::nullopt;
-  const auto cpu = needs.cpu ? cpus.find(*needs.cpu) : cpus.end();
-  return preflight::Move{.vm = needs,
-                         .source = side_of(source->second),
-                         .target = side_of(target),
-                         .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
-                         .fit = needs.cpu ? target.capabilities.fit(*needs.cpu) : nullptr,
-                         .mode = mode_of(id),
-                         .allowed = rules.allowed_for(id)};
+  const auto cpu = requirements.cpu ? cpus.find(*requirements.cpu) : cpus.end();
+  return preflight::Move{
+      .vm = requirements,
+      .source = side_of(source->second),
+      .target = side_of(target),
+      .cpu = cpu == cpus.end() ? nullptr : &cpu->second,
+      .fit = requirements.cpu ? target.capabilities.fit(*requirements.cpu) : nullptr,
+      .mode = mode_of(id),
+      .allowed = rules.allowed_for(id)};
 }
 
 bool Pool::index(const VmId& id) {

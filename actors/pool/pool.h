@@ -1,4 +1,4 @@
-// All hosts, VMs and migrations. The director changes them, and a policy reads them.
+// All hosts, VMs and migrations. The reconciler changes them, and a policy reads them.
 //
 // The pool makes no decisions. Snapshots do not contain the indexes (which VM is where, and in
 // which state). They are built again after a restore.
@@ -7,14 +7,14 @@
 #include <map>
 #include <set>
 
-#include "actors/host/admission_desk.h"
-#include "actors/host/capabilities.h"
+#include "actors/host/admission.h"
+#include "actors/host/capability_cache.h"
 #include "actors/host/host_actor.h"
 #include "actors/inventory/inventory.h"
 #include "actors/migration/migration.h"
 #include "actors/migration/preflight.h"
 #include "actors/pool/rule_groups.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 #include "actors/vm/vm_actor.h"
 
 namespace actors {
@@ -35,10 +35,10 @@ struct Occupancy {
 /// The policy's rules for a host.
 struct Terms {
   StayTerms stay;
-  DeskLimits desk;
+  AdmissionLimits admission;
   bool spare = true;  ///< may stay awake while empty, for power.reserve_hosts
   static void fields(auto& archive, auto& self) {
-    archive("stay", self.stay)("desk", self.desk)("spare", self.spare);
+    archive("stay", self.stay)("desk", self.admission)("spare", self.spare);
   }
 };
 
@@ -69,7 +69,7 @@ struct Start {
 };
 
 /// Limits a rate. Each action adds its cost to a debt, which shrinks as time passes.
-struct Allowance {
+struct RateLimiter {
   reactor::Instant paid_at{};
   Duration debt(reactor::Instant now) const { return std::max(paid_at, now) - now; }
   void spend(reactor::Instant now, Duration cost) { paid_at = std::max(paid_at, now) + cost; }
@@ -107,22 +107,22 @@ enum class Presence { excused, awake, missing, expected };
 struct Host {
   HostActor actor;
   HostLoad load;
-  Capabilities capabilities;
+  CapabilityCache capabilities;
   Terms terms;
-  AdmissionDesk desk;
+  Admission admission;
   std::map<VmId, Start> to_start;  ///< VMs that an operator wants to start here
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
-  bool reserve = false;          ///< stays awake for the next busy VM
-  std::optional<Reason> said;    ///< the policy's last message about this host; only for people
-  reactor::Instant poll_at{};    ///< when to ask for the watched VMs again
-  Allowance searches, new_cpus;  ///< limit the work that a lying host causes on other hosts
+  bool reserve = false;            ///< stays awake for the next busy VM
+  std::optional<Reason> said;      ///< the policy's last message about this host; only for people
+  reactor::Instant poll_at{};      ///< when to ask for the watched VMs again
+  RateLimiter searches, new_cpus;  ///< limit the work that a lying host causes on other hosts
   QueueEntry queue;
 
   // The fields below are derived from other data.
   Occupancy use;
   const HostCopies* copies = nullptr;
-  std::optional<std::size_t> order;  ///< position in conf.yaml; none: it was removed
+  std::optional<std::size_t> position;  ///< position in conf.yaml; none: it was removed
   Presence presence = Presence::excused;
 
   const HostId& name() const { return actor.config().name; }
@@ -130,7 +130,7 @@ struct Host {
 
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("load", self.load)("capabilities", self.capabilities);
-    archive("terms", self.terms)("desk", self.desk)("to_start", self.to_start);
+    archive("terms", self.terms)("desk", self.admission)("to_start", self.to_start);
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue);
@@ -162,8 +162,8 @@ struct Vm {
   std::optional<std::string> last_error;  ///< why its last migration failed; none: it did not fail
   bool listed = false;                    ///< an agent has listed it, so `unmovable` is known
   /// What a person or a tool is doing with the VM. nemuri does not move the VM meanwhile.
-  std::optional<ReasonCode> in_hands;
-  std::optional<ports::VmNeeds> needs;  ///< what its definition needs from a host
+  std::optional<ReasonCode> manual_action;
+  std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
   std::int64_t unnamed = 0;  ///< number of samples in a row without this VM
   Mcores usual;              ///< its usual CPU load, when its last migration began
@@ -172,7 +172,7 @@ struct Vm {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
-    archive("in_hands", self.in_hands)("needs", self.needs)("unnamed", self.unnamed);
+    archive("in_hands", self.manual_action)("needs", self.requirements)("unnamed", self.unnamed);
     archive("usual_mcores", self.usual)("alternative", self.alternative);
   }
 };
@@ -221,7 +221,9 @@ struct Pool {
   /// VMs that move back and forth too often.
   const std::set<VmId>& flapping() const { return flapping_; }
   /// Number of VMs that wait in the queue of a desk.
-  std::size_t at_desks() const { return in_state(VmState::asking).size() - asking_.size(); }
+  std::size_t in_admission_queues() const {
+    return in_state(VmState::asking).size() - asking_.size();
+  }
   /// VMs that ask for another host now.
   std::set<VmId> asking(reactor::Instant now) const;
   /// Above 0 if a VM runs there, is coming, will start there, or still has memory there.
@@ -229,7 +231,8 @@ struct Pool {
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
 
-  /// Memory that a host must have for the VM: its maximum, or with memory.overcommit what it uses.
+  /// Memory that a host must have for the VM: its maximum, or with pack.memory_overcommit what it
+  /// uses.
   Kib memory_of(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.
   Kib least_memory(Kib maximum) const;

@@ -40,7 +40,7 @@ std::vector<const Host*> unseen_hosts(const Pool& pool) {
 bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
   const HostState state = host.actor.state();
   const bool away =
-      state == HostState::silent || (state != HostState::awake && !host.actor.connected());
+      state == HostState::unreachable || (state != HostState::awake && !host.actor.connected());
   return away && (host.actor.in_maintenance() || (is_new && host.actor.info())) && !lists(host, vm);
 }
 
@@ -76,8 +76,8 @@ bool is_useless(const Pool& pool, const VmId& id, const Copy& copy) {
 
 std::string how_to_destroy(const Pool& pool, const Host& host, const VmId& vm) {
   const std::int64_t id = pool.inventory.at(vm).on(host.name()).domain_id;
-  return commands_for(ReasonCode::part_left_over,
-                      {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_run = id});
+  return commands_for(ReasonCode::incomplete_copy_left,
+                      {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_domain_id = id});
 }
 
 // True if saved memory on `host` forbids the start. On other hosts, `in_file` does not: somebody
@@ -164,7 +164,7 @@ std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmI
            "waits two minutes; if libvirt hangs there, restart it";
   if (host.actor.connection().rejected)
     return "the name of its host leads to the wrong machine; see nemuri tail";
-  if (!host.actor.connected() && host.actor.state() == HostState::silent)
+  if (!host.actor.connected() && host.actor.state() == HostState::unreachable)
     return "its host does not answer";
   const bool is_woken = other == host.name() && host.actor.state() == HostState::asleep;
   if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
@@ -299,7 +299,7 @@ Reason why_alone(const Pool& pool, const Host& host, const VmId& id) {
   if (!vm.runs() || vm.home == here)
     return {other_end_missing, {}, here.text, std::string{name_of(vm.on(here).state)}};
   if (has_both_parts(vm)) return {parts_and_copy, {}, here.text, vm.home.text};
-  return {part_left_over, {}, here.text, how_to_destroy(pool, host, id)};
+  return {incomplete_copy_left, {}, here.text, how_to_destroy(pool, host, id)};
 }
 
 }  // namespace actors

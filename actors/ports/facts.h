@@ -1,7 +1,7 @@
 // Data from outside: samples, hellos and replies of agents, events and states of domains.
 //
-// Drivers and simulations make these structs. The director takes them as inputs of a turn, and the
-// journal records them with fields(). Source: design.md §5, §7; libvirt.md on domain events.
+// Drivers and simulations make these structs. The reconciler takes them as inputs of a turn, and
+// the journal records them with fields(). Source: design.md §5, §7; libvirt.md on domain events.
 #pragma once
 
 #include <optional>
@@ -49,7 +49,7 @@ struct HostSample {
   HostId host;
   BootId boot;
   std::int64_t seq = 0;       ///< counts from 1 at the agent's start
-  std::int64_t revision = 0;  ///< HostHello::revision of the agent's latest hello
+  std::int64_t revision = 0;  ///< HostInfo::revision of the agent's latest hello
   reactor::Duration t{};      ///< BOOTTIME of `boot` at the sample's end
   reactor::Duration wall{};   ///< since 1970; for people only
   reactor::Duration dt{};     ///< duration of the sample, 1 s
@@ -90,16 +90,16 @@ inline std::string migration_uri(const std::string& address) {
 
 /// An agent repeats its hello after this number of samples, because another agent that was started
 /// with the wrong host name may have overwritten the hello.
-inline constexpr std::int64_t kHelloEvery = 30;
+inline constexpr std::int64_t kInfoEvery = 30;
 
 /// What an agent reports about its host, in the Redis hash `host:H`. The agent writes it at its
-/// start, after each resume, whenever its VMs or facts change, and every kHelloEvery samples.
-struct HostHello {
+/// start, after each resume, whenever its VMs or facts change, and every kInfoEvery samples.
+struct HostInfo {
   HostId host;
   BootId boot;
   AgentState state = AgentState::up;
-  std::int64_t revision = 0;  ///< BOOTTIME in ms; grows with each new hello, not with a repeat
-  reactor::Duration hello{};  ///< BOOTTIME of the last start or resume
+  std::int64_t revision = 0;     ///< BOOTTIME in ms; grows with each new hello, not with a repeat
+  reactor::Duration up_since{};  ///< BOOTTIME of the last start or resume
   Mcores capacity;
   std::optional<std::int64_t> cores;  ///< online cores; none: the agent does not report them
   Kib memory;
@@ -113,7 +113,7 @@ struct HostHello {
   std::optional<HostFacts> facts;  ///< none: an older agent does not report them
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
-    archive("hello_ms", self.hello)("capacity_mcores", self.capacity);
+    archive("hello_ms", self.up_since)("capacity_mcores", self.capacity);
     archive("cores", self.cores)("memory_kib", self.memory);
     archive("address", self.address)("migration_address", self.migration_address);
     archive("version", self.version)("epoch", self.epoch)("vms", self.vms);
@@ -122,8 +122,8 @@ struct HostHello {
 };
 
 /// True if `machine` (a host UUID from libvirt) is surely not the host that sent this hello.
-inline bool is_other_machine(const HostHello& hello, const std::string& machine) {
-  const std::string own = hello.facts ? hello.facts->machine.value_or("") : "";
+inline bool is_other_machine(const HostInfo& info, const std::string& machine) {
+  const std::string own = info.facts ? info.facts->machine.value_or("") : "";
   return !own.empty() && !machine.empty() && own != machine;
 }
 
@@ -141,7 +141,7 @@ constexpr auto names(RefusalKind) {
 /// An agent's answer to an order: an entry of its host's stream `replies:H`.
 struct Reply {
   HostId host;
-  OrderId order;
+  CommandId command;
   ReplyKind kind = ReplyKind::accepted;
   /// in_use: a domain runs, arrives or leaves on the host. not_now: libvirt does not answer, or the
   /// host's duties have changed since its last hello. person: somebody works at a terminal there.
@@ -152,13 +152,13 @@ struct Reply {
   std::optional<VmId> vm{};            ///< the VM that the order named, if any
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("order", self.order)("reply", self.kind)("refusal", self.refusal);
+    archive("host", self.host)("order", self.command)("reply", self.kind)("refusal", self.refusal);
     archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm)("probe", self.probe);
   }
 };
 
 /// An event of libvirt about a domain on one host. libvirt.md §1 lists the usual sequences.
-enum class News {
+enum class DomainEvent {
   started,                 ///< booted or restored here, not by a migration
   arriving,                ///< Started Migrated: a target process exists
   suspended_migrating,     ///< Suspended Migrated: the source has stopped executing
@@ -178,7 +178,7 @@ enum class News {
   resumed,
   changed,  ///< redefined, or any other event that may change the inventory
 };
-constexpr auto names(News) {
+constexpr auto names(DomainEvent) {
   return std::array{"started"sv,
                     "arriving"sv,
                     "suspended_migrating"sv,
@@ -199,12 +199,12 @@ constexpr auto names(News) {
                     "changed"sv};
 }
 
-struct DomainNews {
+struct EventReport {
   HostId host;
   VmId vm;
-  News news = News::changed;
+  DomainEvent domain_event = DomainEvent::changed;
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("vm", self.vm)("news", self.news);
+    archive("host", self.host)("vm", self.vm)("news", self.domain_event);
   }
 };
 
@@ -257,26 +257,26 @@ constexpr bool is_gone(DomainState state) {
 }
 
 /// Why a domain that is defined does not run.
-enum class Ending { unknown, shut_down, destroyed, crashed, saved, migrated };
-constexpr auto names(Ending) {
+enum class ShutoffReason { unknown, shut_down, destroyed, crashed, saved, migrated };
+constexpr auto names(ShutoffReason) {
   return std::array{"unknown"sv, "shut_down"sv, "destroyed"sv,
                     "crashed"sv, "saved"sv,     "migrated"sv};
 }
 
 /// True if the domain was shut down, destroyed or saved, or if it crashed.
-constexpr bool is_meant(Ending how) {
-  return how != Ending::unknown && how != Ending::migrated;
+constexpr bool is_intentional(ShutoffReason how) {
+  return how != ShutoffReason::unknown && how != ShutoffReason::migrated;
 }
 
 /// Describes the ending in words, for messages.
-constexpr std::string_view words_of(Ending ending) {
+constexpr std::string_view words_of(ShutoffReason ending) {
   switch (ending) {
-    case Ending::shut_down: return "shut down"sv;
-    case Ending::destroyed: return "destroyed by you or another program"sv;
-    case Ending::saved: return "saved by you or another program"sv;
-    case Ending::crashed: return "its QEMU crashed"sv;
-    case Ending::migrated: return "migrated by you or another program"sv;
-    case Ending::unknown: break;
+    case ShutoffReason::shut_down: return "shut down"sv;
+    case ShutoffReason::destroyed: return "destroyed by you or another program"sv;
+    case ShutoffReason::saved: return "saved by you or another program"sv;
+    case ShutoffReason::crashed: return "its QEMU crashed"sv;
+    case ShutoffReason::migrated: return "migrated by you or another program"sv;
+    case ShutoffReason::unknown: break;
   }
   return ""sv;
 }
@@ -291,12 +291,12 @@ constexpr auto names(Job) {
   return std::array{"none"sv, "migration"sv, "other"sv};
 }
 
-struct DomainLook {
+struct DomainStatus {
   VmId vm;
   /// libvirt's domain ID on this host. It changes each time the VM starts or migrates here.
-  std::int64_t run = 0;
+  std::int64_t domain_id = 0;
   DomainState state = DomainState::absent;
-  Ending ending = Ending::unknown;  ///< only if the domain is shut off
+  ShutoffReason shutoff = ShutoffReason::unknown;  ///< only if the domain is shut off
   /// Only if the domain is shut off: libvirt has saved memory, which the next start would load.
   /// None: not known.
   std::optional<bool> has_memory{};
@@ -305,7 +305,7 @@ struct DomainLook {
   std::int32_t vcpus = 0;
   Kib max_memory{};
   static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("run", self.run)("state", self.state)("ending", self.ending);
+    archive("vm", self.vm)("run", self.domain_id)("state", self.state)("ending", self.shutoff);
     archive("has_memory", self.has_memory)("job", self.job)("name", self.name)("vcpus", self.vcpus)(
         "max_memory_kib", self.max_memory);
   }
@@ -313,20 +313,22 @@ struct DomainLook {
 
 /// Guesses `saved` if the ending is unknown and libvirt has saved memory of the VM. libvirtd
 /// forgets the ending when it restarts. The guess is no proof that the memory is up to date.
-inline Ending likely_ending(const DomainLook& look) {
-  return look.ending == Ending::unknown && look.has_memory == true ? Ending::saved : look.ending;
+inline ShutoffReason likely_shutoff(const DomainStatus& status) {
+  return status.shutoff == ShutoffReason::unknown && status.has_memory == true
+             ? ShutoffReason::saved
+             : status.shutoff;
 }
 
 /// If a paused VM is saved and then restored, libvirt reports it as migrating. This detects that
 /// case.
-constexpr bool is_restored(const DomainLook& look) {
-  return look.state == DomainState::paused_migrating && look.job == Job::none;
+constexpr bool is_restored(const DomainStatus& status) {
+  return status.state == DomainState::paused_migrating && status.job == Job::none;
 }
 
 /// A consistent list of all domains of one host.
-struct HostLook {
+struct HostDomains {
   std::string machine;  ///< the UUID by which libvirt tells hosts apart; empty: it has none
-  std::vector<DomainLook> domains;
+  std::vector<DomainStatus> domains;
 };
 
 /// Statistics of a completed migration, from the event on its source. -1: unknown.

@@ -87,10 +87,10 @@ class HypervisorListener {
  public:
   virtual ~HypervisorListener() = default;
   /// The host's libvirt is now connected. `look` lists its domains and replaces all earlier events.
-  virtual void linked(const HostId& host, HostLook look) = 0;
+  virtual void connected(const HostId& host, HostDomains status) = 0;
   /// The connection was lost. The driver tries again by itself until close().
-  virtual void unlinked(const HostId& host, std::string why) = 0;
-  virtual void news(DomainNews news) = 0;
+  virtual void disconnected(const HostId& host, std::string why) = 0;
+  virtual void domain_event(EventReport domain_event) = 0;
   virtual void stats(MigrationStats stats) = 0;
 };
 
@@ -106,7 +106,7 @@ class Hypervisor {
 
   /// Reads the state of one domain. A missing domain is no error: its state is `absent`. Errors:
   /// unreachable.
-  virtual void look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) = 0;
+  virtual void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) = 0;
 
   /// Reads the domain's definition and snapshots. Errors: busy (the VM runs there, and
   /// somebody migrates it), refused, unreachable.
@@ -123,7 +123,7 @@ class Hypervisor {
 
   /// Asks what the host offers, what its VMs need, and which CPU models it can run. Changes
   /// nothing. Errors: unreachable.
-  virtual void survey(const SurveyCall& call, Done<Survey> done) = 0;
+  virtual void inspect(const InspectCall& call, Done<Inspection> done) = 0;
 
   /// Migrates a VM, peer-to-peer. `done` runs when libvirt's call returns; there is no time limit.
   /// Errors: busy (nothing was begun: too many calls run, or somebody else works on the VM),

@@ -16,7 +16,7 @@ namespace actors::ports {
 using namespace std::string_view_literals;
 
 /// Why a VM cannot leave its host, whatever the target is.
-enum class TieKind {
+enum class BlockerKind {
   host_device,         ///< PCI, USB, mediated, vDPA, TPM
   vhost_user,          ///< interface or disk served by a process of the host
   local_disk,          ///< an NVMe disk, a local NBD server, or a disk that libvirt does not know
@@ -29,21 +29,21 @@ enum class TieKind {
   other_manager,       ///< software that would start the VM again at its old place
   not_migratable,      ///< any other setting for which libvirt or QEMU refuses a migration
 };
-constexpr auto names(TieKind) {
+constexpr auto names(BlockerKind) {
   return std::array{"host_device"sv,    "vhost_user"sv,       "local_disk"sv,
                     "host_folder"sv,    "shared_memory"sv,    "file_memory"sv,
                     "gigantic_pages"sv, "encrypted_memory"sv, "cpu_not_migratable"sv,
                     "other_manager"sv,  "not_migratable"sv};
 }
-constexpr bool allows_precopy(TieKind kind) {
-  return kind == TieKind::file_memory || kind == TieKind::gigantic_pages;
+constexpr bool allows_precopy(BlockerKind kind) {
+  return kind == BlockerKind::file_memory || kind == BlockerKind::gigantic_pages;
 }
 
-struct Tie {
-  TieKind kind = TieKind::host_device;
+struct Blocker {
+  BlockerKind kind = BlockerKind::host_device;
   std::string what;  ///< for people: "host device (pci)"
   static void fields(auto& archive, auto& self) { archive("tie", self.kind)("what", self.what); }
-  friend bool operator==(const Tie&, const Tie&) = default;
+  friend bool operator==(const Blocker&, const Blocker&) = default;
 };
 
 /// A CPU model of VMs. Many VMs have the same one, so each model is checked only once.
@@ -60,21 +60,21 @@ struct GuestCpu {
 };
 
 /// What a VM needs from a host, according to its domain XML.
-struct VmNeeds {
+struct VmRequirements {
   VmId vm;
   std::string name;
   Kib memory;  ///< maximum
   std::string virt, arch, machine;
   std::optional<CpuId> cpu;     ///< none: QEMU's default, or the model is not known
   std::vector<Kib> page_sizes;  ///< sizes of the VM's huge pages; 0: the host's default size
-  std::vector<Tie> ties;
+  std::vector<Blocker> blockers;
   std::vector<std::string> labels{};  ///< <nemuri:labels> of its metadata, for the operator's rules
   /// True: the VM's start or migration allocates all its memory, even if the guest uses little.
   std::optional<bool> fills_memory{};
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
-    archive("page_sizes_kib", self.page_sizes)("ties", self.ties);
+    archive("page_sizes_kib", self.page_sizes)("ties", self.blockers);
     archive("labels", self.labels)("fills_memory", self.fills_memory);
   }
 };
@@ -111,14 +111,14 @@ struct DefinedDomain {
 };
 
 /// What libvirt reports about a host. Version 9.0.0 is 9'000'000.
-struct HostOffers {
+struct HostCapabilities {
   std::int64_t libvirt_version = 0, qemu_version = 0;
   std::string uuid;  ///< libvirt's UUID of the host
   Kib memory, free;  ///< total and unused RAM; caches do not count as free
   std::vector<GuestKind> guests;
   std::vector<FreePages> huge_pages;   ///< by size
   std::vector<DefinedDomain> defined;  ///< domains on the host that do not run
-  friend bool operator==(const HostOffers&, const HostOffers&) = default;
+  friend bool operator==(const HostCapabilities&, const HostCapabilities&) = default;
   static void fields(auto& archive, auto& self) {
     archive("libvirt_version", self.libvirt_version)("qemu_version", self.qemu_version);
     archive("uuid", self.uuid)("memory_kib", self.memory)("free_kib", self.free);
@@ -143,7 +143,7 @@ struct CpuVerdict {
 };
 
 /// Questions to a host's libvirt: about the host, these VMs, and whether it can run these CPUs.
-struct SurveyCall {
+struct InspectCall {
   HostId host;
   std::vector<VmId> vms;
   std::vector<GuestCpu> cpus;
@@ -156,13 +156,13 @@ struct SurveyCall {
 /// checks, when the migration begins.
 constexpr std::size_t kMostCpus = 32;
 
-struct Survey {
-  HostOffers offers;
-  std::vector<VmNeeds> vms;      ///< the requested VMs that are on the host
-  std::vector<GuestCpu> cpus;    ///< CPU models of these VMs, each once
-  std::vector<CpuVerdict> fits;  ///< one for each requested CPU
+struct Inspection {
+  HostCapabilities capabilities;
+  std::vector<VmRequirements> vms;  ///< the requested VMs that are on the host
+  std::vector<GuestCpu> cpus;       ///< CPU models of these VMs, each once
+  std::vector<CpuVerdict> fits;     ///< one for each requested CPU
   static void fields(auto& archive, auto& self) {
-    archive("offers", self.offers)("vms", self.vms)("cpus", self.cpus)("fits", self.fits);
+    archive("offers", self.capabilities)("vms", self.vms)("cpus", self.cpus)("fits", self.fits);
   }
 };
 

@@ -2,49 +2,49 @@
 #pragma once
 
 #include "actors/ports/hypervisor.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 
 namespace actors::ports {
 
-class Relay final : public HypervisorListener, public StreamListener {
+class Relay final : public HypervisorListener, public StoreListener {
  public:
   /// With a null listener, events are dropped.
-  void set(HypervisorListener* hypervisor, StreamListener* stream) {
+  void set(HypervisorListener* hypervisor, StoreListener* store) {
     hypervisor_ = hypervisor;
-    stream_ = stream;
+    store_ = store;
   }
 
-  void linked(const HostId& host, HostLook look) override {
-    if (hypervisor_) hypervisor_->linked(host, std::move(look));
+  void connected(const HostId& host, HostDomains status) override {
+    if (hypervisor_) hypervisor_->connected(host, std::move(status));
   }
-  void unlinked(const HostId& host, std::string why) override {
-    if (hypervisor_) hypervisor_->unlinked(host, std::move(why));
+  void disconnected(const HostId& host, std::string why) override {
+    if (hypervisor_) hypervisor_->disconnected(host, std::move(why));
   }
-  void news(DomainNews news) override {
-    if (hypervisor_) hypervisor_->news(std::move(news));
+  void domain_event(EventReport domain_event) override {
+    if (hypervisor_) hypervisor_->domain_event(std::move(domain_event));
   }
   void stats(MigrationStats stats) override {
     if (hypervisor_) hypervisor_->stats(std::move(stats));
   }
   void stats(StatsBatch batch) override {
-    if (stream_) stream_->stats(std::move(batch));
+    if (store_) store_->stats(std::move(batch));
   }
   void reply(Reply reply) override {
-    if (stream_) stream_->reply(std::move(reply));
+    if (store_) store_->reply(std::move(reply));
   }
   void deleted(HostId host, std::string why) override {
-    if (stream_) stream_->deleted(std::move(host), std::move(why));
+    if (store_) store_->deleted(std::move(host), std::move(why));
   }
   void leading(Leadership lead) override {
-    if (stream_) stream_->leading(std::move(lead));
+    if (store_) store_->leading(std::move(lead));
   }
   void blind(std::string why) override {
-    if (stream_) stream_->blind(std::move(why));
+    if (store_) store_->blind(std::move(why));
   }
 
  private:
   HypervisorListener* hypervisor_ = nullptr;
-  StreamListener* stream_ = nullptr;
+  StoreListener* store_ = nullptr;
 };
 
 }  // namespace actors::ports

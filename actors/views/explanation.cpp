@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "actors/policy/cluster_view.h"
 #include "actors/policy/places.h"
-#include "actors/policy/rooms.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
@@ -29,8 +29,8 @@ struct Why {
 
 class Explanation {
  public:
-  Explanation(Instant now, const Director& director)
-      : now_(now), director_(director), pool_(director.pool()), rooms_(pool_) {}
+  Explanation(Instant now, const Reconciler& reconciler)
+      : now_(now), reconciler_(reconciler), pool_(reconciler.pool()), cluster_(pool_) {}
 
   Json of(const Host& host) {
     why_awake_now(host);
@@ -60,7 +60,7 @@ class Explanation {
       say("now", *why);
     if (vm.attachments.console_open) say("now", Reason{.code = ReasonCode::console_open});
     if (vm.last_error) say("earlier", *vm.last_error);
-    if (vm.needs) say_labels(id, vm.needs->labels);
+    if (vm.requirements) say_labels(id, vm.requirements->labels);
     for (const Host* host : pool_.in_order())
       say(host->name().text, host->name() == actor.host()     ? "runs here"
                              : host->name() == actor.target() ? "it moves here"
@@ -70,9 +70,9 @@ class Explanation {
 
   Result<Destination> destination(const VmId& id, const HostId& wanted) const {
     const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
-    if (director_.pool_state() == PoolState::paused)
-      return no("the pool is paused: " + to_text(*director_.why_held()));
-    if (director_.pool_state() != PoolState::leading || pool_.settings.dry_run)
+    if (reconciler_.pool_state() == PoolState::paused)
+      return no("the pool is paused: " + to_text(*reconciler_.why_held()));
+    if (reconciler_.pool_state() != PoolState::leading || pool_.settings.dry_run)
       return no("nemuri moves no VM now; nemuri status says why");
     const VmActor& actor = pool_.vms.at(id).actor;
     if (actor.state() != VmState::resting) {
@@ -86,7 +86,7 @@ class Explanation {
     if (const auto why = why_none_leaves(pool_, actor.host()))
       return no(to_text(*why) + "; check the host and its agent");
     if (wanted.text.empty()) {
-      const Host* best = rooms_.place(id, Partners::stay);
+      const Host* best = cluster_.place(id, Partners::stay);
       return best ? Result{Destination{id, best->name()}}
                   : no("no other host can take it now; see nemuri explain " +
                        vm_word(pool_.name_of_vm(id), id));
@@ -131,30 +131,30 @@ class Explanation {
   void why_awake_now(const Host& host) {
     if (const auto why = why_may_be_on(host)) return say("now", *why);
     if (host.actor.state() == HostState::asleep) return say("now", "no VM needs it");
-    if (host.actor.state() == HostState::silent)
+    if (host.actor.state() == HostState::unreachable)
       return say("now", host.actor.in_maintenance()
                             ? "is in maintenance, and does not answer"
                             : "does not answer; check the host, its libvirt and its agent");
     if (host.actor.state() == HostState::faulty &&
-        host.actor.config().verify == SuspendProof::watts)
+        host.actor.config().verify == SuspendCheck::watts)
       return say("now",
                  "did not sleep or wake, or its watt meter is wrong; see nemuri status --meters");
     const auto& power = pool_.settings.power;
-    if (const std::string why = why_awake(pool_, director_.pool_state(), host); !why.empty())
+    if (const std::string why = why_awake(pool_, reconciler_.pool_state(), host); !why.empty())
       return say("now", why + about_residents(host));
     if (const auto why = host.actor.left_awake(now_, power)) return say("now", *why);
     if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
     if (host.reserve)
       return say("now", "stays awake as a reserve (power.reserve_hosts, power.failover_hosts)");
-    if (power.proof == Proof::required && !host.actor.record().proven(now_, power))
+    if (power.wake_test == WakeTestMode::required && !host.actor.record().proven(now_, power))
       return say("now", "may sleep after a test has shown that it wakes (power.wake_test.mode)");
     say("now", "is empty, and goes to sleep soon");
   }
 
   std::string about_residents(const Host& host) const {
     if (host.use.residents.empty()) return {};
-    if (pool_.settings.power.spare == 0) return "; these are here:";
+    if (pool_.settings.power.failover_hosts == 0) return "; these are here:";
     return "; they leave only if enough memory stays awake for power.failover_hosts:";
   }
 
@@ -168,8 +168,8 @@ class Explanation {
   Why why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
     if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
-    if (const Host* to = rooms_.place_in_use(vm)) return "has a place on " + to->name().text;
-    if (const Host* to = rooms_.place(vm, Partners::follow))
+    if (const Host* to = cluster_.place_in_use(vm)) return "has a place on " + to->name().text;
+    if (const Host* to = cluster_.place(vm, Partners::follow))
       return "has a place only on an empty host: " + to->name().text;
     return "has no place on another host; for details: nemuri explain " +
            vm_word(pool_.name_of_vm(vm), vm);
@@ -178,7 +178,8 @@ class Explanation {
   std::optional<Why> obstacle(const Host& host, const VmId& vm, Partners partners) const {
     if (host.actor.in_maintenance()) return "is in maintenance";
     if (host.actor.quarantined_until())
-      return Reason{.code = ReasonCode::host_lost_vm, .clears_at = host.actor.quarantined_until()};
+      return Reason{.code = ReasonCode::host_quarantined,
+                    .clears_at = host.actor.quarantined_until()};
     if (!wait_for(host)) return "is " + std::string{name_of(host.actor.state())};
     std::optional<Why> why = why_not(pool_, host, vm, partners);
     const std::string about = host.name().text + " ";  // the line already begins with the name
@@ -188,7 +189,7 @@ class Explanation {
 
   Why room_on(const Host& host, const VmId& vm) const {
     if (auto why = obstacle(host, vm, Partners::follow)) return *std::move(why);
-    if (!rooms_.of(host).fits(rooms_.need(vm)))
+    if (!cluster_.of(host).fits(cluster_.need(vm)))
       return "has room now, but not when its VMs use as much as usual";
     if (const auto rule = rule_against(pool_, vm, host, Partners::stay))
       return "has room for it, but it does not move alone (" + *rule + ")";
@@ -197,9 +198,9 @@ class Explanation {
   }
 
   Instant now_;
-  const Director& director_;
+  const Reconciler& reconciler_;
   const Pool& pool_;
-  const Rooms rooms_;
+  const ClusterView cluster_;
   Json lines_ = Json::array();
 };
 
@@ -244,28 +245,28 @@ Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
   return Error{Errc::refused, "libvirt is starting the VM; try again when it runs"};
 }
 
-Result<Json> explanation_of(Instant now, const Director& director, const std::string& name) {
-  const Pool& pool = director.pool();
+Result<Json> explanation_of(Instant now, const Reconciler& reconciler, const std::string& name) {
+  const Pool& pool = reconciler.pool();
   if (const auto host = pool.hosts.find(HostId{name}); host != pool.hosts.end())
-    return Explanation{now, director}.of(host->second);
+    return Explanation{now, reconciler}.of(host->second);
   const auto vm = find_vm(pool, name);
   if (!vm.ok()) return vm.error();
-  return Explanation{now, director}.of(vm.value(), pool.vms.at(vm.value()));
+  return Explanation{now, reconciler}.of(vm.value(), pool.vms.at(vm.value()));
 }
 
-Result<Destination> destination_of(Instant now, const Director& director, const std::string& vm,
+Result<Destination> destination_of(Instant now, const Reconciler& reconciler, const std::string& vm,
                                    const HostId& host) {
-  const auto found = find_vm(director.pool(), vm);
+  const auto found = find_vm(reconciler.pool(), vm);
   if (!found.ok()) return found.error();
-  return Explanation{now, director}.destination(found.value(), host);
+  return Explanation{now, reconciler}.destination(found.value(), host);
 }
 
-Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId& host) {
+Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const HostId& host) {
   const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
   if (const std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return no(why);
   if (host.text.empty()) {
-    if (const Host* best = Rooms{pool}.place(vm)) return best->name();
+    if (const Host* best = ClusterView{pool}.place(vm)) return best->name();
     return no(
         "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
         "room there");
@@ -274,7 +275,7 @@ Result<HostId> host_for(const Pool& pool, const ports::VmNeeds& vm, const HostId
   if (named == pool.hosts.end() || !wait_for(named->second))
     return no(host.text + " is not in the pool, or cannot be used now");
   if (named->second.actor.info() &&
-      pool.least_memory(vm.memory) > named->second.terms.desk.most.memory)
+      pool.least_memory(vm.memory) > named->second.terms.admission.most.memory)
     return no(host.text + " has too little memory for this VM, even without other VMs");
   if (const auto rule = rule_against(pool, vm, named->second))
     return no("a rule forbids " + host.text + " (" + *rule + ")");

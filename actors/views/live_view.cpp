@@ -52,21 +52,21 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
 
 }  // namespace
 
-Json live_view(Instant now, const Director& director, const EnergyBooks& books,
+Json live_view(Instant now, const Reconciler& reconciler, const EnergyBooks& books,
                const ports::Joules& today) {
-  const Pool& pool = director.pool();
+  const Pool& pool = reconciler.pool();
   const EnergyBooks::Power& power = books.power();
   Json out{
       {"pool", pool.settings.pool},
-      {"state", name_of(director.pool_state())},
+      {"state", name_of(reconciler.pool_state())},
       {"dry_run", pool.settings.dry_run},
       {"power", {power.now, power.all_awake, power.ideal}},
       {"today", {today.total(), today.all_awake, today.ideal, today.metered_ms, today.covered_ms}},
       {"hosts", Json::array()}};
-  if (director.blind())
-    out["why"] = *director.why_blind();
-  else if (director.why_held())
-    out["why"] = to_text(*director.why_held());
+  if (reconciler.blind())
+    out["why"] = *reconciler.why_blind();
+  else if (reconciler.why_held())
+    out["why"] = to_text(*reconciler.why_held());
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_view(now, pool, books, *host));
   return out;

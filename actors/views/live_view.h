@@ -4,12 +4,12 @@
 // gets the whole JSON each second. drivers/web/page/page.js explains the keys.
 #pragma once
 
-#include "actors/director/director.h"
 #include "actors/energy/books.h"
+#include "actors/reconciler/reconciler.h"
 
 namespace actors {
 
-Json live_view(reactor::Instant now, const Director& director, const EnergyBooks& books,
+Json live_view(reactor::Instant now, const Reconciler& reconciler, const EnergyBooks& books,
                const ports::Joules& today);
 
 /// The last reading of each watt meter, for `nemuri status --meters`.

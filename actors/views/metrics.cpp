@@ -78,9 +78,9 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
   text.metric("nemuri_host_vm_memory_bytes", "gauge", "Maximum memory of the VMs on the host.");
   for_hosts([](const Host& host) { return std::to_string(host.use.memory.count * kBytesPerKib); });
   text.metric("nemuri_host_tickets", "gauge", "VMs that have an admission ticket of the host.");
-  for_hosts([](const Host& host) { return std::to_string(host.desk.tickets_out()); });
+  for_hosts([](const Host& host) { return std::to_string(host.admission.tickets_out()); });
   text.metric("nemuri_host_tickets_wanted", "gauge", "VMs that wait for such a ticket.");
-  for_hosts([](const Host& host) { return std::to_string(host.desk.waiting()); });
+  for_hosts([](const Host& host) { return std::to_string(host.admission.waiting()); });
   text.metric("nemuri_host_wakes_total", "counter", "Attempts to wake the host.");
   for_hosts([](const Host& host) { return std::to_string(host.actor.record().tried()); });
   text.metric("nemuri_host_wakes_failed_total", "counter", "Attempts that did not wake the host.");
@@ -147,7 +147,7 @@ void add_energy(Text& text, const EnergyBooks& books) {
 
 void add_migrations(Text& text, const Controller& controller) {
   text.metric("nemuri_migrations", "gauge", "Migrations that run now.");
-  text.line("", std::to_string(controller.director().pool().migrations.size()));
+  text.line("", std::to_string(controller.reconciler().pool().migrations.size()));
   text.metric("nemuri_migrations_ended_total", "counter",
               "Migrations by result. failed: the VM runs on its source.");
   for (const char* result : {"complete", "failed", "lost", "ended"}) {
@@ -170,11 +170,12 @@ void add_alerts(Text& text, const Alerts& alerts) {
 
 std::string metrics_of(const Controller& controller, const EnergyBooks& books,
                        const TurnTimes& turns) {
-  const Director& director = controller.director();
-  const Pool& pool = director.pool();
+  const Reconciler& reconciler = controller.reconciler();
+  const Pool& pool = reconciler.pool();
   Text text;
   text.metric("nemuri_acting", "gauge", "1 if nemuri may move VMs and put hosts to sleep.");
-  text.line("", director.pool_state() == PoolState::leading && !pool.settings.dry_run ? "1" : "0");
+  text.line("",
+            reconciler.pool_state() == PoolState::leading && !pool.settings.dry_run ? "1" : "0");
   text.metric("nemuri_hosts", "gauge", "Hosts by state.");
   count_states(text, HostState{}, [&](HostState state) {
     return std::ranges::count_if(
@@ -187,7 +188,7 @@ std::string metrics_of(const Controller& controller, const EnergyBooks& books,
   text.metric("nemuri_turn_seconds_total", "counter", "Time that these rounds took.");
   text.line("", thousandths(turns.nanoseconds / kMilli / kMilli));
   add_migrations(text, controller);
-  add_alerts(text, director.alerts());
+  add_alerts(text, reconciler.alerts());
   add_hosts(text, pool, books);
   add_host_io(text, pool);
   add_vm_io(text, pool);

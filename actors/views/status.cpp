@@ -28,24 +28,24 @@ void add_io(Json& out, const Host& host, const ports::Io& io) {
     rates[name] = io.*field;
 }
 
-Json desk_status(const Host& host) {
-  const Load promised = host.desk.promised();
-  return {{"tickets_out", host.desk.tickets_out()},
-          {"tickets", host.terms.desk.tickets},
-          {"waiting", host.desk.waiting()},
+Json admission_status(const Host& host) {
+  const Load promised = host.admission.promised();
+  return {{"tickets_out", host.admission.tickets_out()},
+          {"tickets", host.terms.admission.tickets},
+          {"waiting", host.admission.waiting()},
           {"reserved_mcores", promised.cpu.count},
           {"reserved_kib", promised.memory.count}};
 }
 
-Json way_status(const WayRecord& way) {
-  Json out{{"name", way.name}, {"tried", way.tried}, {"woke", way.woke}};
-  if (way.tried > 0) out["reliability_pct"] = way.woke * 100 / way.tried;
+Json wake_method_status(const WakeMethodRecord& method) {
+  Json out{{"name", method.name}, {"tried", method.tried}, {"woke", method.woke}};
+  if (method.tried > 0) out["reliability_pct"] = method.woke * 100 / method.tried;
   for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
-    if (const auto took = way.took.percentile(pct)) out[key] = took->count();
+    if (const auto took = method.took.percentile(pct)) out[key] = took->count();
   return out;
 }
 
-// How reliably the host wakes (power.proof).
+// How reliably the host wakes (power.wake_test.mode).
 Json power_status(Instant now, const Pool& pool, const Host& host) {
   const HostRecord& wakes = host.actor.record();
   Json out{{"may_sleep", host.actor.may_sleep()}};
@@ -60,8 +60,8 @@ Json power_status(Instant now, const Pool& pool, const Host& host) {
     if (const auto took = wakes.percentile(pct)) out[key] = took->count();
   out["reserve"] = host.reserve;
   out["wake_methods"] = Json::array();
-  for (const WayRecord& way : wakes.ways())
-    out["wake_methods"].push_back(way_status(way));
+  for (const WakeMethodRecord& method : wakes.methods())
+    out["wake_methods"].push_back(wake_method_status(method));
   return out;
 }
 
@@ -98,10 +98,10 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
     out["waits"] = maintenance_status(now, host.actor.record());
   else if (host.actor.quarantined_until())
     out["waits"] = wait_of(
-        now, {.code = ReasonCode::host_lost_vm, .clears_at = host.actor.quarantined_until()});
+        now, {.code = ReasonCode::host_quarantined, .clears_at = host.actor.quarantined_until()});
   else if (const auto why = host.actor.left_awake(now, pool.settings.power))
     out["waits"] = wait_of(now, *why);
-  out["admission"] = desk_status(host);
+  out["admission"] = admission_status(host);
   return out;
 }
 
@@ -122,7 +122,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
     out["target"] = vm.actor.target().text;
   else if (const auto ends = ends_of(pool.inventory.at(id)))  // somebody else migrates it
     out["target"] = ends->target.text;
-  if (known && host->second.actor.state() == HostState::silent)
+  if (known && host->second.actor.state() == HostState::unreachable)
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (vm.actor.state() == VmState::stranded)
     out["waits"] = {{"why", "the repair of its broken migration"}};
@@ -162,7 +162,7 @@ Json other_migration(const char* id, const std::string& name, const Ends& ends,
 }
 
 // nemuri may still take over this migration. So people must see it before they move its VM by hand.
-Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
+Json saved_migration_status(const Pool& pool, const ports::SavedMigration& move) {
   const std::string name = pool.vms.contains(move.vm) ? pool.name_of_vm(move.vm) : move.name;
   return other_migration("saved", name, {move.source, move.target},
                          "an earlier controller began it, and nemuri does not know yet how it "
@@ -171,7 +171,7 @@ Json saved_migration_status(const Pool& pool, const ports::KeptMove& move) {
 }
 
 // The list of VMs lacks a VM that has been migrating since nemuri first saw it.
-void add_migrations_by_hand(const Pool& pool, Json& out) {
+void add_manual_migrations(const Pool& pool, Json& out) {
   for (const auto& [id, host] : pool.hosts)
     for (const VmId& vm : host.watched()) {
       const VmEntry& entry = pool.inventory.at(vm);
@@ -236,17 +236,17 @@ Json wait_of(Instant now, const Reason& reason) {
   return out;
 }
 
-Json status_of(Instant now, const Director& director, const std::vector<HostId>& hosts,
+Json status_of(Instant now, const Reconciler& reconciler, const std::vector<HostId>& hosts,
                std::set<VmId> vms) {
-  const Pool& pool = director.pool();
+  const Pool& pool = reconciler.pool();
   Json out = Json::object();
   out["type"] = "status";
   out["pool"] = pool.settings.pool;
-  out["state"] = name_of(director.pool_state());
-  if (director.blind())
-    out["why"] = *director.why_blind();
-  else if (director.why_held())
-    out.update(wait_of(now, *director.why_held()));
+  out["state"] = name_of(reconciler.pool_state());
+  if (reconciler.blind())
+    out["why"] = *reconciler.why_blind();
+  else if (reconciler.why_held())
+    out.update(wait_of(now, *reconciler.why_held()));
   out["dry_run"] = pool.settings.dry_run;
   for (const char* list : {"hosts", "vms"})
     out[list] = Json::array();
@@ -259,9 +259,9 @@ Json status_of(Instant now, const Director& director, const std::vector<HostId>&
   return out;
 }
 
-Json status_of(Instant now, const Director& director) {
-  const Pool& pool = director.pool();
-  Json out = status_of(now, director, {}, {});
+Json status_of(Instant now, const Reconciler& reconciler) {
+  const Pool& pool = reconciler.pool();
+  Json out = status_of(now, reconciler, {}, {});
   for (const char* list : {"shut_off", "migrations", "alerts"})
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
@@ -275,8 +275,8 @@ Json status_of(Instant now, const Director& director) {
   for (const VmId& id : pool.inventory.unfollowed())
     if (const VmEntry& vm = pool.inventory.at(id); vm.is_inherited())
       out["migrations"].push_back(saved_migration_status(pool, vm.operation->saved));
-  add_migrations_by_hand(pool, out["migrations"]);
-  for (const Alert& alert : director.alerts().open())
+  add_manual_migrations(pool, out["migrations"]);
+  for (const Alert& alert : reconciler.alerts().open())
     out["alerts"].push_back(alert_status(now, alert));
   return out;
 }

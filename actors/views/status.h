@@ -2,16 +2,16 @@
 // for.
 #pragma once
 
-#include "actors/director/director.h"
 #include "actors/pool/shut_off.h"
+#include "actors/reconciler/reconciler.h"
 
 namespace actors {
 
 /// Returns the status of the pool. Times are ages in ms.
 /// {"type":"status","pool":..,"hosts":[..],"vms":[..],"shut_off":[..],"migrations":[..]}
-Json status_of(reactor::Instant now, const Director& director);
+Json status_of(reactor::Instant now, const Reconciler& reconciler);
 /// Lists only these hosts with their VMs, and these VMs. Skips names that the pool does not have.
-Json status_of(reactor::Instant now, const Director& director, const std::vector<HostId>& hosts,
+Json status_of(reactor::Instant now, const Reconciler& reconciler, const std::vector<HostId>& hosts,
                std::set<VmId> vms);
 
 /// A VM that runs nowhere.

@@ -34,7 +34,7 @@ bool Flapping::too_often(Instant now, const FlappingSettings& settings) const {
   return settings.trips > 0 && std::ranges::count_if(trips_, recent) >= settings.trips;
 }
 
-bool Flapping::news(Instant now, const FlappingSettings& settings) {
+bool Flapping::update(Instant now, const FlappingSettings& settings) {
   const bool is = too_often(now, settings);
   return std::exchange(ping_pong_, is) != is;
 }

@@ -20,7 +20,7 @@ class Flapping {
   bool too_often(reactor::Instant now, const FlappingSettings& settings) const;
 
   /// Updates whether the VM flaps. Returns true if this changed.
-  bool news(reactor::Instant now, const FlappingSettings& settings);
+  bool update(reactor::Instant now, const FlappingSettings& settings);
   /// Whether the VM moves back and forth too often. Only news() updates this value.
   bool ping_pong() const { return ping_pong_; }
   /// How often the VM moved out although it flapped, within a day.

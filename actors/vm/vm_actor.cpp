@@ -118,7 +118,7 @@ VmActor::Step VmActor::told_to_stop(const Turn& turn) {
 VmActor::Next VmActor::to_and_fro(const Turn& turn) {
   const bool stands = state_ == resting || state_ == asking || state_ == unmanaged;
   const FlappingSettings& settings = turn.settings.flapping;
-  if (!stands || !flapping_.news(turn.now, settings)) return {};
+  if (!stands || !flapping_.update(turn.now, settings)) return {};
   return Step{state_,
               {.code = ping_pong() ? ReasonCode::ping_pong : ReasonCode::ping_pong_over,
                .values = {settings.trips, settings.window.count()}}};
@@ -167,7 +167,7 @@ std::optional<std::int64_t> VmActor::threshold() const {
 VmActor::Next VmActor::on_resting(Turn& turn) {
   if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
   if (const auto* place = turn.get<Queued>()) {
-    target_ = place->desk;
+    target_ = place->target;
     motive_ = place->motive;
     return Step{asking, place->why};
   }
@@ -185,8 +185,8 @@ VmActor::Next VmActor::on_asking(Turn& turn) {
   if (const auto* no = turn.get<Refused>()) return refused(turn, *no);
   if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
   const auto* place = turn.get<Queued>();
-  if (!place || target_ == place->desk) return {};
-  target_ = place->desk;
+  if (!place || target_ == place->target) return {};
+  target_ = place->target;
   return Step{asking, place->why};
 }
 
@@ -200,7 +200,7 @@ VmActor::Next VmActor::busy_again(const Turn& turn) const {
 
 VmActor::Step VmActor::granted(const Granted& event) {
   slot_ = Slot::none;
-  target_ = event.desk;
+  target_ = event.target;
   motive_ = event.motive;
   return {waiting, event.why};
 }
@@ -241,7 +241,7 @@ VmActor::Next VmActor::on_waiting(Turn& turn) {
 
 VmActor::Next VmActor::on_moving(Turn& turn) {
   if (const auto* event = turn.get<CameTo>()) return came(turn, *event);
-  if (const auto* event = turn.get<Stayed>()) return stayed(turn, *event);
+  if (const auto* event = turn.get<MoveFailed>()) return move_failed(turn, *event);
   if (const auto* event = turn.get<Broke>(); event && state_ == moving)
     return Step{stranded, event->why};
   return {};
@@ -278,10 +278,10 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
 
 void VmActor::cool(const Turn& turn, std::int64_t before) {
   const MigrationSettings& settings = turn.settings.migration;
-  cool_until_ = turn.now + doubled(settings.cool_down, before, settings.cool_down_longest);
+  cool_until_ = turn.now + doubled(settings.cool_down, before, settings.max_cool_down);
 }
 
-VmActor::Step VmActor::stayed(const Turn& turn, const Stayed& event) {
+VmActor::Step VmActor::move_failed(const Turn& turn, const MoveFailed& event) {
   cool(turn, failures_);
   failures_ = std::min(failures_ + 1, kMostFailures);
   if (event.why.code == migration_failed) avoid_target();

@@ -38,12 +38,12 @@ struct Measure {                  ///< the VM's load; sent after new samples if 
   std::int64_t vcpus = 1;
 };
 struct Queued {  ///< the VM waits in the queue of this admission desk
-  HostId desk;
+  HostId target;
   Motive motive = Motive::idle;
   Reason why;
 };
 struct Granted {  ///< the VM got a ticket from this admission desk
-  HostId desk;
+  HostId target;
   Motive motive = Motive::idle;
   Reason why;
 };
@@ -66,7 +66,7 @@ struct CameTo {  ///< its migration is complete
   StayTerms terms;
   Reason why;
 };
-struct Stayed {  ///< the VM did not move as planned: a failure, a dry run, or it went elsewhere
+struct MoveFailed {  ///< the VM did not move as planned: a failure, a dry run, or it went elsewhere
   Reason why;
 };
 struct Broke {  ///< its migration is stranded, or the VM is lost and will be started again
@@ -77,7 +77,7 @@ struct Vanished {
   std::optional<HostId> last_on{};  ///< the VM's last host; none: the host that the actor knows
 };
 using VmEvent = std::variant<Placed, Movable, StayTerms, Measure, Queued, Granted, Refused,
-                             Scheduled, ToldToStop, MigrationBegan, FoundMoving, CameTo, Stayed,
+                             Scheduled, ToldToStop, MigrationBegan, FoundMoving, CameTo, MoveFailed,
                              Broke, Vanished, reactor::Tick>;
 
 enum class VmState {
@@ -169,7 +169,7 @@ class VmActor {
   Step told_to_stop(const Turn& turn);
   Step found_moving(const FoundMoving& event);
   Step came(const Turn& turn, const CameTo& event);
-  Step stayed(const Turn& turn, const Stayed& event);
+  Step move_failed(const Turn& turn, const MoveFailed& event);
   Next to_and_fro(const Turn& turn);
   void cool(const Turn& turn, std::int64_t before);
   Reason cools() const;

@@ -14,9 +14,9 @@ namespace drivers::agent {
 namespace {
 
 using actors::ports::AgentState;
+using actors::ports::CommandKind;
 using actors::ports::HostSample;
 using actors::ports::InventoryVm;
-using actors::ports::OrderKind;
 using actors::ports::RefusalKind;
 using actors::ports::Reply;
 using actors::ports::ReplyKind;
@@ -54,16 +54,16 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
                  orders_heard_ = true;
                  open_outbox();
                },
-               [this](const HeardOrder& order) { heard(order); }}) {
+               [this](const ReceivedCommand& command) { heard(command); }}) {
   const HostSize size = read_size(settings_);
-  hello_.host = settings_.host;
-  hello_.boot = std::move(boot);
-  hello_.capacity = size.capacity;
-  if (size.cores > 0) hello_.cores = size.cores;
-  hello_.memory = size.memory;
-  hello_.address = settings_.address;
-  hello_.migration_address = settings_.migration_address;
-  hello_.version = settings_.version;
+  info_.host = settings_.host;
+  info_.boot = std::move(boot);
+  info_.capacity = size.capacity;
+  if (size.cores > 0) info_.cores = size.cores;
+  info_.memory = size.memory;
+  info_.address = settings_.address;
+  info_.migration_address = settings_.migration_address;
+  info_.version = settings_.version;
   look_at_inventory();
 }
 
@@ -72,7 +72,7 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
 // The agent writes its hash after each connect, because Redis may have lost it.
 void Agent::open_outbox() {
   if (!orders_heard_ || !redis_.up()) return;
-  if (watch_.known()) put_hello();
+  if (watch_.known()) put_info();
   outbox_.up();
 }
 
@@ -93,9 +93,9 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   actors::clean_texts(vms);  // readers refuse control characters
   const bool other_vms = watch_.put(std::move(vms));
   machine_ = inventory.value().machine;
-  if (!other_vms && hello_.facts == facts()) return;
-  if (first) hello_.hello = boottime();
-  renew_hello();
+  if (!other_vms && info_.facts == facts()) return;
+  if (first) info_.up_since = boottime();
+  renew_info();
   if (first) sampling_.start();
 }
 
@@ -112,10 +112,10 @@ void Agent::have_domains(const DomainList& domains) {
 }
 
 void Agent::have_sample(HostSample sample) {
-  sample.host = hello_.host;
-  sample.boot = hello_.boot;
-  sample.revision = hello_.revision;
-  if (sample.seq % actors::ports::kHelloEvery == 0) outbox_.put_hello(write_hello(keys_, hello_));
+  sample.host = info_.host;
+  sample.boot = info_.boot;
+  sample.revision = info_.revision;
+  if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
   outbox_.put_sample(write_sample(keys_, sample));
   notice_foreign_sleep();
 }
@@ -124,56 +124,56 @@ void Agent::have_sample(HostSample sample) {
 
 // The controller reads a hello again only if its revision is higher, so only this changes the
 // facts.
-void Agent::renew_hello() {
-  hello_.facts = facts();
-  hello_.revision = std::max<std::int64_t>(boottime().count(), hello_.revision + 1);
-  put_hello();
+void Agent::renew_info() {
+  info_.facts = facts();
+  info_.revision = std::max<std::int64_t>(boottime().count(), info_.revision + 1);
+  put_info();
 }
 
-void Agent::put_hello() {
-  hello_.epoch = gate_.epoch();
-  hello_.vms = watch_.inventory();
-  outbox_.put_hello(write_hello(keys_, hello_));
+void Agent::put_info() {
+  info_.epoch = gate_.epoch();
+  info_.vms = watch_.inventory();
+  outbox_.put_info(write_info(keys_, info_));
 }
 
 // ---- orders
 
-void Agent::heard(const HeardOrder& heard) {
+void Agent::heard(const ReceivedCommand& heard) {
   const auto epoch = gate_.epoch();
-  const auto why_not = gate_.check(heard.order, heard.age);
-  log::info("command {}: {}", heard.id.text, actors::name_of(heard.order.kind));
-  if (gate_.epoch() != epoch && watch_.known()) put_hello();
+  const auto why_not = gate_.check(heard.command, heard.age);
+  log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
+  if (gate_.epoch() != epoch && watch_.known()) put_info();
   if (why_not)
     refuse(heard, RefusalKind::stale_order, *why_not);
   else
     follow(heard);
 }
 
-void Agent::follow(const HeardOrder& heard) {
-  switch (heard.order.kind) {
-    case OrderKind::suspend:
-      after_hand_ = heard.order.after_hand;
-      return power(SuspendAsked{heard.id, heard.order.wake_after});
-    case OrderKind::cancel: return power(CancelAsked{heard.id, heard.order.of});
-    case OrderKind::ack: return power(AckHeard{heard.order.of.value_or(actors::OrderId{})});
-    case OrderKind::end_incoming: return end_incoming(heard);
-    case OrderKind::probe: return probe(heard);
-    case OrderKind::identify: break;
+void Agent::follow(const ReceivedCommand& heard) {
+  switch (heard.command.kind) {
+    case CommandKind::suspend:
+      manual_grace_ = heard.command.manual_grace;
+      return power(SuspendAsked{heard.id, heard.command.wake_after});
+    case CommandKind::cancel: return power(CancelAsked{heard.id, heard.command.of});
+    case CommandKind::ack: return power(AckHeard{heard.command.of.value_or(actors::CommandId{})});
+    case CommandKind::end_incoming: return end_incoming(heard);
+    case CommandKind::probe: return probe(heard);
+    case CommandKind::identify: break;
   }
-  if (watch_.known()) renew_hello();
+  if (watch_.known()) renew_info();
   accept(heard);
 }
 
 // libvirt must answer before the order expires. After that, the controller may already have resumed
 // the migration over a new connection, which must not be closed.
-void Agent::end_incoming(const HeardOrder& heard) {
-  const Duration limit = std::min(settings_.look_limit, heard.order.ttl - heard.age);
-  const actors::VmId vm = *heard.order.vm;
+void Agent::end_incoming(const ReceivedCommand& heard) {
+  const Duration limit = std::min(settings_.look_limit, heard.command.ttl - heard.age);
+  const actors::VmId vm = *heard.command.vm;
   libvirt_.waiting(vm, limit, [this, heard, vm](const Result<std::string>& name) {
     const bool no = !name.ok() && name.error().code == reactor::Errc::refused;
     if (!name.ok())
       return refuse(heard, no ? RefusalKind::unable : RefusalKind::not_now, name.error().detail);
-    const auto facts = hello_.facts.value_or(actors::ports::HostFacts{});
+    const auto facts = info_.facts.value_or(actors::ports::HostFacts{});
     const PortRange ports{facts.first_port, facts.last_port};
     if (auto failure = agent::end_incoming(settings_, name.value(), vm, ports))
       return refuse(heard, RefusalKind::unable, std::move(*failure));
@@ -181,23 +181,23 @@ void Agent::end_incoming(const HeardOrder& heard) {
   });
 }
 
-void Agent::probe(const HeardOrder& heard) {
-  libvirt_.probe(*heard.order.probe, [this, heard](const auto& result) {
+void Agent::probe(const ReceivedCommand& heard) {
+  libvirt_.probe(*heard.command.probe, [this, heard](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
     if (result.value().console_open) look_at_inventory();  // so that a hello also reports its end
-    Reply answer{.host = {}, .order = heard.id, .detail = {}, .probe = result.value()};
-    answer.probe->id = heard.order.probe->id;
+    Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
+    answer.probe->id = heard.command.probe->id;
     reply(std::move(answer));
   });
 }
 
-void Agent::accept(const HeardOrder& heard) {
-  reply({{}, heard.id, ReplyKind::accepted, {}, {}, {}, heard.order.vm});
+void Agent::accept(const ReceivedCommand& heard) {
+  reply({{}, heard.id, ReplyKind::accepted, {}, {}, {}, heard.command.vm});
 }
 
-void Agent::refuse(const HeardOrder& heard, RefusalKind refusal, std::string detail) {
+void Agent::refuse(const ReceivedCommand& heard, RefusalKind refusal, std::string detail) {
   log::info("command {}: refused: {}", heard.id.text, detail);
-  reply({{}, heard.id, ReplyKind::refused, refusal, std::move(detail), {}, heard.order.vm});
+  reply({{}, heard.id, ReplyKind::refused, refusal, std::move(detail), {}, heard.command.vm});
 }
 
 void Agent::reply(Reply reply) {
@@ -216,35 +216,38 @@ void Agent::power(const PowerEvent& event) {
     loop_.after(*keeper_.deadline() - loop_.now(), [this] { power(TimePassed{}); });
 }
 
-void Agent::act(const Look& action) {
+void Agent::act(const CheckSleep& action) {
   sleeper_.check(action.wake_after, [this, look = action.look](Failure failure) {
-    if (failure) return power(Looked{look, Presence::unfit, std::move(*failure)});
+    if (failure) return power(SleepChecked{look, Presence::unfit, std::move(*failure)});
     look_for_residents(look);
   });
 }
 
 void Agent::look_for_residents(int look) {
   libvirt_.residents(settings_.look_limit, [this, look](const auto& residents) {
-    if (!residents.ok()) return power(Looked{look, Presence::unknown, residents.error().detail});
+    if (!residents.ok())
+      return power(SleepChecked{look, Presence::unknown, residents.error().detail});
     if (!residents.value().empty())
-      return power(Looked{look, Presence::in_use, residents.value().front()});
-    if (!hello_.facts || hello_.facts->duties != other_duties(settings_))
-      return power(Looked{look, Presence::unknown, "its services for other machines have changed"});
-    const auto person = after_hand_ ? person_at_work(settings_.terminals, *after_hand_) : Failure{};
-    power(Looked{look, person ? Presence::person : Presence::quiet, person.value_or("")});
+      return power(SleepChecked{look, Presence::in_use, residents.value().front()});
+    if (!info_.facts || info_.facts->duties != other_duties(settings_))
+      return power(
+          SleepChecked{look, Presence::unknown, "its services for other machines have changed"});
+    const auto person =
+        manual_grace_ ? person_at_work(settings_.terminals, *manual_grace_) : Failure{};
+    power(SleepChecked{look, person ? Presence::person : Presence::quiet, person.value_or("")});
   });
 }
 
 void Agent::act(const Say& action) {
-  log::info("command {}: {} {}", action.reply.order.text, actors::name_of(action.reply.kind),
+  log::info("command {}: {} {}", action.reply.command.text, actors::name_of(action.reply.kind),
             action.reply.detail);
   reply(action.reply);
 }
 
 void Agent::act(const GoDown& /*action*/) {
   sampling_.stop();
-  hello_.state = AgentState::down;
-  renew_hello();
+  info_.state = AgentState::down;
+  renew_info();
 }
 
 void Agent::act(const Sleep& action) {
@@ -267,9 +270,9 @@ void Agent::look_until_asleep() {
 
 void Agent::act(const ComeUp& action) {
   if (action.slept) begin_after_sleep();
-  hello_.state = AgentState::up;
-  hello_.hello = boottime();
-  renew_hello();
+  info_.state = AgentState::up;
+  info_.up_since = boottime();
+  renew_info();
   if (!ending_) sampling_.start();
 }
 
@@ -299,7 +302,7 @@ void Agent::notice_foreign_sleep() {
 void Agent::end(std::function<void()> ended) {
   ending_ = true;
   sampling_.stop();
-  power(Ending{});
+  power(Terminating{});
   const auto limit = loop_.now() + settings_.exit_limit;
   const auto look = [this, limit, ended = std::move(ended)](const auto& again) -> void {
     if (outbox_.empty() || loop_.now() >= limit) return ended();

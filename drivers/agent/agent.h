@@ -10,13 +10,13 @@
 #include <functional>
 
 #include "drivers/agent/agent_settings.h"
+#include "drivers/agent/command_receiver.h"
 #include "drivers/agent/inventory.h"
 #include "drivers/agent/local_libvirt.h"
-#include "drivers/agent/order_reader.h"
 #include "drivers/agent/outbox.h"
-#include "drivers/agent/power_keeper.h"
 #include "drivers/agent/sampler.h"
 #include "drivers/agent/sleeper.h"
+#include "drivers/agent/suspend_machine.h"
 #include "drivers/redis/keys.h"
 
 namespace drivers::agent {
@@ -43,12 +43,12 @@ class Agent {
   void have_sample(actors::ports::HostSample sample);
   void notice_foreign_sleep();
 
-  void heard(const HeardOrder& heard);
-  void follow(const HeardOrder& heard);
-  void end_incoming(const HeardOrder& heard);
-  void probe(const HeardOrder& heard);
+  void heard(const ReceivedCommand& heard);
+  void follow(const ReceivedCommand& heard);
+  void end_incoming(const ReceivedCommand& heard);
+  void probe(const ReceivedCommand& heard);
   void power(const PowerEvent& event);
-  void act(const Look& action);
+  void act(const CheckSleep& action);
   void look_for_residents(int look);
   void act(const Say& action);
   void act(const GoDown& action);
@@ -57,31 +57,31 @@ class Agent {
   void act(const ComeUp& action);
 
   void reply(actors::ports::Reply reply);
-  void refuse(const HeardOrder& heard, actors::ports::RefusalKind refusal, std::string detail);
-  void accept(const HeardOrder& heard);
-  void renew_hello();
-  void put_hello();
+  void refuse(const ReceivedCommand& heard, actors::ports::RefusalKind refusal, std::string detail);
+  void accept(const ReceivedCommand& heard);
+  void renew_info();
+  void put_info();
   void begin_after_sleep();
 
   reactor::Loop& loop_;
   const AgentSettings settings_;
   const redis::Keys keys_;
-  actors::ports::HostHello hello_;
+  actors::ports::HostInfo info_;
   std::string machine_;
   bool orders_heard_ = false, ending_ = false;
   /// From the last suspend order: refuse to sleep if somebody typed within this time.
-  std::optional<reactor::Duration> after_hand_;
+  std::optional<reactor::Duration> manual_grace_;
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 
-  OrderGate gate_;
+  CommandValidator gate_;
   InventoryWatch watch_{settings_.inventory_every};
-  PowerKeeper keeper_;
+  SuspendMachine keeper_;
   LocalLibvirt libvirt_;
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;
   redis::Connection redis_;  ///< this and orders_ come last, because their events use the others
-  OrderReader orders_;
+  CommandReceiver orders_;
 };
 
 /// Runs the agent until SIGTERM or SIGINT, then exits with 0. Returns 1 if it could not start.

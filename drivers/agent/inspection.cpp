@@ -15,16 +15,16 @@ namespace {
 
 using actors::ports::Attachments;
 
-std::optional<std::string> first_tie(const std::string& definition) {
+std::optional<std::string> first_blocker(const std::string& definition) {
   if (const auto facts = xml::read_domain(definition))
-    for (const actors::ports::Tie& tie : facts->needs.ties)
-      if (!allows_precopy(tie.kind)) return tie.what;
+    for (const actors::ports::Blocker& blocker : facts->requirements.blockers)
+      if (!allows_precopy(blocker.kind)) return blocker.what;
   return std::nullopt;
 }
 
 std::optional<std::string> why_unmovable(const Definitions& vm) {
-  if (auto now = first_tie(vm.running)) return now;
-  const auto later = first_tie(vm.next_start);
+  if (auto now = first_blocker(vm.running)) return now;
+  const auto later = first_blocker(vm.next_start);
   return later ? "after its next start: " + *later : later;
 }
 
@@ -100,25 +100,26 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   std::set<std::string> backends;
   for (const Resource& resource : xml::read_resources(vm.running))
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  for (ResourceStatus& status : probe(vm, facts->needs.name, may_block, Checksums::skip)) {
+  for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Checksums::skip)) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
       attachments.blockers.push_back(std::move(status));
   }
   attachments.backends.assign(backends.begin(), backends.end());
   attachments.backends.resize(std::min(backends.size(), Attachments::kMost));
-  const actors::ports::VmNeeds& needs = facts->needs;
-  return {{needs.vm, needs.name, facts->vcpus, needs.memory, why_unmovable(vm),
+  const actors::ports::VmRequirements& requirements = facts->requirements;
+  return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory, why_unmovable(vm),
            std::move(attachments)}};
 }
 
 actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   const auto facts = xml::read_domain(vm.running);
   if (!facts) return {.unmovable = "its definition cannot be read"};
-  return {.resources = probe(
-              vm, facts->needs.name, [](const Resource&) { return true; }, Checksums::compute),
-          .unmovable = why_unmovable(vm),
-          .console_open = has_open_console(vm.running)};
+  return {
+      .resources = probe(
+          vm, facts->requirements.name, [](const Resource&) { return true; }, Checksums::compute),
+      .unmovable = why_unmovable(vm),
+      .console_open = has_open_console(vm.running)};
 }
 
 // Ignores a resource of the next start if this host lacks it, too.

@@ -24,7 +24,7 @@
 #include "drivers/agent/io_counters.h"
 #include "drivers/agent/prober.h"
 #include "reactor/loop.h"
-#include "reactor/pool.h"
+#include "reactor/thread_pool.h"
 
 namespace drivers::agent {
 
@@ -74,7 +74,7 @@ class LocalLibvirt {
     bool busy = false;
     int asked = 0;     ///< number of the current call
     int answered = 0;  ///< number of the last call whose `done` has run
-    reactor::Pool pool;
+    reactor::ThreadPool pool;
   };
   struct Close {
     void operator()(virConnect* connection) const { virConnectClose(connection); }
@@ -104,7 +104,7 @@ class LocalLibvirt {
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
   Lane counters_, io_, inventory_, residents_, waiting_;  ///< last: their threads use the others
-  reactor::Pool probes_;
+  reactor::ThreadPool probes_;
 };
 
 }  // namespace drivers::agent

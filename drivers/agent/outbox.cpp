@@ -15,12 +15,12 @@ Words write_reply(const redis::Keys& keys, const actors::ports::Reply& reply) {
   return redis::with_fields({"XADD", keys.replies(reply.host), "*"}, redis::encode_reply(reply));
 }
 
-Words write_hello(const redis::Keys& keys, const actors::ports::HostHello& hello) {
-  return redis::with_fields({"HSET", keys.host(hello.host)}, redis::encode_hello(hello));
+Words write_info(const redis::Keys& keys, const actors::ports::HostInfo& info) {
+  return redis::with_fields({"HSET", keys.host(info.host)}, redis::encode_info(info));
 }
 
-void Outbox::put_hello(Words hello) {
-  hello_ = std::move(hello);
+void Outbox::put_info(Words info) {
+  info_ = std::move(info);
   send_next();
 }
 
@@ -38,17 +38,17 @@ void Outbox::put_sample(Words sample) {
 
 void Outbox::up() {
   up_ = true;
-  if (const auto news = lost_ - std::exchange(told_, lost_); news > 0)
-    log::warn("Redis was gone for too long: {} samples are lost", news);
+  if (const auto domain_event = lost_ - std::exchange(told_, lost_); domain_event > 0)
+    log::warn("Redis was gone for too long: {} samples are lost", domain_event);
   send_next();
 }
 
 bool Outbox::empty() const {
-  return !out_ && !hello_ && replies_.empty() && samples_.empty();
+  return !out_ && !info_ && replies_.empty() && samples_.empty();
 }
 
 std::optional<Outbox::Sent> Outbox::next() {
-  if (hello_) return Sent{Kind::hello, *std::exchange(hello_, std::nullopt)};
+  if (info_) return Sent{Kind::info, *std::exchange(info_, std::nullopt)};
   for (const Kind kind : {Kind::reply, Kind::sample}) {
     auto& queue = kind == Kind::reply ? replies_ : samples_;
     if (queue.empty()) continue;
@@ -81,8 +81,8 @@ void Outbox::answered(const reactor::Result<redis::Value>& result) {
 }
 
 void Outbox::put_back(Sent sent) {
-  if (sent.kind == Kind::hello) {
-    if (!hello_) hello_ = std::move(sent.words);  // otherwise there is a newer hello
+  if (sent.kind == Kind::info) {
+    if (!info_) info_ = std::move(sent.words);  // otherwise there is a newer hello
     return;
   }
   auto& queue = sent.kind == Kind::reply ? replies_ : samples_;

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/facts.h"
-#include "actors/ports/orders.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 
@@ -25,7 +25,7 @@ using redis::Words;
 /// The commands with which an agent writes its data. Pure.
 Words write_sample(const redis::Keys& keys, const actors::ports::HostSample& sample);
 Words write_reply(const redis::Keys& keys, const actors::ports::Reply& reply);
-Words write_hello(const redis::Keys& keys, const actors::ports::HostHello& hello);
+Words write_info(const redis::Keys& keys, const actors::ports::HostInfo& info);
 
 class Outbox {
  public:
@@ -34,7 +34,7 @@ class Outbox {
 
   explicit Outbox(Send send) : send_(std::move(send)) {}
 
-  void put_hello(Words hello);  ///< replaces a hello that still waits
+  void put_info(Words info);  ///< replaces a hello that still waits
   void put_reply(Words reply);
   void put_sample(Words sample);
 
@@ -46,7 +46,7 @@ class Outbox {
   std::int64_t lost() const { return lost_; }  ///< samples dropped so far
 
  private:
-  enum class Kind { hello, reply, sample };
+  enum class Kind { info, reply, sample };
   struct Sent {
     Kind kind;
     Words words;
@@ -61,7 +61,7 @@ class Outbox {
   Send send_;
   bool up_ = false;
   std::optional<Sent> out_;
-  std::optional<Words> hello_;
+  std::optional<Words> info_;
   std::deque<Words> replies_, samples_;
   std::int64_t lost_ = 0, told_ = 0;  ///< told_: lost samples that were already logged
   bool refused_ = false;

@@ -14,7 +14,7 @@
 #include "drivers/agent/agent_settings.h"
 #include "drivers/agent/files.h"
 #include "reactor/loop.h"
-#include "reactor/pool.h"
+#include "reactor/thread_pool.h"
 
 namespace drivers::agent {
 
@@ -61,7 +61,7 @@ class Sleeper {
   reactor::Loop& loop_;
   const AgentSettings& settings_;
   const Clocks clocks_;
-  reactor::Pool pool_;  ///< one thread, which uses the other members
+  reactor::ThreadPool pool_;  ///< one thread, which uses the other members
 };
 
 }  // namespace drivers::agent

@@ -122,7 +122,7 @@ std::string to_text(const Faults& faults, std::string_view file, std::string_vie
 
 std::vector<actors::HostId> host_names(const Loaded& config) {
   std::vector<actors::HostId> out;
-  for (const actors::HostPlan& host : config.settings.hosts)
+  for (const actors::HostConfig& host : config.settings.hosts)
     out.push_back(host.name);
   return out;
 }

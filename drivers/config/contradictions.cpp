@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "drivers/config/table.h"
-#include "drivers/config/ways.h"
+#include "drivers/config/wake_methods.h"
 
 namespace drivers::config {
 
@@ -17,17 +17,17 @@ struct Rule {
 
 std::vector<Rule> of_loads(const actors::Settings& s) {
   return {{{"paper2011.return_threshold", "paper2011.overload_threshold"},
-           s.return_threshold_pct >= s.distribution_threshold_pct,
+           s.return_threshold_pct >= s.overload_threshold_pct,
            "must be below paper2011.overload_threshold, or VMs would move back and forth"},
           {{"admission.max_cpu", "paper2011.overload_threshold"},
-           s.policy == "paper2011" && s.admission_max_cpu_pct > s.distribution_threshold_pct,
+           s.policy == "paper2011" && s.admission_max_cpu_pct > s.overload_threshold_pct,
            "must not be above paper2011.overload_threshold, or a VM that returns could overload "
            "its host"},
           {{"paper2011.min_relief", "paper2011.overload_threshold"},
-           s.distribution_min_relief_pct >= s.distribution_threshold_pct,
+           s.min_relief_pct >= s.overload_threshold_pct,
            "must be below paper2011.overload_threshold, or hardly any VM could be moved"},
           {{"hold.default", "window"},
-           s.hold_server.count() != 0 && s.hold_server < s.window,
+           s.hold_default.count() != 0 && s.hold_default < s.window,
            "must not be shorter than the window, because measuring starts again when a VM arrives; "
            "0s switches it off"},
           {{"hold.warehouse", "window"},
@@ -39,16 +39,16 @@ std::vector<Rule> of_loads(const actors::Settings& s) {
 std::vector<Rule> of_times(const Loaded& in) {
   const auto& [migration, power] = std::tie(in.settings.migration, in.settings.power);
   return {{{"migration.cool_down", "migration.max_cool_down"},
-           migration.cool_down > migration.cool_down_longest,
+           migration.cool_down > migration.max_cool_down,
            "must not be longer than migration.max_cool_down"},
           {{"power.min_backoff", "power.max_backoff"},
-           power.backoff_first > power.backoff_longest,
+           power.min_backoff > power.max_backoff,
            "must not be longer than power.max_backoff"},
           {{"power.wake_method_timeout", "power.wake_timeout"},
-           power.wake_each > power.wake_deadline,
+           power.wake_method_timeout > power.wake_timeout,
            "must not be longer than power.wake_timeout, the time for all wake methods together"},
           {{"power.command_timeout", "power.wake_method_timeout"},
-           in.drivers.wake.exec_limit > power.wake_each,
+           in.drivers.wake.command_timeout > power.wake_method_timeout,
            "must not be longer than power.wake_method_timeout, the time for one wake method"}};
 }
 
@@ -80,7 +80,7 @@ void apply(Reader& reader, const Rule& rule, const Table& table) {
                rule.why + " (" + values_of(rule, table) + ")");
 }
 
-bool has_role(const Reader& reader, const actors::HostPlan& host) {
+bool has_role(const Reader& reader, const actors::HostConfig& host) {
   return reader.places().contains("hosts." + host.name.text + ".role");
 }
 
@@ -88,14 +88,14 @@ bool has_role(const Reader& reader, const actors::HostPlan& host) {
 void choose_policy(const Reader& reader, actors::Settings& settings) {
   if (reader.places().contains("policy")) return;
   const bool roles = std::ranges::any_of(
-      settings.hosts, [&](const actors::HostPlan& host) { return has_role(reader, host); });
+      settings.hosts, [&](const actors::HostConfig& host) { return has_role(reader, host); });
   settings.policy = roles ? "paper2011" : "pack";
 }
 
 // `policy: paper2011` needs a role for each host, and at least one host of each role.
-void check_roles(Reader& reader, const std::vector<actors::HostPlan>& hosts) {
+void check_roles(Reader& reader, const std::vector<actors::HostConfig>& hosts) {
   const YAML::Mark mark = reader.place("hosts");
-  for (const actors::HostPlan& host : hosts)
+  for (const actors::HostConfig& host : hosts)
     if (const std::string key = "hosts." + host.name.text; !has_role(reader, host))
       return reader.fault(
           reader.place(key + ".name"), key + ".role",
@@ -113,7 +113,7 @@ void check_roles(Reader& reader, const std::vector<actors::HostPlan>& hosts) {
 }
 
 // Returns the way's own `timeout` setting, or nullptr if this kind of way has none.
-const reactor::Duration* limit_of(const WaySettings& way) {
+const reactor::Duration* limit_of(const WakeMethodSettings& way) {
   return std::visit(
       [](const auto& settings) -> const reactor::Duration* {
         if constexpr (requires { settings.limit; }) return &settings.limit;
@@ -123,7 +123,7 @@ const reactor::Duration* limit_of(const WaySettings& way) {
 }
 
 // Returns the key of a TLS setting that is set although the URL is not https, or nullptr.
-const char* without_tls(const WaySettings& way) {
+const char* without_tls(const WakeMethodSettings& way) {
   return std::visit(
       [](const auto& settings) -> const char* {
         if constexpr (requires { settings.pin; }) {
@@ -135,8 +135,8 @@ const char* without_tls(const WaySettings& way) {
       way);
 }
 
-void check_way(Reader& reader, const std::string& label, const WaySettings& way,
-               reactor::Duration wake_each) {
+void check_way(Reader& reader, const std::string& label, const WakeMethodSettings& way,
+               reactor::Duration wake_method_timeout) {
   const auto fault = [&](const std::string& key, std::string why) {
     const auto written = reader.places().find(label + key);
     const auto other = reader.places().find("power.wake_method_timeout");
@@ -145,7 +145,7 @@ void check_way(Reader& reader, const std::string& label, const WaySettings& way,
       reader.fault(written != reader.places().end() ? written->second : other->second, label + key,
                    std::move(why));
   };
-  if (const auto* limit = limit_of(way); limit != nullptr && *limit > wake_each)
+  if (const auto* limit = limit_of(way); limit != nullptr && *limit > wake_method_timeout)
     fault("timeout",
           "must not be longer than power.wake_method_timeout, the time for one wake method");
   if (const char* key = without_tls(way); key != nullptr && !reader.faulty(label + "url"))
@@ -157,13 +157,13 @@ void check_ways(Reader& reader, const Loaded& in) {
   for (const auto& [host, power] : in.drivers.wake.hosts)
     for (std::size_t i = 0; i < power.wake.size(); ++i)
       check_way(reader, label_of("hosts." + host.text + ".wake", i, power.wake[i]), power.wake[i],
-                in.settings.power.wake_each);
+                in.settings.power.wake_method_timeout);
 }
 
 // False if a host's name or role has a fault. That host may have the role that seems to be missing.
-bool roles_are_known(const Reader& reader, const std::vector<actors::HostPlan>& hosts) {
+bool roles_are_known(const Reader& reader, const std::vector<actors::HostConfig>& hosts) {
   if (reader.faulty("hosts")) return false;
-  return std::ranges::none_of(hosts, [&](const actors::HostPlan& host) {
+  return std::ranges::none_of(hosts, [&](const actors::HostConfig& host) {
     return host.name.text.empty() || reader.faulty("hosts." + host.name.text + ".role");
   });
 }

@@ -11,7 +11,7 @@ using Changes = std::vector<Change>;
 // Everybody may read the tail, and the arguments of a command may contain a password.
 bool may_be_secret(const Setting& setting) {
   return std::holds_alternative<Command>(setting.slot) ||
-         std::holds_alternative<Ways>(setting.slot);
+         std::holds_alternative<WakeMethods>(setting.slot);
 }
 
 void compare(const Table& before, const Table& after, const std::string& label, Changes& out) {
@@ -29,27 +29,27 @@ void compare(const Table& before, const Table& after, const std::string& label, 
   }
 }
 
-using HostIndex = std::map<actors::HostId, actors::HostPlan*>;
+using HostIndex = std::map<actors::HostId, actors::HostConfig*>;
 
 HostIndex index_hosts(Loaded& in) {
   HostIndex out;
-  for (actors::HostPlan& host : in.settings.hosts)
+  for (actors::HostConfig& host : in.settings.hosts)
     out.emplace(host.name, &host);
   return out;
 }
 
-std::string order_of(const Loaded& in, const HostIndex& other) {
+std::string command_of(const Loaded& in, const HostIndex& other) {
   std::string out;
-  for (const actors::HostPlan& host : in.settings.hosts)
+  for (const actors::HostConfig& host : in.settings.hosts)
     if (other.contains(host.name)) out += (out.empty() ? "" : " ") + host.name.text;
   return out;
 }
 
 void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
   const HostIndex old_hosts = index_hosts(before), new_hosts = index_hosts(after);
-  for (actors::HostPlan& host : before.settings.hosts)
+  for (actors::HostConfig& host : before.settings.hosts)
     if (new_hosts.contains(host.name)) {
-      actors::HostPlan* same = new_hosts.at(host.name);
+      actors::HostConfig* same = new_hosts.at(host.name);
       if (host.may_sleep == same->may_sleep && host.sleeps_on_duty != same->sleeps_on_duty)
         out.push_back({"hosts." + host.name.text +
                        ".may_sleep: " + (same->sleeps_on_duty ? "added" : "removed")});
@@ -59,10 +59,10 @@ void compare_hosts(Loaded& before, Loaded& after, Changes& out) {
     } else {
       out.push_back({"hosts." + host.name.text + ": removed"});
     }
-  for (const actors::HostPlan& host : after.settings.hosts)
+  for (const actors::HostConfig& host : after.settings.hosts)
     if (!old_hosts.contains(host.name)) out.push_back({"hosts." + host.name.text + ": added"});
-  const std::string old_order = order_of(before, new_hosts);
-  const std::string new_order = order_of(after, old_hosts);
+  const std::string old_order = command_of(before, new_hosts);
+  const std::string new_order = command_of(after, old_hosts);
   if (old_order != new_order) out.push_back({"hosts: order " + old_order + " -> " + new_order});
 }
 

@@ -11,7 +11,7 @@ namespace {
 constexpr const char* kHosts = "hosts";
 
 struct Host {
-  actors::HostPlan plan;
+  actors::HostConfig plan;
   HostPower power;
 };
 
@@ -36,9 +36,9 @@ void check_proof(Reader& reader, const std::string& label, const YAML::Mark& mar
   const bool has_command =
       !host.power.power_command.empty() || reader.faulty(label + "power_command");
   if (has_command) return;
-  if (host.plan.verify == actors::SuspendProof::command)
+  if (host.plan.verify == actors::SuspendCheck::command)
     fault("'command' needs a power_command for this host; add one, or write `verify: none`");
-  if (host.plan.verify == actors::SuspendProof::s3 && !reader.faulty(label + "wake") &&
+  if (host.plan.verify == actors::SuspendCheck::s3 && !reader.faulty(label + "wake") &&
       std::ranges::none_of(host.power.wake, reads))
     fault(
         "'s3' needs a way to read the host's power state; add the wake method ipmi, redfish or "
@@ -72,10 +72,10 @@ bool given_before(Reader& reader, const YAML::Node& node, const std::string& lab
 }
 
 // Names each way by its kind, and numbers repeats: "exec", "exec 2".
-std::vector<std::string> names_of(const std::vector<WaySettings>& ways) {
+std::vector<std::string> names_of(const std::vector<WakeMethodSettings>& ways) {
   std::map<std::string, int> seen;
   std::vector<std::string> out;
-  for (const WaySettings& way : ways) {
+  for (const WakeMethodSettings& way : ways) {
     const std::string kind{kind_of(way)};
     const int times = ++seen[kind];
     out.push_back(times == 1 ? kind : kind + " " + std::to_string(times));
@@ -97,7 +97,7 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
   check(reader, label, node.Mark(), host);
   host.plan.sleeps_on_duty =
       host.plan.may_sleep && reader.places().contains(label + "may_sleep");  // set explicitly
-  host.plan.wake_ways = names_of(host.power.wake);
+  host.plan.wake_methods = names_of(host.power.wake);
   into.drivers.wake.hosts.emplace(host.plan.name, std::move(host.power));
   into.settings.hosts.push_back(std::move(host.plan));
 }

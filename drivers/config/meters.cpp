@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "drivers/config/hosts.h"
-#include "drivers/config/way_rules.h"
+#include "drivers/config/wake_method_rules.h"
 
 namespace drivers::config {
 
@@ -89,9 +89,9 @@ void read_meters(Reader& reader, const YAML::Node& node, Loaded& into) {
   std::set<std::string> metered;
   for (const YAML::Node& entry : node)
     read_meter(reader, entry, into, metered);
-  for (const actors::HostPlan& host : into.settings.hosts) {
+  for (const actors::HostConfig& host : into.settings.hosts) {
     const std::string key = "hosts." + host.name.text + ".suspend.verify";
-    if (host.verify == actors::SuspendProof::watts && !metered.contains(host.name.text))
+    if (host.verify == actors::SuspendCheck::watts && !metered.contains(host.name.text))
       reader.fault(
           reader.place(key), key,
           "'watts' needs an entry for this host in `meters`; with a BMC, write `verify: s3`");

@@ -15,7 +15,7 @@ void derive_max_cpu(Reader& reader, const std::string& label, std::int64_t margi
   const std::string old =
       label + (places.contains(label + kOldMargin) ? kOldMargin : "distribution.threshold");
   if (!places.contains(old) || places.contains(label + "admission.max_cpu")) return;
-  into.admission_max_cpu_pct = into.distribution_threshold_pct - margin_pct;
+  into.admission_max_cpu_pct = into.overload_threshold_pct - margin_pct;
   if (into.admission_max_cpu_pct <= 0)
     return reader.fault(places.at(old), old, "must be below the threshold, or no VM could move");
   reader.warn(places.at(old), old,

@@ -7,7 +7,7 @@
 
 #include "drivers/config/spelling.h"
 #include "drivers/config/text_rules.h"
-#include "drivers/config/ways.h"
+#include "drivers/config/wake_methods.h"
 
 namespace drivers::config {
 
@@ -173,8 +173,8 @@ void Reader::list(const Setting& setting, const std::string& key, const YAML::No
   }
   if (const auto* names = std::get_if<Names>(&setting.slot)) read(*names, key, node);
   if (const auto* argv = std::get_if<Command>(&setting.slot)) read(*argv, key, node);
-  if (const auto* ways = std::get_if<Ways>(&setting.slot))
-    read_ways(*this, key, node, *ways->value);
+  if (const auto* ways = std::get_if<WakeMethods>(&setting.slot))
+    read_wake_methods(*this, key, node, *ways->value);
 }
 
 bool Reader::texts(const std::string& key, const YAML::Node& node, std::vector<std::string>& into) {
@@ -219,9 +219,9 @@ YAML::Mark Reader::place(const std::string& key, const YAML::Mark& other) const 
 }
 
 void Reader::check_hosts(const std::string& key, const std::vector<std::string>& words,
-                         const std::vector<actors::HostPlan>& hosts) {
+                         const std::vector<actors::HostConfig>& hosts) {
   for (const std::string& word : words)
-    if (places_.contains(key) && std::ranges::none_of(hosts, [&](const actors::HostPlan& host) {
+    if (places_.contains(key) && std::ranges::none_of(hosts, [&](const actors::HostConfig& host) {
           return actors::is_named({word}, host.name.text, host.labels);
         }))
       fault(place(key), key, "'" + word + "' is neither a host nor a label of one; see `hosts:`");

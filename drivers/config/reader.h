@@ -40,7 +40,7 @@ class Reader {
   YAML::Mark place(const std::string& key, const YAML::Mark& other = {}) const;
   /// Reports a fault for each misspelt host or label in the list at `key`.
   void check_hosts(const std::string& key, const std::vector<std::string>& words,
-                   const std::vector<actors::HostPlan>& hosts);
+                   const std::vector<actors::HostConfig>& hosts);
   /// True if this key has a fault. Do not rely on its value then.
   bool faulty(const std::string& key) const { return faulty_.contains(key); }
   bool any_fault() const { return !faults_.empty(); }

@@ -4,7 +4,7 @@
 #include "drivers/config/hosts.h"
 #include "drivers/config/old_names.h"
 #include "drivers/config/table.h"
-#include "drivers/config/ways.h"
+#include "drivers/config/wake_methods.h"
 
 namespace drivers::config {
 
@@ -93,8 +93,8 @@ std::string describe_sections() {
 
 std::string describe_wake_methods() {
   std::string out;
-  for (WaySettings method : wake_methods())
-    if (const Table table = way_table(method); !table.empty())
+  for (WakeMethodSettings method : wake_methods())
+    if (const Table table = wake_method_table(method); !table.empty())
       out += fmt::format("\n### {}\nRequired: `{}`.\n\n{}", kind_of(method),
                          fmt::join(required_keys(method), "`, `"), describe(table));
   return out;
@@ -112,7 +112,7 @@ std::string describe_old_names() {
 }  // namespace
 
 std::string reference() {
-  actors::HostPlan host;
+  actors::HostConfig host;
   HostPower host_power;
   actors::VmRule rule;
   MeterSettings meter;

@@ -32,7 +32,7 @@ bool is_pattern(const std::string& word) {
 // Reports a rule that names more VMs than `at_most` allows on all its hosts together. Patterns are
 // not counted, because they may match no VM.
 void check_room(Reader& reader, const std::string& label, const YAML::Mark& mark,
-                const actors::VmRule& rule, const std::vector<actors::HostPlan>& hosts) {
+                const actors::VmRule& rule, const std::vector<actors::HostConfig>& hosts) {
   const std::int64_t vms = std::ssize(rule.vms) - std::ranges::count_if(rule.vms, is_pattern);
   const std::int64_t places =
       rule.at_most * std::ranges::count_if(hosts, [&](const auto& host) {
@@ -58,14 +58,14 @@ std::vector<std::string> named_by_both(const actors::VmRule& a, const actors::Vm
 /// Reports a fault if two rules for the same VMs contradict each other.
 void check_pair(Reader& reader, const std::string& label, const actors::VmRule& rule,
                 const std::string& other, const actors::VmRule& earlier,
-                const std::vector<actors::HostPlan>& hosts) {
+                const std::vector<actors::HostConfig>& hosts) {
   const std::vector<std::string> vms = named_by_both(rule, earlier);
   const auto fault = [&](const std::string& key, const std::string& why) {
     const auto place = reader.places().find(label + key);
     if (place != reader.places().end() && !reader.faulty(label + key))
       reader.fault(place->second, place->first, why + " '" + vms.front() + "'");
   };
-  const auto allow = [&](const actors::HostPlan& host) {
+  const auto allow = [&](const actors::HostConfig& host) {
     return actors::is_named(rule.hosts, host.name.text, host.labels) &&
            actors::is_named(earlier.hosts, host.name.text, host.labels);
   };

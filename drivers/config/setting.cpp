@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "drivers/config/ways.h"
+#include "drivers/config/wake_methods.h"
 
 namespace drivers::config {
 
@@ -102,9 +102,9 @@ std::string show(const Setting& setting) {
                  [](const Text& from) { return from.value->empty() ? "\"\"" : *from.value; },
                  [](const Names& from) { return listed(*from.value); },
                  [](const Command& from) { return listed(*from.value); },
-                 [](const Ways& from) {
+                 [](const WakeMethods& from) {
                    std::vector<std::string> ways;
-                   for (const WaySettings& way : *from.value)
+                   for (const WakeMethodSettings& way : *from.value)
                      ways.push_back(show(way));
                    return listed(ways);
                  }},
@@ -124,7 +124,7 @@ std::string allowed(const Setting& setting) {
 bool is_list(const Setting& setting) {
   return std::holds_alternative<Names>(setting.slot) ||
          std::holds_alternative<Command>(setting.slot) ||
-         std::holds_alternative<Ways>(setting.slot);
+         std::holds_alternative<WakeMethods>(setting.slot);
 }
 
 std::string expected(const Setting& setting) {
@@ -138,7 +138,7 @@ std::string expected(const Setting& setting) {
           [](const Text&) { return string{"a text"}; },
           [](const Names&) { return string{"a list of names, such as [db1, db2]"}; },
           [](const Command&) { return string{"an argument list, such as [/bin/x, -v]"}; },
-          [](const Ways&) {
+          [](const WakeMethods&) {
             return string{"a list of wake methods, such as - exec: [argument, ...]"};
           }},
       setting.slot);

@@ -60,15 +60,15 @@ struct Command {
 };
 
 /// Ways of waking. Each is a map with one key, which names its kind.
-struct Ways {
-  std::vector<WaySettings>* value;
+struct WakeMethods {
+  std::vector<WakeMethodSettings>* value;
 };
 
 enum class Takes { effect_at_once, restart };
 
 struct Setting {
   std::string key;
-  std::variant<Number, NumberOrAuto, Flag, Choice, Text, Names, Command, Ways> slot;
+  std::variant<Number, NumberOrAuto, Flag, Choice, Text, Names, Command, WakeMethods> slot;
   std::string_view help{};  ///< its text in docs/settings.md; empty: it is not listed there
   Takes takes = Takes::effect_at_once;
 };

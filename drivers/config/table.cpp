@@ -71,7 +71,7 @@ Table basics(actors::Settings& s, DriverSettings& d) {
        "peaks cause migrations."},
       {"snapshot_every", time(s.snapshot_every, 10 * kSecond, kDay),
        "How often the journal gets the full state. `nemuri replay` can begin at each such copy."},
-      {"startup_timeout", time(s.start_patience, 0, kHour),
+      {"startup_timeout", time(s.startup_timeout, 0, kHour),
        "A new controller waits at most this long for missing hosts before it acts."}};
 }
 
@@ -87,15 +87,15 @@ Table policies(actors::Settings& s) {
            "space, or Linux kills a VM. A VM with shared memory (memfd) takes its full size on "
            "both hosts when it migrates, so it leaves only if its own host has room for that. Keep "
            "100% if a VM has locked or preallocated memory."},
-          {"paper2011.overload_threshold", share(s.distribution_threshold_pct, 10, 100),
+          {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
            "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
            "below `admission.max_cpu`."},
           {"paper2011.return_threshold", share(s.return_threshold_pct, 1, 99),
            "A VM returns to a warehouse node when it uses less than this share of its vCPUs."},
-          {"paper2011.min_relief", share(s.distribution_min_relief_pct, 0, 100),
+          {"paper2011.min_relief", share(s.min_relief_pct, 0, 100),
            "If the busiest VM cannot move, another one leaves, but only if it uses this share of "
            "the host's CPU."},
-          {"paper2011.max_outgoing", count(s.distribution_parallel, 1, 64),
+          {"paper2011.max_outgoing", count(s.max_outgoing, 1, 64),
            "How many VMs may leave one warehouse node at the same time."},
           {"paper2011.vms_per_server_node", count(s.vms_per_server_node, 1, 1'000),
            "How many busy VMs share a server node. No VM leaves a server node because of an "
@@ -113,10 +113,10 @@ Table admission(actors::Settings& s) {
        "VM, and other programs, including the cache of ZFS. If this value is too low, Linux may "
        "kill a VM. nemuri also moves no VM to a host that lacks the memory right now. With huge "
        "pages, this second check needs `pack.memory_overcommit`."},
-      {"admission.ticket_timeout", time(s.ticket_expiry, kSecond, kDay),
+      {"admission.ticket_timeout", time(s.ticket_timeout, kSecond, kDay),
        "A VM loses its ticket if its migration has not started after this time. For three quarters "
        "of it, the VM waits for the storage and networks of a host that has just woken."},
-      {"hold.default", time_or_zero(s.hold_server, kSecond, kDay),
+      {"hold.default", time_or_zero(s.hold_default, kSecond, kDay),
        "A VM does not move for this time after a migration, `virsh resume` or a backup. At least "
        "`window`, or 0s."},
       {"hold.warehouse", time_or_zero(s.hold_warehouse, kSecond, kDay),
@@ -126,105 +126,105 @@ Table admission(actors::Settings& s) {
 }
 
 Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {
-  return {{"migration.mode", choice_of(m.mode),
-           "`postcopy`: the VM continues on the target at once, and its memory follows. This is "
-           "fast even for busy VMs, but the VM may be lost if a host or the network fails. nemuri "
-           "uses precopy between hosts that are [unsafe for postcopy](doctor.md). `precopy`: the "
-           "memory moves first. After a failure the VM stays on its source; in rare cases it runs "
-           "twice. Busy VMs may not finish. Never use precopy for guests without KVM. "
-           "`postcopy_after_precopy`: copies the memory once, then switches. "
-           "`precopy_then_postcopy`: switches if the precopy takes too long."},
-          {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
-           "How many migrations run at the same time in the pool. Further migrations wait in a "
-           "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "
-           "but at least 8."},
-          {"migration.max_per_hour", count(f.moves_per_hour, 0, 1'000'000),
-           "Limit of migrations in one hour, for the whole pool. 0: no limit."},
-          {"migration.bandwidth", rate(m.bandwidth_mib_s),
-           "Highest rate of one migration before the switch. `mode: postcopy` does not use it."},
-          {"migration.postcopy_bandwidth", rate(m.postcopy_bandwidth_mib_s),
-           "Highest rate after the switch. The VM is slow until all its memory has arrived."},
-          {"migration.precopy_timeout_per_gib", time(m.precopy_limit_per_gib, kSecond, kDay),
-           "After this time for each GiB of the VM, nemuri aborts a precopy. With "
-           "`precopy_then_postcopy` it switches. With `postcopy_after_precopy` it only reports the "
-           "delay."},
-          {"migration.status_timeout", time(m.doubt_limit, kSecond, kHour),
-           "A VM is `stranded` if the progress of its migration is unknown for this time. The tail "
-           "also reports a `postcopy` that has not switched by then."},
-          {"migration.resume_tries", count(m.resume_tries, 0, 1'000),
-           "How often nemuri tries to resume a broken postcopy before it asks for your help."},
-          {"migration.resume_wait", time(m.resume_wait, 100, kHour),
-           "Pause before the second attempt. It doubles, up to 16 times this value."},
-          {"migration.resume_timeout", time(m.resume_limit, kSecond, kDay),
-           "The tail reports a resumed migration that takes longer. Allow enough time to copy your "
-           "largest VM. If you end a migrating VM, nemuri also tries this long to destroy its "
-           "incomplete copy."},
-          {"migration.half_open_timeout", time(m.half_open_after, kSecond, kHour),
-           "The target may not notice a broken connection. After this time its agent closes the "
-           "connection, so that nemuri can resume the migration."},
-          {"migration.on_lost", choice_of(m.on_lost),
-           "What to do if no host has a complete copy of a VM. `leave`: only report it. `restart`: "
-           "start the VM on its source, as after a power failure."},
-          {"migration.cool_down", time(m.cool_down, kSecond, kDay),
-           "A VM stays this long after a failed migration. The time doubles with each failure."},
-          {"migration.max_cool_down", time(m.cool_down_longest, kSecond, kDay),
-           "The longest cool-down."},
-          {"flapping.trips", Number{&f.trips, Measure::count, 2, 100, true},
-           "nemuri reports a VM that moves away and back this often. After the VM next leaves a "
-           "full host, it stays for `migration.cool_down`, and twice as long if this repeats "
-           "within a day. 0: off."},
-          {"flapping.window", time(f.window, kMinute, kDay), "The time in which the trips count."}};
+  return {
+      {"migration.mode", choice_of(m.mode),
+       "`postcopy`: the VM continues on the target at once, and its memory follows. This is "
+       "fast even for busy VMs, but the VM may be lost if a host or the network fails. nemuri "
+       "uses precopy between hosts that are [unsafe for postcopy](doctor.md). `precopy`: the "
+       "memory moves first. After a failure the VM stays on its source; in rare cases it runs "
+       "twice. Busy VMs may not finish. Never use precopy for guests without KVM. "
+       "`postcopy_after_precopy`: copies the memory once, then switches. "
+       "`precopy_then_postcopy`: switches if the precopy takes too long."},
+      {"migration.max_parallel", NumberOrAuto{&m.max_parallel, 1, 10'000},
+       "How many migrations run at the same time in the pool. Further migrations wait in a "
+       "queue. Resumes of broken migrations do not count. `auto`: half the number of hosts, "
+       "but at least 8."},
+      {"migration.max_per_hour", count(f.max_per_hour, 0, 1'000'000),
+       "Limit of migrations in one hour, for the whole pool. 0: no limit."},
+      {"migration.bandwidth", rate(m.bandwidth_mib_s),
+       "Highest rate of one migration before the switch. `mode: postcopy` does not use it."},
+      {"migration.postcopy_bandwidth", rate(m.postcopy_bandwidth_mib_s),
+       "Highest rate after the switch. The VM is slow until all its memory has arrived."},
+      {"migration.precopy_timeout_per_gib", time(m.precopy_timeout_per_gib, kSecond, kDay),
+       "After this time for each GiB of the VM, nemuri aborts a precopy. With "
+       "`precopy_then_postcopy` it switches. With `postcopy_after_precopy` it only reports the "
+       "delay."},
+      {"migration.status_timeout", time(m.status_timeout, kSecond, kHour),
+       "A VM is `stranded` if the progress of its migration is unknown for this time. The tail "
+       "also reports a `postcopy` that has not switched by then."},
+      {"migration.resume_tries", count(m.resume_tries, 0, 1'000),
+       "How often nemuri tries to resume a broken postcopy before it asks for your help."},
+      {"migration.resume_wait", time(m.resume_wait, 100, kHour),
+       "Pause before the second attempt. It doubles, up to 16 times this value."},
+      {"migration.resume_timeout", time(m.resume_timeout, kSecond, kDay),
+       "The tail reports a resumed migration that takes longer. Allow enough time to copy your "
+       "largest VM. If you end a migrating VM, nemuri also tries this long to destroy its "
+       "incomplete copy."},
+      {"migration.half_open_timeout", time(m.half_open_timeout, kSecond, kHour),
+       "The target may not notice a broken connection. After this time its agent closes the "
+       "connection, so that nemuri can resume the migration."},
+      {"migration.on_lost", choice_of(m.on_lost),
+       "What to do if no host has a complete copy of a VM. `leave`: only report it. `restart`: "
+       "start the VM on its source, as after a power failure."},
+      {"migration.cool_down", time(m.cool_down, kSecond, kDay),
+       "A VM stays this long after a failed migration. The time doubles with each failure."},
+      {"migration.max_cool_down", time(m.max_cool_down, kSecond, kDay), "The longest cool-down."},
+      {"flapping.trips", Number{&f.trips, Measure::count, 2, 100, true},
+       "nemuri reports a VM that moves away and back this often. After the VM next leaves a "
+       "full host, it stays for `migration.cool_down`, and twice as long if this repeats "
+       "within a day. 0: off."},
+      {"flapping.window", time(f.window, kMinute, kDay), "The time in which the trips count."}};
 }
 
 Table power(actors::PowerSettings& p, DriverSettings& d) {
   return {
       {"power.idle_before_sleep", time(p.idle_before_sleep, 0, kDay),
        "A host goes to sleep after it was empty for this time."},
-      {"power.min_awake", time(p.awake_least, 0, kDay),
+      {"power.min_awake", time(p.min_awake, 0, kDay),
        "The shortest time from a wake to the next sleep."},
-      {"power.manual_grace", time_or_zero(p.after_hand, kSecond, kDay),
+      {"power.manual_grace", time_or_zero(p.manual_grace, kSecond, kDay),
        "A host stays awake for this time after somebody woke it, typed in a terminal there, or "
        "started, stopped or defined a VM there."},
-      {"power.max_sleep", time_or_zero(p.dead_man, 5 * kMinute, 30 * kDay),
+      {"power.max_sleep", time_or_zero(p.max_sleep, 5 * kMinute, 30 * kDay),
        "A host wakes by itself after this time, even without controller and network. 0s: never."},
       {"power.never_sleep", Names{&p.never_sleep}, "Names or labels of hosts that stay awake."},
       {"power.reserve_hosts", NumberOrAuto{&p.reserve, 0, 10'000},
        "How many empty hosts stay awake, so that a busy VM need not wait."},
       {"power.reserve_window", time(p.reserve_window, kMinute, kDay),
        "`reserve_hosts: auto` means the most hosts that were needed at once within this time."},
-      {"power.failover_hosts", count(p.spare, 0, 100),
+      {"power.failover_hosts", count(p.failover_hosts, 0, 100),
        "Enough memory stays awake for the VMs of this many failed hosts. nemuri assumes that the "
        "fullest hosts fail. It does not restart their VMs itself."},
       {"power.rotate", Flag{&p.rotate},
        "true: all hosts sleep about equally often. false: the first of `hosts` wake first."},
-      {"power.suspend_timeout", time(p.suspend_deadline, kSecond, kHour),
+      {"power.suspend_timeout", time(p.suspend_timeout, kSecond, kHour),
        "A host that does not fall asleep within this time is `faulty`."},
-      {"power.wake_method_timeout", time(p.wake_each, kSecond, kHour),
+      {"power.wake_method_timeout", time(p.wake_method_timeout, kSecond, kHour),
        "If a host does not wake within this time, nemuri tries its next wake method."},
-      {"power.wake_timeout", time(p.wake_deadline, kSecond, kHour),
+      {"power.wake_timeout", time(p.wake_timeout, kSecond, kHour),
        "After this time the host is `faulty`, and nemuri wakes another one. Allow "
        "`wake_method_timeout` for each wake method."},
-      {"power.command_timeout", time(d.wake.exec_limit, 100, kHour),
+      {"power.command_timeout", time(d.wake.command_timeout, 100, kHour),
        "Commands in `wake` and `power_command` are killed after this time."},
-      {"power.min_backoff", time(p.backoff_first, kSecond, kDay),
+      {"power.min_backoff", time(p.min_backoff, kSecond, kDay),
        "nemuri tries a `faulty` host again after this pause, which doubles with each failure."},
-      {"power.max_backoff", time(p.backoff_longest, kSecond, kDay), "The longest such pause."},
+      {"power.max_backoff", time(p.max_backoff, kSecond, kDay), "The longest such pause."},
       {"power.operations", count(d.wake.operations, 1, 256),
        "How many wake requests and power readings run at the same time."},
-      {"power.wake_test.mode", choice_of(p.proof),
+      {"power.wake_test.mode", choice_of(p.wake_test),
        "`required`: a host may sleep only if it has woken recently. nemuri "
        "[tests](power.md#nemuri-tests-each-host) the other hosts first."},
-      {"power.wake_test.max_age", time(p.proof_max_age, kHour, 366 * kDay),
+      {"power.wake_test.max_age", time(p.wake_test_max_age, kHour, 366 * kDay),
        "A host needs a test if its last successful wake is older."},
-      {"power.wake_test.sleep", time(p.drill_sleep, kSecond, kHour),
+      {"power.wake_test.sleep", time(p.wake_test_sleep, kSecond, kHour),
        "How long the host sleeps in a test."}};
 }
 
 Table host_health(actors::Settings& s) {
-  return {{"host.unreachable_after", time(s.power.silent_after, 2 * kSecond, kHour),
+  return {{"host.unreachable_after", time(s.power.unreachable_after, 2 * kSecond, kHour),
            "A host without plausible samples for this time is `unreachable`: nemuri moves no VM "
            "from or to it. Agents send a sample each second."},
-          {"host.max_unreachable", share(s.guard.silent_share_pct, 1, 100),
+          {"host.max_unreachable", share(s.guard.max_unreachable_pct, 1, 100),
            "If more hosts (and at least two) are unreachable, nemuri starts nothing new, because "
            "the cause is probably the network. Hosts in maintenance do not count."},
           {"host.quarantine", time(s.migration.quarantine, kSecond, kDay),
@@ -281,11 +281,11 @@ Table libvirt(actors::Settings& s, LibvirtSettings& l) {
            "How many calls run at the same time, besides migrations. Raise it if many hosts may "
            "hang at once.",
            kRestart},
-          {"libvirt.call_timeout", time(l.call_limit, kSecond, 10 * kMinute),
+          {"libvirt.call_timeout", time(l.call_timeout, kSecond, 10 * kMinute),
            "Timeout of one such call.", kRestart}};
 }
 
-Table sockets(TailSettings& t, DriverSettings& d) {
+Table sockets(SocketSettings& t, DriverSettings& d) {
   return {
       {"socket.path", Text{&t.socket, bad_socket_path},
        "The socket for `nemuri tail` and `nemuri status`. Commands have a second socket beside it. "
@@ -322,7 +322,7 @@ Table energy(EnergySettings& e) {
 // These settings are internal. The lab tests shorten them, to provoke races and to save time.
 Table for_lab_tests(actors::Settings& s, DriverSettings& d) {
   return {
-      {"migration.look_again", time(s.migration.look_again, 100, kMinute)},
+      {"migration.look_again", time(s.migration.poll_interval, 100, kMinute)},
       {"libvirt.reconnect_longest", time(d.libvirt.reconnect_longest, 500, kHour), "", kRestart}};
 }
 
@@ -353,7 +353,7 @@ Table rule_table(actors::VmRule& rule) {
            "/dev/drbd*]` ([doctor.md](doctor.md))."}};
 }
 
-Table host_table(actors::HostPlan& plan, HostPower& power) {
+Table host_table(actors::HostConfig& plan, HostPower& power) {
   return {
       {"name", Text{&plan.name.text, bad_name}, "Required. The same as `host` in its agent.ini."},
       {"role", choice_of(plan.role),
@@ -370,7 +370,7 @@ Table host_table(actors::HostPlan& plan, HostPower& power) {
        "`watts`: its entry in `meters` shows less than `suspend.below`."},
       {"suspend.below", config::power(power.asleep_below_mw),
        "More than the host uses asleep, and less than it uses awake."},
-      {"wake", Ways{&power.wake}, "Its wake methods. Required if the host may sleep."},
+      {"wake", WakeMethods{&power.wake}, "Its wake methods. Required if the host may sleep."},
       {"power_command", Command{&power.power_command},
        "A program that prints `on`, `asleep` or `off`. Without it, nemuri asks the first BMC or "
        "AMT in `wake`."}};

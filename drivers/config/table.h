@@ -14,6 +14,6 @@ Table settings_table(Loaded& into);
 Table rule_table(actors::VmRule& rule);
 
 /// The settings of one entry of `hosts`.
-Table host_table(actors::HostPlan& plan, HostPower& power);
+Table host_table(actors::HostConfig& plan, HostPower& power);
 
 }  // namespace drivers::config

@@ -139,7 +139,7 @@ Result<Conn> connect(const std::string& uri, Owner owner) {
   return conn;
 }
 
-bool LinkConnection::listen_to(int event_id, virConnectDomainEventGenericCallback call,
+bool HostConnection::listen_to(int event_id, virConnectDomainEventGenericCallback call,
                                Scope& scope, const Hear& hear) {
   auto ear = std::make_unique<Ear>(Ear{scope, hear});
   const int id =
@@ -150,10 +150,10 @@ bool LinkConnection::listen_to(int event_id, virConnectDomainEventGenericCallbac
   return true;
 }
 
-LinkConnection::LinkConnection(Conn conn, std::function<void()> cut)
+HostConnection::HostConnection(Conn conn, std::function<void()> cut)
     : conn_(std::move(conn)), cut_(std::move(cut)) {}
 
-Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
+Result<Unit> HostConnection::listen(Scope& scope, const Hear& hear) {
   close_ear_ = std::make_shared<Ear>(Ear{scope, hear});
   const bool hears_close =
       virConnectRegisterCloseCallback(conn_.get(), on_close, close_ear_.get(), nullptr) == 0;
@@ -172,7 +172,7 @@ Result<Unit> LinkConnection::listen(Scope& scope, const Hear& hear) {
 // refuses to remove the close callback, libvirt keeps it. Then we cut the socket and call again, so
 // that libvirt notices the cut and runs the callback for the last time. The loop may be running
 // this callback just now, so the loop frees its data.
-LinkConnection::~LinkConnection() {
+HostConnection::~HostConnection() {
   for (const int id : callbacks_)
     virConnectDomainEventDeregisterAny(conn_.get(), id);
   if (!close_ear_ || virConnectUnregisterCloseCallback(conn_.get(), on_close) == 0) return;

@@ -79,13 +79,13 @@ using Hear = std::function<void(Announcement)>;
 struct Ear;
 
 /// A connection that reports events. The destructor blocks, because it must call libvirtd.
-class LinkConnection {
+class HostConnection {
  public:
   /// `cut` shuts down the socket of the connection.
-  LinkConnection(Conn conn, std::function<void()> cut);
-  ~LinkConnection();
-  LinkConnection(const LinkConnection&) = delete;
-  LinkConnection& operator=(const LinkConnection&) = delete;
+  HostConnection(Conn conn, std::function<void()> cut);
+  ~HostConnection();
+  HostConnection(const HostConnection&) = delete;
+  HostConnection& operator=(const HostConnection&) = delete;
 
   /// Begins to listen. Errors: unreachable.
   reactor::Result<reactor::Unit> listen(Scope& scope, const Hear& hear);

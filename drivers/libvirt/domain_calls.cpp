@@ -19,14 +19,14 @@ namespace drivers::libvirt {
 
 using actors::VmId;
 using actors::ports::ActCall;
+using actors::ports::Blocker;
+using actors::ports::BlockerKind;
 using actors::ports::Description;
 using actors::ports::DomainAct;
-using actors::ports::DomainLook;
 using actors::ports::DomainState;
-using actors::ports::HostLook;
+using actors::ports::DomainStatus;
+using actors::ports::HostDomains;
 using actors::ports::Job;
-using actors::ports::Tie;
-using actors::ports::TieKind;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -82,24 +82,24 @@ Job job_of(virDomainPtr domain) {
   return reported_job(domain);
 }
 
-std::optional<DomainLook> read_once(virDomainPtr domain) {
+std::optional<DomainStatus> read_once(virDomainPtr domain) {
   int state = 0;
   int reason = 0;
   virDomainInfo info{};
   if (virDomainGetState(domain, &state, &reason, 0) != 0) return std::nullopt;
   if (virDomainGetInfo(domain, &info) != 0) return std::nullopt;
-  DomainLook out;
+  DomainStatus out;
   out.vm = id_of(domain);
   out.state = to_state(state, reason);
   out.name = virDomainGetName(domain);
   out.vcpus = info.nrVirtCpu;
   out.max_memory = {to_figure(info.maxMem)};
   if (out.state == DomainState::shut_off) {
-    out.ending = to_ending(reason);
+    out.shutoff = to_shutoff(reason);
     out.has_memory = virDomainHasManagedSaveImage(domain, 0) == 1;
   } else {
     const unsigned id = virDomainGetID(domain);
-    out.run = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // max: it has just ended
+    out.domain_id = id == std::numeric_limits<unsigned>::max() ? 0 : id;  // max: it has just ended
     const bool migrates = is_part(out.state) && out.state != DomainState::paused_migrating;
     out.job = migrates ? Job::migration : job_of(domain);
   }
@@ -108,7 +108,7 @@ std::optional<DomainLook> read_once(virDomainPtr domain) {
 
 // None: the domain or the connection is gone. A domain may end between two of our calls. The source
 // of a migration would then show its old state without a job, like a second copy of the VM.
-std::optional<DomainLook> look(virDomainPtr domain) {
+std::optional<DomainStatus> look(virDomainPtr domain) {
   auto first = read_once(domain);
   const bool rests = first && first->state != DomainState::shut_off && first->job == Job::none;
   return rests && virDomainIsActive(domain) != 1 ? read_once(domain) : first;
@@ -151,18 +151,18 @@ std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags)
   return out;
 }
 
-Result<HostLook> list(const Conn& conn) {
+Result<HostDomains> list(const Conn& conn) {
   const auto domains = all_domains(conn, 0);
   if (!domains) return unreachable("listing domains");
-  HostLook out{machine_of(conn), {}};
+  HostDomains out{machine_of(conn), {}};
   for (const Domain& domain : *domains)
     if (auto one = look(domain.get())) out.domains.push_back(std::move(*one));
   if (!alive(conn)) return unreachable("looking at all domains");
-  std::ranges::sort(out.domains, {}, &DomainLook::vm);
+  std::ranges::sort(out.domains, {}, &DomainStatus::vm);
   return out;
 }
 
-Result<DomainLook> look_up(const Conn& conn, const VmId& vm) {
+Result<DomainStatus> look_up(const Conn& conn, const VmId& vm) {
   const Domain domain{conn, vm};
   if (domain.get() != nullptr && id_of(domain.get()) != vm)
     return Error{Errc::unreachable, on("looking at", vm) + ": the host answers with another VM"};
@@ -171,7 +171,7 @@ Result<DomainLook> look_up(const Conn& conn, const VmId& vm) {
   const int code = last_fault().code;
   const bool absent = code == VIR_ERR_NO_DOMAIN || code == VIR_ERR_INVALID_ARG;
   if (!absent) return unreachable(on("looking at", vm));
-  DomainLook none;
+  DomainStatus none;
   none.vm = vm;
   return none;
 }
@@ -358,7 +358,7 @@ Result<Unit> start(const Conn& conn, const std::string& xml) {
 // Checks the UUID first: libvirt would silently replace a definition with the same name and UUID.
 Result<Unit> create(const Conn& conn, const std::string& xml) {
   const auto facts = xml::read_domain(xml);
-  if (!facts || Domain{conn, facts->needs.vm}.get() != nullptr)
+  if (!facts || Domain{conn, facts->requirements.vm}.get() != nullptr)
     return Error{Errc::refused, "the host has a VM with this UUID already"};
   const Domain domain{virDomainDefineXMLFlags(conn.get(), xml.c_str(), VIR_DOMAIN_DEFINE_VALIDATE)};
   if (domain.get() != nullptr && boot(domain.get()) == 0) return Unit{};
@@ -384,7 +384,8 @@ Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
 
 bool has_memory_in_file(const Conn& conn, const VmId& vm) {
   const auto facts = read_facts(conn, vm, {});
-  return facts && std::ranges::count(facts->needs.ties, TieKind::file_memory, &Tie::kind) > 0;
+  return facts && std::ranges::count(facts->requirements.blockers, BlockerKind::file_memory,
+                                     &Blocker::kind) > 0;
 }
 
 Result<Switch> start_postcopy(const Conn& conn, const VmId& vm, const OwnJob* job) {

@@ -29,10 +29,10 @@ class Domain {
 std::optional<std::vector<Domain>> all_domains(const Conn& conn, unsigned flags);
 
 /// All domains, running or not, in the order of their ids. Errors: unreachable.
-reactor::Result<actors::ports::HostLook> list(const Conn& conn);
+reactor::Result<actors::ports::HostDomains> list(const Conn& conn);
 
 /// Reads the state of one domain (see ports::Hypervisor). Errors: unreachable.
-reactor::Result<actors::ports::DomainLook> look_up(const Conn& conn, const actors::VmId& vm);
+reactor::Result<actors::ports::DomainStatus> look_up(const Conn& conn, const actors::VmId& vm);
 
 /// Reads the domain's current XML with xml::read_domain(). None: it is gone, or cannot be read.
 std::optional<xml::DomainFacts> read_facts(const Conn& conn, const actors::VmId& vm,

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "drivers/libvirt/domain_calls.h"
+#include "drivers/libvirt/inspection.h"
 #include "drivers/libvirt/snapshot_calls.h"
-#include "drivers/libvirt/survey.h"
 
 namespace drivers::libvirt {
 
@@ -15,16 +15,16 @@ using actors::HostId;
 using actors::VmId;
 using actors::ports::Description;
 using actors::ports::DomainAct;
-using actors::ports::DomainLook;
-using actors::ports::DomainNews;
 using actors::ports::DomainState;
+using actors::ports::DomainStatus;
 using actors::ports::Done;
-using actors::ports::Ending;
+using actors::ports::EventReport;
+using actors::ports::InspectCall;
+using actors::ports::Inspection;
 using actors::ports::MigrateCall;
 using actors::ports::MigrationMode;
 using actors::ports::MigrationStats;
-using actors::ports::Survey;
-using actors::ports::SurveyCall;
+using actors::ports::ShutoffReason;
 using actors::ports::VmSnapshots;
 using reactor::Duration;
 using reactor::Errc;
@@ -52,7 +52,7 @@ std::function<Result<T>(const Conn&)> about(Result<T> (*run)(const Conn&, const 
   return [run, vm](const Conn& conn) { return run(conn, vm); };
 }
 
-Error no_link(const std::string& what, const HostId& host) {
+Error not_connected(const std::string& what, const HostId& host) {
   return {Errc::unreachable,
           what + ": no connection to " + host.text + " at present; nothing was asked"};
 }
@@ -65,7 +65,7 @@ Hypervisor::Hypervisor(reactor::Loop& loop, const LibvirtSettings& settings,
       listener_(listener),
       events_(loop),
       scope_(loop),
-      links_(loop, scope_, events_, settings_, last_owner_, link_events()),
+      peers_(loop, scope_, events_, settings_, last_owner_, connection_events()),
       lane_(scope_, settings_, [this](Owner owner) { events_.cut(owner); }),
       migrate_pool_(scope_, kMostMigrationCalls, 0) {}
 
@@ -74,30 +74,30 @@ Hypervisor::~Hypervisor() {
     std::this_thread::sleep_for(std::chrono::milliseconds{5});
 }
 
-LinkEvents Hypervisor::link_events() {
+HostConnectionEvents Hypervisor::connection_events() {
   return {
-      .linked =
-          [this](const HostId& host, actors::ports::HostLook look) {
-            listener_.linked(host, std::move(look));
-            on_linked(host);
+      .connected =
+          [this](const HostId& host, actors::ports::HostDomains look) {
+            listener_.connected(host, std::move(look));
+            on_connected(host);
           },
-      .unlinked = [this](const HostId& host,
-                         std::string why) { listener_.unlinked(host, std::move(why)); },
+      .disconnected = [this](const HostId& host,
+                             std::string why) { listener_.disconnected(host, std::move(why)); },
       .announced = [this](const HostId& host, const Announcement& said) { announced(host, said); }};
 }
 
 void Hypervisor::open(const HostId& host, const std::string& uri) {
-  links_.open(host, uri);
+  peers_.open(host, uri);
 }
 void Hypervisor::close(const HostId& host) {
-  links_.close(host);
+  peers_.close(host);
 }
 
 template <class T>
 void Hypervisor::call(const HostId& host, const std::string& what, std::optional<Errc> late,
                       std::function<Result<T>(const Conn&)> run, Done<T> done) {
-  const auto link = links_.find(host);
-  if (!link) return scope_.post([done, error = no_link(what, host)] { done(error); });
+  const auto link = peers_.find(host);
+  if (!link) return scope_.post([done, error = not_connected(what, host)] { done(error); });
   // If events arrived before the answer, the listener must get them before `done` runs.
   const Done<T> answered = [this, done = std::move(done)](const Result<T>& result) {
     events_.catch_up();
@@ -108,14 +108,14 @@ void Hypervisor::call(const HostId& host, const std::string& what, std::optional
       [held = link->connection, run = std::move(run)] { return run(held->conn()); }, answered);
 }
 
-void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) {
-  call<DomainLook>(host, "looking at VM " + vm.text(), Errc::unreachable,
-                   about(libvirt::look_up, vm),
-                   [this, host, vm, done = std::move(done)](const Result<DomainLook>& look) {
-                     if (look.ok() && look.value().ending == Ending::migrated)
-                       await_removal(host, vm, kRemovalPause);
-                     done(look);
-                   });
+void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {
+  call<DomainStatus>(host, "looking at VM " + vm.text(), Errc::unreachable,
+                     about(libvirt::look_up, vm),
+                     [this, host, vm, done = std::move(done)](const Result<DomainStatus>& look) {
+                       if (look.ok() && look.value().shutoff == ShutoffReason::migrated)
+                         await_removal(host, vm, kRemovalPause);
+                       done(look);
+                     });
 }
 
 // After a migration, the source shows the VM as shut off for a moment. With `--undefinesource`,
@@ -123,17 +123,17 @@ void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook> do
 // check it a few more times, and add the missing event when it is gone.
 void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration pause) {
   if (pause > kRemovalPauseLongest || !awaited_removals_.emplace(host, vm).second) return;
-  const auto checked = [this, host, vm, pause](const Result<DomainLook>& look) {
+  const auto checked = [this, host, vm, pause](const Result<DomainStatus>& look) {
     awaited_removals_.erase({host, vm});
-    if (!links_.find(host)) return;  // the next link lists all domains
-    if (!look.ok() || look.value().ending == Ending::migrated)
+    if (!peers_.find(host)) return;  // the next link lists all domains
+    if (!look.ok() || look.value().shutoff == ShutoffReason::migrated)
       await_removal(host, vm, 2 * pause);
     else if (look.value().state == DomainState::absent)
-      links_.add_event(host, {vm, VIR_DOMAIN_EVENT_UNDEFINED});
+      peers_.add_event(host, {vm, VIR_DOMAIN_EVENT_UNDEFINED});
   };
   scope_.after(pause, [this, host, vm, checked] {
-    call<DomainLook>(host, "looking at VM " + vm.text(), Errc::unreachable,
-                     about(libvirt::look_up, vm), checked);
+    call<DomainStatus>(host, "looking at VM " + vm.text(), Errc::unreachable,
+                       about(libvirt::look_up, vm), checked);
   });
 }
 
@@ -158,10 +158,10 @@ void Hypervisor::restore_snapshots(const HostId& host, const VmId& vm, const VmS
       std::move(done));
 }
 
-void Hypervisor::survey(const SurveyCall& call, Done<Survey> done) {
-  this->call<Survey>(
+void Hypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
+  this->call<Inspection>(
       call.host, "probing the host", Errc::unreachable,
-      [call](const Conn& conn) { return libvirt::survey(conn, call); }, std::move(done));
+      [call](const Conn& conn) { return libvirt::inspect(conn, call); }, std::move(done));
 }
 
 // start_postcopy() does not switch a paused VM. So after a failed switch, ask whether somebody
@@ -219,9 +219,9 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
     scope_.post([done = std::move(done), error = std::move(error)] { done(error); });
     return std::optional<Owner>{};
   };
-  const auto link = links_.find(call.source);
+  const auto link = peers_.find(call.source);
   const std::string what = std::string{verb_of(kind)} + " VM " + call.vm.text();
-  if (!link) return fail(no_link(what, call.source));
+  if (!link) return fail(not_connected(what, call.source));
   if (kind != MigrateKind::resume && !has_room_for(call))
     return fail(
         {Errc::busy, what + ": too many calls between these hosts hang; restart libvirt there"});
@@ -230,7 +230,7 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
   const bool begun = migrate_pool_.submit(
       [this, uri = link->uri, id, call, kind, job] {
         scope_.post([this, id] {
-          scope_.after(settings_.call_limit, [this, id] { events_.cut_if_connecting(id); });
+          scope_.after(settings_.call_timeout, [this, id] { events_.cut_if_connecting(id); });
         });
         return libvirt::migrate(uri, id, call, kind, *job);
       },
@@ -245,7 +245,7 @@ void Hypervisor::migrated(Owner id, const MigrateEnd& end) {
   events_.catch_up();  // handles the last events of the migration before its result
   scope_.post([this, id, end] {
     const auto migration = migrations_.extract(id);
-    scope_.after(settings_.call_limit, [this, job = migration.mapped().job] {
+    scope_.after(settings_.call_timeout, [this, job = migration.mapped().job] {
       std::erase_if(jobs_, [&](const auto& known) { return known.second == job; });
     });
     migration.mapped().done(judge(migration.mapped(), end));
@@ -255,7 +255,7 @@ void Hypervisor::migrated(Owner id, const MigrateEnd& end) {
 // The result is `refused` if libvirt said so. It is also `refused` if nothing has moved: the VM is
 // on the source without a job, we have all events, and no pass over its memory has begun.
 Result<Unit> Hypervisor::judge(const Migration& migration, const MigrateEnd& end) const {
-  const auto link = links_.find(migration.call.source);
+  const auto link = peers_.find(migration.call.source);
   const bool heard_all = link && link->owner == migration.link;
   if (end.if_no_pass && heard_all && migration.passes == 0) return *end.if_no_pass;
   return end.result;
@@ -263,9 +263,10 @@ Result<Unit> Hypervisor::judge(const Migration& migration, const MigrateEnd& end
 
 void Hypervisor::announced(const HostId& host, const Announcement& announcement) {
   if (const auto* event = std::get_if<LifecycleEvent>(&announcement)) {
-    const auto news = readers_[host].read(event->vm, event->event, event->detail);
-    if (news) listener_.news(DomainNews{host, event->vm, *news});
-    if (news == actors::ports::News::suspended_migrating && copied_first(host, event->vm))
+    const auto domain_event = readers_[host].read(event->vm, event->event, event->detail);
+    if (domain_event) listener_.domain_event(EventReport{host, event->vm, *domain_event});
+    if (domain_event == actors::ports::DomainEvent::suspended_migrating &&
+        copied_first(host, event->vm))
       ask_who_paused(host, event->vm);
   } else if (const auto* pass = std::get_if<PassBegun>(&announcement)) {
     on_pass(host, *pass);
@@ -289,7 +290,7 @@ void Hypervisor::ask_who_paused(const HostId& source, const VmId& vm) {
   call<bool>(source, "asking who paused VM " + vm.text(), Errc::unreachable,
              about(paused_by_somebody, vm), [this, source, vm](const Result<bool>& paused) {
                if (paused.ok() && paused.value())
-                 listener_.news({source, vm, actors::ports::News::suspended});
+                 listener_.domain_event({source, vm, actors::ports::DomainEvent::suspended});
              });
 }
 
@@ -305,7 +306,7 @@ void Hypervisor::on_pass(const HostId& source, const PassBegun& pass) {
 
 // While the connection was down, we may have missed the event of a pass. So this switches now. That
 // is safe, and at worst a pass too early.
-void Hypervisor::on_linked(const HostId& host) {
+void Hypervisor::on_connected(const HostId& host) {
   for (const auto& [id, migration] : migrations_)
     if (migration.call.source == host && is_switched(migration.call.mode)) try_switch(id);
 }
@@ -336,7 +337,7 @@ void Hypervisor::switch_tried(Owner id, int tries, const Result<Switch>& result)
   const MigrateCall& call = asked->second.call;
   const bool paused = result.ok() && result.value() == Switch::paused_by_somebody;
   if (paused && call.mode == MigrationMode::postcopy)
-    listener_.news({call.source, call.vm, actors::ports::News::suspended});
+    listener_.domain_event({call.source, call.vm, actors::ports::DomainEvent::suspended});
   if (result.ok()) return;
   asked->second.asked = false;
   scope_.after(switch_pause(tries), [this, id] { try_switch(id); });

@@ -8,9 +8,9 @@
 // This takes long only if a thread is in a DNS lookup or a TCP connect. A running migration
 // continues without us, because the source's libvirtd controls it.
 //
-// This driver also does the switch to postcopy, because the director's tick would be too slow. With
-// `postcopy`, it switches as soon as libvirt accepts it. With `postcopy_after_precopy`, it switches
-// when the second pass begins. A process can have only one Hypervisor (event_loop.h).
+// This driver also does the switch to postcopy, because the reconciler's tick would be too slow.
+// With `postcopy`, it switches as soon as libvirt accepts it. With `postcopy_after_precopy`, it
+// switches when the second pass begins. A process can have only one Hypervisor (event_loop.h).
 #pragma once
 
 #include <functional>
@@ -21,9 +21,9 @@
 #include <vector>
 
 #include "actors/ports/hypervisor.h"
-#include "drivers/libvirt/control_lane.h"
+#include "drivers/libvirt/control_queue.h"
 #include "drivers/libvirt/domain_calls.h"
-#include "drivers/libvirt/links.h"
+#include "drivers/libvirt/host_connections.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/migrate_call.h"
 
@@ -40,7 +40,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void open(const actors::HostId& host, const std::string& uri) override;
   void close(const actors::HostId& host) override;
   void look_up(const actors::HostId& host, const actors::VmId& vm,
-               actors::ports::Done<actors::ports::DomainLook> done) override;
+               actors::ports::Done<actors::ports::DomainStatus> done) override;
   void describe(const actors::HostId& host, const actors::VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override;
   void remove_snapshots(const actors::HostId& host, const actors::VmId& vm,
@@ -49,8 +49,8 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void restore_snapshots(const actors::HostId& host, const actors::VmId& vm,
                          const actors::ports::VmSnapshots& saved,
                          actors::ports::Done<reactor::Unit> done) override;
-  void survey(const actors::ports::SurveyCall& call,
-              actors::ports::Done<actors::ports::Survey> done) override;
+  void inspect(const actors::ports::InspectCall& call,
+               actors::ports::Done<actors::ports::Inspection> done) override;
   void migrate(const actors::ports::MigrateCall& call,
                actors::ports::Done<reactor::Unit> done) override;
   void resume_postcopy(const actors::ports::MigrateCall& call,
@@ -61,7 +61,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
              actors::ports::Done<reactor::Unit> done) override;
 
   /// Why the last attempt to connect to the host failed. Empty: none has failed, or the link is up.
-  std::string why_unlinked(const actors::HostId& host) const { return links_.why_down(host); }
+  std::string why_disconnected(const actors::HostId& host) const { return peers_.why_down(host); }
 
  private:
   struct Migration {
@@ -78,10 +78,10 @@ class Hypervisor final : public actors::ports::Hypervisor {
   void call(const actors::HostId& host, const std::string& what, std::optional<reactor::Errc> late,
             std::function<reactor::Result<T>(const Conn&)> run, actors::ports::Done<T> done);
   void await_removal(const actors::HostId& host, const actors::VmId& vm, reactor::Duration pause);
-  LinkEvents link_events();
+  HostConnectionEvents connection_events();
   void announced(const actors::HostId& host, const Announcement& announcement);
   void on_pass(const actors::HostId& source, const PassBegun& pass);
-  void on_linked(const actors::HostId& host);
+  void on_connected(const actors::HostId& host);
   bool copied_first(const actors::HostId& source, const actors::VmId& vm) const;
   void ask_who_paused(const actors::HostId& source, const actors::VmId& vm);
   void try_switch(Owner id);
@@ -100,14 +100,14 @@ class Hypervisor final : public actors::ports::Hypervisor {
   Owner last_owner_ = 0;
   std::map<Owner, Migration>
       migrations_;  ///< calls that have not returned, by their sockets' owner
-  /// The job of each VM's last migrate call. It is kept for `call_limit` after the call, so that a
-  /// late abort is refused.
+  /// The job of each VM's last migrate call. It is kept for `call_timeout` after the call, so that
+  /// a late abort is refused.
   std::map<actors::VmId, std::shared_ptr<OwnJob>> jobs_;
-  std::map<actors::HostId, NewsReader> readers_;
+  std::map<actors::HostId, EventReader> readers_;
   std::set<std::pair<actors::HostId, actors::VmId>> awaited_removals_;
-  Links links_;
-  ControlLane lane_;
-  reactor::Pool migrate_pool_;
+  HostConnections peers_;
+  ControlQueue lane_;
+  reactor::ThreadPool migrate_pool_;
 };
 
 }  // namespace drivers::libvirt

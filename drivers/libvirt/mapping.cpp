@@ -9,45 +9,45 @@
 
 namespace drivers::libvirt {
 
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
-using actors::ports::Ending;
 using actors::ports::MigrationStats;
-using actors::ports::News;
+using actors::ports::ShutoffReason;
 
 namespace {
 
-News started(int detail) {
-  return detail == VIR_DOMAIN_EVENT_STARTED_MIGRATED ? News::arriving : News::started;
+DomainEvent started(int detail) {
+  return detail == VIR_DOMAIN_EVENT_STARTED_MIGRATED ? DomainEvent::arriving : DomainEvent::started;
 }
 
-News suspended(int detail) {
+DomainEvent suspended(int detail) {
   switch (detail) {
-    case VIR_DOMAIN_EVENT_SUSPENDED_MIGRATED: return News::suspended_migrating;
-    case VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY: return News::suspended_postcopy;
-    case VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY_FAILED: return News::postcopy_failed_source;
-    default: return News::suspended;
+    case VIR_DOMAIN_EVENT_SUSPENDED_MIGRATED: return DomainEvent::suspended_migrating;
+    case VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY: return DomainEvent::suspended_postcopy;
+    case VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY_FAILED: return DomainEvent::postcopy_failed_source;
+    default: return DomainEvent::suspended;
   }
 }
 
-News resumed(int detail) {
+DomainEvent resumed(int detail) {
   switch (detail) {
-    case VIR_DOMAIN_EVENT_RESUMED_MIGRATED: return News::resumed_migrated;
-    case VIR_DOMAIN_EVENT_RESUMED_POSTCOPY: return News::resumed_postcopy;
-    case VIR_DOMAIN_EVENT_RESUMED_POSTCOPY_FAILED: return News::postcopy_failed_target;
-    default: return News::resumed;
+    case VIR_DOMAIN_EVENT_RESUMED_MIGRATED: return DomainEvent::resumed_migrated;
+    case VIR_DOMAIN_EVENT_RESUMED_POSTCOPY: return DomainEvent::resumed_postcopy;
+    case VIR_DOMAIN_EVENT_RESUMED_POSTCOPY_FAILED: return DomainEvent::postcopy_failed_target;
+    default: return DomainEvent::resumed;
   }
 }
 
-News stopped(int detail) {
+DomainEvent stopped(int detail) {
   switch (detail) {
-    case VIR_DOMAIN_EVENT_STOPPED_MIGRATED: return News::stopped_migrated;
-    case VIR_DOMAIN_EVENT_STOPPED_FAILED: return News::stopped_failed;
+    case VIR_DOMAIN_EVENT_STOPPED_MIGRATED: return DomainEvent::stopped_migrated;
+    case VIR_DOMAIN_EVENT_STOPPED_FAILED: return DomainEvent::stopped_failed;
     case VIR_DOMAIN_EVENT_STOPPED_FROM_SNAPSHOT:  // `snapshot-create --halt`, `snapshot-revert`
-    case VIR_DOMAIN_EVENT_STOPPED_SHUTDOWN: return News::shut_down;
-    case VIR_DOMAIN_EVENT_STOPPED_DESTROYED: return News::destroyed;
-    case VIR_DOMAIN_EVENT_STOPPED_SAVED: return News::saved;
-    case VIR_DOMAIN_EVENT_STOPPED_CRASHED: return News::crashed;
-    default: return News::stopped;
+    case VIR_DOMAIN_EVENT_STOPPED_SHUTDOWN: return DomainEvent::shut_down;
+    case VIR_DOMAIN_EVENT_STOPPED_DESTROYED: return DomainEvent::destroyed;
+    case VIR_DOMAIN_EVENT_STOPPED_SAVED: return DomainEvent::saved;
+    case VIR_DOMAIN_EVENT_STOPPED_CRASHED: return DomainEvent::crashed;
+    default: return DomainEvent::stopped;
   }
 }
 
@@ -97,28 +97,30 @@ std::int64_t to_figure(unsigned long long value) {
   return static_cast<std::int64_t>(std::min(value, 1ULL << 36U));
 }
 
-std::optional<News> to_news(int event, int detail) {
+std::optional<DomainEvent> to_event(int event, int detail) {
   switch (event) {
     case VIR_DOMAIN_EVENT_STARTED: return started(detail);
     case VIR_DOMAIN_EVENT_SUSPENDED: return suspended(detail);
     case VIR_DOMAIN_EVENT_RESUMED: return resumed(detail);
     case VIR_DOMAIN_EVENT_STOPPED: return stopped(detail);
     case VIR_DOMAIN_EVENT_PMSUSPENDED:
-    case VIR_DOMAIN_EVENT_CRASHED: return News::suspended;  // does not run, but is still there
-    case VIR_DOMAIN_EVENT_SHUTDOWN: return std::nullopt;    // libvirt sends STOPPED next
-    default: return News::changed;
+    case VIR_DOMAIN_EVENT_CRASHED:
+      return DomainEvent::suspended;                      // does not run, but is still there
+    case VIR_DOMAIN_EVENT_SHUTDOWN: return std::nullopt;  // libvirt sends STOPPED next
+    default: return DomainEvent::changed;
   }
 }
 
-std::optional<News> NewsReader::read(const actors::VmId& vm, int event, int detail) {
+std::optional<DomainEvent> EventReader::read(const actors::VmId& vm, int event, int detail) {
   constexpr std::size_t kMost = 256;  // a compromised host can name any number of VMs
   if (event == VIR_DOMAIN_EVENT_SHUTDOWN && detail == VIR_DOMAIN_EVENT_SHUTDOWN_HOST)
     terminated_.push_back(vm);
   if (terminated_.size() > kMost) terminated_.pop_front();
   const bool is_over = event == VIR_DOMAIN_EVENT_STOPPED || event == VIR_DOMAIN_EVENT_STARTED;
   const bool terminated = is_over && std::erase(terminated_, vm) > 0;
-  const auto news = to_news(event, detail);
-  return terminated && news == News::stopped_failed ? News::destroyed : news;
+  const auto domain_event = to_event(event, detail);
+  return terminated && domain_event == DomainEvent::stopped_failed ? DomainEvent::destroyed
+                                                                   : domain_event;
 }
 
 DomainState to_state(int state, int reason) {
@@ -133,15 +135,15 @@ DomainState to_state(int state, int reason) {
   }
 }
 
-Ending to_ending(int reason) {
+ShutoffReason to_shutoff(int reason) {
   switch (reason) {
     case VIR_DOMAIN_SHUTOFF_FROM_SNAPSHOT:
-    case VIR_DOMAIN_SHUTOFF_SHUTDOWN: return Ending::shut_down;
-    case VIR_DOMAIN_SHUTOFF_DESTROYED: return Ending::destroyed;
-    case VIR_DOMAIN_SHUTOFF_CRASHED: return Ending::crashed;
-    case VIR_DOMAIN_SHUTOFF_SAVED: return Ending::saved;
-    case VIR_DOMAIN_SHUTOFF_MIGRATED: return Ending::migrated;
-    default: return Ending::unknown;
+    case VIR_DOMAIN_SHUTOFF_SHUTDOWN: return ShutoffReason::shut_down;
+    case VIR_DOMAIN_SHUTOFF_DESTROYED: return ShutoffReason::destroyed;
+    case VIR_DOMAIN_SHUTOFF_CRASHED: return ShutoffReason::crashed;
+    case VIR_DOMAIN_SHUTOFF_SAVED: return ShutoffReason::saved;
+    case VIR_DOMAIN_SHUTOFF_MIGRATED: return ShutoffReason::migrated;
+    default: return ShutoffReason::unknown;
   }
 }
 

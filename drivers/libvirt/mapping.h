@@ -16,14 +16,14 @@ namespace drivers::libvirt {
 /// Translates a lifecycle event (virDomainEventType and its detail). None: the event can be
 /// ignored, because another one follows. Events that we do not know become `changed`, so that the
 /// domain is checked.
-std::optional<actors::ports::News> to_news(int event, int detail);
+std::optional<actors::ports::DomainEvent> to_event(int event, int detail);
 
 /// Translates the lifecycle events of one host. If `virsh destroy` ends the target's copy just as
 /// the migration waits for it, libvirt reports a failure. Only the event before that shows that
 /// QEMU got SIGTERM (libvirt.md §4).
-class NewsReader {
+class EventReader {
  public:
-  std::optional<actors::ports::News> read(const actors::VmId& vm, int event, int detail);
+  std::optional<actors::ports::DomainEvent> read(const actors::VmId& vm, int event, int detail);
 
  private:
   std::deque<actors::VmId> terminated_;  ///< their QEMUs got SIGTERM, and STOPPED will follow
@@ -35,7 +35,7 @@ class NewsReader {
 actors::ports::DomainState to_state(int state, int reason);
 
 /// Translates the reason that virDomainGetState gives for a domain that is shut off.
-actors::ports::Ending to_ending(int reason);
+actors::ports::ShutoffReason to_shutoff(int reason);
 
 /// Limits a size or a count from a host's libvirt, which can send any number. The result is at most
 /// 2^36 (in KiB: 64 TiB), so that sums and products cannot overflow.

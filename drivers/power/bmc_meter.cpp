@@ -10,7 +10,7 @@ namespace {
 
 class BmcSource final : public MeterSource {
  public:
-  BmcSource(reactor::Loop& loop, std::string host, std::unique_ptr<Way> bmc,
+  BmcSource(reactor::Loop& loop, std::string host, std::unique_ptr<PowerDriver> bmc,
             reactor::Duration pause, Tell tell)
       : loop_(loop),
         host_(std::move(host)),
@@ -38,7 +38,7 @@ class BmcSource final : public MeterSource {
 
   reactor::Loop& loop_;
   const std::string host_;
-  const std::unique_ptr<Way> bmc_;
+  const std::unique_ptr<PowerDriver> bmc_;
   const reactor::Duration first_pause_;
   const Tell tell_;
   reactor::Duration pause_{};
@@ -48,7 +48,7 @@ class BmcSource final : public MeterSource {
 }  // namespace
 
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
-                                        std::unique_ptr<Way> bmc, reactor::Duration pause,
+                                        std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell) {
   return std::make_unique<BmcSource>(loop, std::move(host), std::move(bmc), pause, std::move(tell));
 }

@@ -3,7 +3,7 @@
 
 #include "drivers/power/meter_source.h"
 #include "drivers/power/secret.h"
-#include "drivers/power/thread_way.h"
+#include "drivers/power/threaded_driver.h"
 
 namespace drivers::power {
 

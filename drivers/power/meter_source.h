@@ -4,7 +4,7 @@
 #include <memory>
 #include <optional>
 
-#include "drivers/power/way.h"
+#include "drivers/power/power_driver.h"
 #include "drivers/settings.h"
 #include "reactor/loop.h"
 
@@ -23,7 +23,7 @@ class MeterSource {
 /// After an error, waits `pause` before the next request, and longer after each further error, up
 /// to ten minutes. After `refused` (such as a wrong password), waits ten minutes at once.
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
-                                        std::unique_ptr<Way> bmc, reactor::Duration pause,
+                                        std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell);
 /// Reads meters that share one URL. `limit` is the time limit of one request.
 std::unique_ptr<MeterSource> http_source(reactor::Loop& loop, std::vector<MeterSettings> meters,

@@ -12,7 +12,7 @@ using actors::HostId;
 using reactor::Duration;
 using reactor::Result;
 
-class Meters::StateReader final : public Way {
+class Meters::StateReader final : public PowerDriver {
  public:
   StateReader(Meters& meters, HostId host, Milliwatts below)
       : answer_(meters.loop_, [this, &meters, host = std::move(host), below] {
@@ -31,7 +31,7 @@ class Meters::StateReader final : public Way {
   reactor::Timer answer_;
 };
 
-std::unique_ptr<Way> Meters::state_reader(const HostId& host, Milliwatts asleep_below) {
+std::unique_ptr<PowerDriver> Meters::state_reader(const HostId& host, Milliwatts asleep_below) {
   return std::make_unique<StateReader>(*this, host, asleep_below);
 }
 
@@ -60,7 +60,7 @@ void Meters::configure(const DriverSettings& settings) {
   for (const auto& [source, sharing] : by_source)
     add(sharing, energy.meter_every);
   for (const auto& [host, power] : settings.wake.hosts)
-    for (const WaySettings& way : power.wake)
+    for (const WakeMethodSettings& way : power.wake)
       if (energy.bmc && !targets_.contains(host.text)) add_bmc(host, way, energy.meter_every);
   timer_.start({}, energy.meter_every);
 }
@@ -75,7 +75,7 @@ void Meters::add(const std::vector<MeterSettings>& sharing, Duration every) {
                {http ? "http" : "command", meter.accuracy_pct, every, meter.host.empty()});
 }
 
-void Meters::add_bmc(const HostId& host, const WaySettings& way, Duration every) {
+void Meters::add_bmc(const HostId& host, const WakeMethodSettings& way, Duration every) {
   constexpr std::int64_t kAccuracyPct = 5;  // assumed: usual for the power supplies of servers
   constexpr Duration kFirstPause{30'000};
   auto bmc = ways_.make(way, {});

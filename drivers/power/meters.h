@@ -5,21 +5,21 @@
 
 #include "actors/ports/meter.h"
 #include "drivers/power/meter_source.h"
-#include "drivers/power/way_maker.h"
+#include "drivers/power/power_driver_factory.h"
 #include "reactor/timer.h"
 
 namespace drivers::power {
 
 class Meters final : public actors::ports::Meter {
  public:
-  Meters(reactor::Loop& loop, WayMaker& ways)
+  Meters(reactor::Loop& loop, PowerDriverFactory& ways)
       : loop_(loop), ways_(ways), timer_(loop, [this] { ask(); }) {}
 
   void watch(actors::ports::MeterListener& listener) override { listener_ = &listener; }
   void configure(const DriverSettings& settings);
 
   /// Reads the power state of a host from its watts (`suspend.verify: watts`).
-  std::unique_ptr<Way> state_reader(const actors::HostId& host, Milliwatts asleep_below);
+  std::unique_ptr<PowerDriver> state_reader(const actors::HostId& host, Milliwatts asleep_below);
 
  private:
   class StateReader;
@@ -29,14 +29,14 @@ class Meters final : public actors::ports::Meter {
   };
 
   void add(const std::vector<MeterSettings>& sharing, reactor::Duration every);
-  void add_bmc(const actors::HostId& host, const WaySettings& way, reactor::Duration every);
+  void add_bmc(const actors::HostId& host, const WakeMethodSettings& way, reactor::Duration every);
   void add_target(const std::string& name, actors::ports::MeterFacts facts);
   void ask();
   void take(const std::string& target, const reactor::Result<Milliwatts>& reading);
   reactor::Result<Power> state_of(const actors::HostId& host, Milliwatts asleep_below);
 
   reactor::Loop& loop_;
-  WayMaker& ways_;
+  PowerDriverFactory& ways_;
   actors::ports::MeterListener* listener_ = nullptr;
   std::map<std::string, Target> targets_;
   std::vector<std::unique_ptr<MeterSource>> sources_;

@@ -54,7 +54,7 @@ std::set<std::string> secrets_of(const HostPower& host) {
     if constexpr (requires { way.password_file; }) out.insert(way.password_file);
     if constexpr (requires { way.secure_on_file; }) out.insert(way.secure_on_file);
   };
-  for (const WaySettings& way : host.wake)
+  for (const WakeMethodSettings& way : host.wake)
     std::visit(add, way);
   out.erase("");
   return out;

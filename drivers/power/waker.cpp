@@ -13,12 +13,12 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
-Waker::Waker(reactor::Loop& loop, PoolWays ways, std::int64_t operations)
+Waker::Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations)
     : loop_(loop), serve_(loop, [this] { serve(); }) {
   configure(std::move(ways), operations);
 }
 
-void Waker::configure(PoolWays&& ways, std::int64_t operations) {
+void Waker::configure(PoolDrivers&& ways, std::int64_t operations) {
   INVARIANT(operations > 0);
   operations_ = static_cast<std::size_t>(operations);
   hosts_.clear();
@@ -29,11 +29,11 @@ void Waker::configure(PoolWays&& ways, std::int64_t operations) {
   serve_.start({});
 }
 
-Waker::Slot* Waker::add(std::unique_ptr<Way> way) {
+Waker::Slot* Waker::add(std::unique_ptr<PowerDriver> way) {
   return &slots_.emplace_back(Slot{.way = std::move(way)});
 }
 
-void Waker::add(const HostId& host, HostWays ways) {
+void Waker::add(const HostId& host, HostDrivers ways) {
   Host& added = hosts_[host];
   for (auto& way : ways.wake)
     added.wake.push_back(add(std::move(way)));
@@ -52,7 +52,7 @@ void Waker::wake(const HostId& host, int way, Done<Unit> done) {
                 "host " + host.text + " has no `wake:` in conf.yaml; give it one");
   const auto& ways = found->second.wake;
   const auto place = std::min(static_cast<std::size_t>(std::max(way, 0)), ways.size() - 1);
-  enqueue(wakes_, *ways[place], std::move(done), &Way::wake);
+  enqueue(wakes_, *ways[place], std::move(done), &PowerDriver::wake);
 }
 
 void Waker::read(const HostId& host, Done<Power> done) {
@@ -62,7 +62,7 @@ void Waker::read(const HostId& host, Done<Power> done) {
         std::move(done), Errc::refused,
         "host " + host.text +
             " has no `power_command:` in conf.yaml, and no wake method that reads the power state");
-  enqueue(reads_, *found->second.reader, std::move(done), &Way::read);
+  enqueue(reads_, *found->second.reader, std::move(done), &PowerDriver::read);
 }
 
 template <class T>
@@ -71,7 +71,7 @@ void Waker::fail(Done<T> done, Errc code, std::string detail) {
 }
 
 template <class T>
-void Waker::enqueue(Queue& queue, Slot& slot, Done<T> done, void (Way::*call)(Done<T>)) {
+void Waker::enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>)) {
   if (wakes_.size() + reads_.size() >= kMostWaiting)
     return fail(std::move(done), Errc::unreachable,
                 std::to_string(kMostWaiting) + " operations wait already; this one was not begun");
@@ -80,7 +80,7 @@ void Waker::enqueue(Queue& queue, Slot& slot, Done<T> done, void (Way::*call)(Do
     done(std::move(result));
   };
   ++slot.calls;
-  queue.push_back({&slot, [call, finish](Way& way) { (way.*call)(finish); }});
+  queue.push_back({&slot, [call, finish](PowerDriver& way) { (way.*call)(finish); }});
   serve_.start({});
 }
 

@@ -10,26 +10,26 @@
 #include <memory>
 #include <vector>
 
-#include "drivers/power/way.h"
+#include "drivers/power/power_driver.h"
 #include "reactor/timer.h"
 
 namespace drivers::power {
 
 inline constexpr std::size_t kMostWaiting = 20'000;  ///< a wake and a read for 10 000 hosts
 
-struct HostWays {
-  std::vector<std::unique_ptr<Way>> wake;  ///< tried in this order
-  std::unique_ptr<Way> reader;             ///< none: the first way in `wake` that can read
+struct HostDrivers {
+  std::vector<std::unique_ptr<PowerDriver>> wake;  ///< tried in this order
+  std::unique_ptr<PowerDriver> reader;             ///< none: the first way in `wake` that can read
 };
-using PoolWays = std::map<actors::HostId, HostWays>;
+using PoolDrivers = std::map<actors::HostId, HostDrivers>;
 
 class Waker final : public actors::ports::HostWake {
  public:
   /// `operations`: how many may run at the same time, at least 1.
-  Waker(reactor::Loop& loop, PoolWays ways, std::int64_t operations);
+  Waker(reactor::Loop& loop, PoolDrivers ways, std::int64_t operations);
 
   /// New settings for the next calls. Calls that run or wait keep the old ones.
-  void configure(PoolWays&& ways, std::int64_t operations);
+  void configure(PoolDrivers&& ways, std::int64_t operations);
 
   /// See ports::HostWake. Also fails with `unreachable` if kMostWaiting operations already wait.
   void wake(const actors::HostId& host, int way, Done<reactor::Unit> done) override;
@@ -37,7 +37,7 @@ class Waker final : public actors::ports::HostWake {
 
  private:
   struct Slot {
-    std::unique_ptr<Way> way;
+    std::unique_ptr<PowerDriver> way;
     bool busy = false;
     std::size_t calls = 0;  ///< running or waiting
     bool retired = false;   ///< deleted after its last call
@@ -48,14 +48,14 @@ class Waker final : public actors::ports::HostWake {
   };
   struct Job {
     Slot* slot;
-    std::function<void(Way&)> start;
+    std::function<void(PowerDriver&)> start;
   };
   using Queue = std::list<Job>;
 
-  Slot* add(std::unique_ptr<Way> way);
-  void add(const actors::HostId& host, HostWays ways);
+  Slot* add(std::unique_ptr<PowerDriver> way);
+  void add(const actors::HostId& host, HostDrivers ways);
   template <class T>
-  void enqueue(Queue& queue, Slot& slot, Done<T> done, void (Way::*call)(Done<T>));
+  void enqueue(Queue& queue, Slot& slot, Done<T> done, void (PowerDriver::*call)(Done<T>));
   template <class T>
   void fail(Done<T> done, reactor::Errc code, std::string detail);
   void ended(Slot& slot);

@@ -135,8 +135,8 @@ Result<Unit> Server::prepare() {
   const auto users = users_file(settings_);
   if (!users.ok()) return users.error();
   auto written = write_private_file(folder_ + "/users.acl", users.value());
-  if (!written.ok() || !gate_) return written;
-  return gate_->use_certificate(settings_.state_dir + kCertificate);  // it may be a new one
+  if (!written.ok() || !proxy_) return written;
+  return proxy_->use_certificate(settings_.state_dir + kCertificate);  // it may be a new one
 }
 
 // The server inherits the lock as descriptor 3 and holds it while it lives. So if the lock is free,
@@ -214,7 +214,7 @@ bool Server::terminate() {
 // Closes admin_, ends the server, and then calls the `done` of stop() or start(). stop() cannot do
 // this itself, because it may be called from inside a callback of admin_.
 void Server::finish_end() {
-  gate_.reset();
+  proxy_.reset();
   admin_.reset();
   if (process_.running()) {
     terminate();
@@ -245,9 +245,9 @@ void Server::set_up() {
 
 void Server::ready() {
   if (phase_ == Phase::starting && !settings_.listen.empty()) {
-    auto gate = Gate::open(settings_.listen, settings_.state_dir + kCertificate, endpoint_);
-    if (!gate.ok()) return fault(gate.error());
-    gate_ = std::move(gate).value();
+    auto proxy = Proxy::open(settings_.listen, settings_.state_dir + kCertificate, endpoint_);
+    if (!proxy.ok()) return fault(proxy.error());
+    proxy_ = std::move(proxy).value();
   }
   ready_ = loop_.now();
   set_up_pid_ = process_.pid();

@@ -19,7 +19,7 @@
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/gate.h"
+#include "drivers/redis/proxy.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 
@@ -79,7 +79,7 @@ class Server {
   reactor::Timer step_;
   Backoff backoff_;
   std::unique_ptr<Connection> admin_;
-  std::unique_ptr<Gate> gate_;
+  std::unique_ptr<Proxy> proxy_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
   actors::ports::Done<Endpoint> started_;

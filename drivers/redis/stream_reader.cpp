@@ -65,7 +65,7 @@ bool is_flood(const redisReply& words) {
 }  // namespace
 
 StreamReader::StreamReader(reactor::Loop& loop, Connection& connection, Keys keys, Duration window,
-                           actors::ports::StreamListener& listener, std::function<void()> changed,
+                           actors::ports::StoreListener& listener, std::function<void()> changed,
                            Flooded flooded)
     : loop_(loop),
       connection_(connection),

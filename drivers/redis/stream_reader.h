@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/wire.h"
@@ -30,7 +30,7 @@ class StreamReader {
   /// a restarted controller has full windows at once. `listener` gets stats() and reply().
   /// `changed` runs when fault() has changed.
   StreamReader(reactor::Loop& loop, Connection& connection, Keys keys, reactor::Duration window,
-               actors::ports::StreamListener& listener, std::function<void()> changed,
+               actors::ports::StoreListener& listener, std::function<void()> changed,
                Flooded flooded);
 
   void set_hosts(const std::vector<actors::HostId>& hosts);
@@ -80,7 +80,7 @@ class StreamReader {
   Connection& connection_;
   const Keys keys_;
   const reactor::Duration window_;
-  actors::ports::StreamListener& listener_;
+  actors::ports::StoreListener& listener_;
   const std::function<void()> changed_;
   const Flooded flooded_;
   reactor::Timer next_, again_;

@@ -23,10 +23,10 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr const char* kLongestHello = "8388608";  // bytes of memory in Redis
+constexpr const char* kLongestInfo = "8388608";  // bytes of memory in Redis
 
 // KEYS: a host's hash. ARGV: its largest allowed size. Returns 0 if the hash is larger.
-constexpr const char* kReadHello = R"(
+constexpr const char* kReadInfo = R"(
 local long = redis.call('HLEN', KEYS[1]) > 100 or
   (redis.call('MEMORY', 'USAGE', KEYS[1], 'SAMPLES', '0') or 0) > tonumber(ARGV[1])
 return long and 0 or redis.call('HGETALL', KEYS[1]))";
@@ -59,17 +59,17 @@ bool good(const HostFacts& facts) {
          facts.last_port >= facts.first_port && facts.last_port <= kMostPort;
 }
 
-std::string fault_of(const HostHello& hello) {
-  if (hello.vms.size() > kMostVms) return "vms: " + std::to_string(hello.vms.size()) + " VMs";
-  if (hello.capacity.count < 1 || hello.capacity.count > kMostMcores)
-    return "capacity_mcores: " + std::to_string(hello.capacity.count);
-  if (hello.cores && (*hello.cores < 1 || *hello.cores > kMostVcpus))
-    return "cores: " + std::to_string(*hello.cores);
-  if (!is_address(hello.address)) return "address: neither an IP address nor a host name";
-  if (!hello.migration_address.empty() && !is_address(hello.migration_address))
+std::string fault_of(const HostInfo& info) {
+  if (info.vms.size() > kMostVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
+  if (info.capacity.count < 1 || info.capacity.count > kMostMcores)
+    return "capacity_mcores: " + std::to_string(info.capacity.count);
+  if (info.cores && (*info.cores < 1 || *info.cores > kMostVcpus))
+    return "cores: " + std::to_string(*info.cores);
+  if (!is_address(info.address)) return "address: neither an IP address nor a host name";
+  if (!info.migration_address.empty() && !is_address(info.migration_address))
     return "migration_address: neither an IP address nor a host name";
   std::set<actors::VmId> seen;
-  for (const InventoryVm& vm : hello.vms) {
+  for (const InventoryVm& vm : info.vms) {
     if (std::string fault = fault_of(vm); !fault.empty()) return fault;
     if (!seen.insert(vm.vm).second) return "vms: twice there: " + vm.vm.text();
   }
@@ -78,25 +78,26 @@ std::string fault_of(const HostHello& hello) {
 
 }  // namespace
 
-Fields encode_order(const Order& order) {
-  return flatten(order);
+Fields encode_command(const AgentCommand& command) {
+  return flatten(command);
 }
 
-Result<Order> decode_order(const Value& fields) {
-  auto order = unflatten<Order>(fields, "order");
-  if (order.ok() && order.value().of && !is_stream_id(order.value().of->text))
-    return malformed("order", "of: no entry id: " + order.value().of->text);
-  const bool names_vm = order.ok() && order.value().vm.has_value();
-  if (order.ok() && names_vm != (order.value().kind == OrderKind::end_incoming))
+Result<AgentCommand> decode_command(const Value& fields) {
+  auto command = unflatten<AgentCommand>(fields, "order");
+  if (command.ok() && command.value().of && !is_stream_id(command.value().of->text))
+    return malformed("order", "of: no entry id: " + command.value().of->text);
+  const bool names_vm = command.ok() && command.value().vm.has_value();
+  if (command.ok() && names_vm != (command.value().kind == CommandKind::end_incoming))
     return malformed("order", "vm: of an end_incoming, and only there");
-  if (order.ok() && order.value().probe.has_value() != (order.value().kind == OrderKind::probe))
+  if (command.ok() &&
+      command.value().probe.has_value() != (command.value().kind == CommandKind::probe))
     return malformed("order", "probe: missing, not understood, or in another kind of order");
-  return order;
+  return command;
 }
 
 Fields encode_reply(const Reply& reply) {
   Fields fields = flatten(reply);
-  if (reply.order.text.empty()) fields[1].second = "-";
+  if (reply.command.text.empty()) fields[1].second = "-";
   return fields;
 }
 
@@ -104,29 +105,29 @@ Result<Reply> decode_reply(const Value& fields) {
   auto read = unflatten<Reply>(fields, "reply");
   if (!read.ok()) return read;
   Reply reply = read.value();
-  if (reply.order.text == "-" && reply.kind == ReplyKind::resumed) reply.order.text.clear();
-  if (!reply.order.text.empty() && !is_stream_id(reply.order.text))
-    return malformed("reply", "order: no entry id: " + reply.order.text);
+  if (reply.command.text == "-" && reply.kind == ReplyKind::resumed) reply.command.text.clear();
+  if (!reply.command.text.empty() && !is_stream_id(reply.command.text))
+    return malformed("reply", "order: no entry id: " + reply.command.text);
   return reply;
 }
 
-Fields encode_hello(const HostHello& hello) {
-  return flatten(hello);
+Fields encode_info(const HostInfo& info) {
+  return flatten(info);
 }
 
-std::vector<std::string> ask_for_hello(const std::string& key) {
-  return {"EVAL", kReadHello, "1", key, kLongestHello};
+std::vector<std::string> ask_for_info(const std::string& key) {
+  return {"EVAL", kReadInfo, "1", key, kLongestInfo};
 }
 
-Result<HostHello> decode_hello(const Value& fields) {
+Result<HostInfo> decode_info(const Value& fields) {
   if (fields.kind == Value::Kind::integer)
     return malformed("host hash", "longer than any agent writes");
   if (fields.items.empty()) return Error{Errc::refused, "the agent has never sent its host info"};
-  auto hello = unflatten<HostHello>(fields, "host hash");
-  if (!hello.ok()) return hello;
-  const std::string fault = fault_of(hello.value());
+  auto info = unflatten<HostInfo>(fields, "host hash");
+  if (!info.ok()) return info;
+  const std::string fault = fault_of(info.value());
   if (!fault.empty()) return malformed("host hash", fault);
-  HostHello out = std::move(hello).value();
+  HostInfo out = std::move(info).value();
   if (out.facts && !good(*out.facts)) out.facts.reset();
   return out;
 }

@@ -5,9 +5,9 @@
 // malformed, and the error says what is wrong and where. All ids and texts that pass are printable.
 #pragma once
 
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/facts.h"
-#include "actors/ports/orders.h"
-#include "actors/ports/stream.h"
+#include "actors/ports/store.h"
 #include "drivers/redis/value.h"
 
 namespace drivers::redis {
@@ -43,20 +43,20 @@ struct ReadBatch {
 /// only counted. An entry without an id does not change `batch.first` and `batch.last`.
 void read_stats(const redisReply& list, ReadBatch& into);
 
-Fields encode_order(const actors::ports::Order& order);
-reactor::Result<actors::ports::Order> decode_order(const Value& fields);
+Fields encode_command(const actors::ports::AgentCommand& command);
+reactor::Result<actors::ports::AgentCommand> decode_command(const Value& fields);
 
 /// `order` may be empty in a reply `resumed`: then somebody else had put the host to sleep.
 Fields encode_reply(const actors::ports::Reply& reply);
 reactor::Result<actors::ports::Reply> decode_reply(const Value& fields);
 
-/// Returns the command that reads a host's hash; pass its reply to decode_hello(). If the hash is
+/// Returns the command that reads a host's hash; pass its reply to decode_info(). If the hash is
 /// larger than any agent writes, Redis returns 0 instead of the hash.
-std::vector<std::string> ask_for_hello(const std::string& key);
+std::vector<std::string> ask_for_info(const std::string& key);
 
-/// The hash of a host. Errors of decode_hello(): malformed, or refused for an empty hash (the host
+/// The hash of a host. Errors of decode_info(): malformed, or refused for an empty hash (the host
 /// never said hello).
-Fields encode_hello(const actors::ports::HostHello& hello);
-reactor::Result<actors::ports::HostHello> decode_hello(const Value& fields);
+Fields encode_info(const actors::ports::HostInfo& info);
+reactor::Result<actors::ports::HostInfo> decode_info(const Value& fields);
 
 }  // namespace drivers::redis

@@ -5,9 +5,9 @@
 
 namespace drivers::sim {
 
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
 using actors::ports::MigrationMode;
-using actors::ports::News;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -122,7 +122,7 @@ void Migrator::accepted(Move& move) {
   if (!move.paused && !executes(world_.domain(move.source, move.vm)->state))
     return paused_meanwhile(move);
   world_.appear(move.target, move.vm, DomainState::paused_migrating);
-  world_.announce(move.target, move.vm, News::arriving);
+  world_.announce(move.target, move.vm, DomainEvent::arriving);
   if (move.mode == MigrationMode::postcopy) return stop_source(move);
   pass(move, memory_of(move));
 }
@@ -160,9 +160,9 @@ void Migrator::stop_source(Move& move) {
   const bool ran =
       executes(world_.domain(move.source, move.vm)->state);  // false: somebody paused it
   world_.set_state(move.source, move.vm, state, true);
-  if (ran) world_.announce(move.source, move.vm, News::suspended_migrating);
+  if (ran) world_.announce(move.source, move.vm, DomainEvent::suspended_migrating);
   if (!move.postcopy) return send(move, rest, &Migrator::all_arrived);
-  world_.announce(move.source, move.vm, News::suspended_postcopy);
+  world_.announce(move.source, move.vm, DomainEvent::suspended_postcopy);
   move.rest = rest;
   after(link_.downtime, move, &Migrator::run_on_target);
 }
@@ -172,7 +172,7 @@ void Migrator::run_on_target(Move& move) {
     return after(link_.downtime, move, &Migrator::run_on_target);
   resumed(move);
   world_.set_state(move.target, move.vm, DomainState::running_postcopy, true);
-  world_.announce(move.target, move.vm, News::resumed_postcopy);
+  world_.announce(move.target, move.vm, DomainEvent::resumed_postcopy);
   send(move, move.rest, &Migrator::all_arrived, usable_bytes_s_ * link_.background_pct / 100);
   fault_pages(move);
 }
@@ -201,14 +201,15 @@ void Migrator::all_arrived(Move& move) {
   world_.slow_down(move.target, move.vm, 0);
   world_.set_state(move.target, move.vm,
                    move.paused ? DomainState::paused : DomainState::running_migrated, false);
-  world_.announce(move.target, move.vm, move.paused ? News::suspended : News::resumed_migrated);
+  world_.announce(move.target, move.vm,
+                  move.paused ? DomainEvent::suspended : DomainEvent::resumed_migrated);
   after(move.postcopy ? kBetweenEvents : kSourceEnds, move, &Migrator::source_gone);
 }
 
 void Migrator::source_gone(Move& move) {
   move.over = true;
   if (!move.stays_defined) world_.undefine(move.source, move.vm);
-  world_.end(move.source, move.vm, actors::ports::Ending::migrated);
+  world_.end(move.source, move.vm, actors::ports::ShutoffReason::migrated);
   after(kBetweenEvents, move, &Migrator::report);
 }
 

@@ -5,8 +5,8 @@
 
 namespace drivers::sim {
 
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
-using actors::ports::News;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -71,12 +71,12 @@ void Migrator::paused_meanwhile(Move& move) {
 void Migrator::target_gave_up(Move& move) {
   if (!world_.domain(move.target, move.vm)) return;
   world_.vanish(move.target, move.vm);
-  world_.announce(move.target, move.vm, News::stopped_failed);
+  world_.announce(move.target, move.vm, DomainEvent::stopped_failed);
 }
 
 void Migrator::fail_source(Move& move, const std::string& why) {
   world_.set_state(move.source, move.vm, DomainState::paused_postcopy_failed, true);
-  world_.announce(move.source, move.vm, News::postcopy_failed_source);
+  world_.announce(move.source, move.vm, DomainEvent::postcopy_failed_source);
   answer(move, Error{Errc::outcome_unknown, why});
 }
 
@@ -203,7 +203,7 @@ void Migrator::fail_target(Move& move) {
 
 void Migrator::target_failed(Move& move) {
   world_.set_state(move.target, move.vm, DomainState::running_postcopy_failed, true);
-  world_.announce(move.target, move.vm, News::postcopy_failed_target);
+  world_.announce(move.target, move.vm, DomainEvent::postcopy_failed_target);
 }
 
 // If the source has not failed yet, it fails now, too.
@@ -261,7 +261,7 @@ void Migrator::resume(std::size_t vm, Done done) {
   move.failed = false;
   move.done = std::move(done);
   world_.set_state(move.source, vm, DomainState::paused_postcopy, true);
-  world_.announce(move.source, vm, News::suspended_postcopy);
+  world_.announce(move.source, vm, DomainEvent::suspended_postcopy);
   run_on_target(move);
 }
 

@@ -68,7 +68,7 @@ void Models::shut_one_down(std::size_t host) {
     if (!chosen || migrator_.migrating(domain.vm)) chosen = domain.vm;
   }
   if (!chosen) return;
-  hands_.end(*chosen, host, actors::ports::Ending::shut_down);
+  hands_.end(*chosen, host, actors::ports::ShutoffReason::shut_down);
 }
 
 // Does nothing while another fault of the same kind is active on this host. After a boot, old

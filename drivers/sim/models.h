@@ -7,10 +7,10 @@
 
 #include <functional>
 
-#include "drivers/sim/hands.h"
 #include "drivers/sim/sim_agents.h"
 #include "drivers/sim/sim_hypervisor.h"
 #include "drivers/sim/sim_meter.h"
+#include "drivers/sim/sim_operator.h"
 #include "drivers/sim/sim_wake.h"
 
 namespace drivers::sim {
@@ -36,16 +36,16 @@ class Models {
 
   SimHypervisor& hypervisor() { return hypervisor_; }
   actors::ports::HostWake& wake() { return wake_; }
-  actors::ports::Orders& orders() { return agents_; }
+  actors::ports::AgentCommands& orders() { return agents_; }
   SimAgents& agents() { return agents_; }
   actors::ports::Meter& meter() { return meter_; }
-  SimStream& stream() { return stream_; }
-  const SimStream& stream() const { return stream_; }
+  SimStore& store() { return stream_; }
+  const SimStore& store() const { return stream_; }
   const World& world() const { return world_; }
   World& world() { return world_; }
   const Migrator& migrator() const { return migrator_; }
   Migrator& migrator() { return migrator_; }
-  Hands& hands() { return hands_; }
+  SimOperator& hands() { return hands_; }
   const Faults& faults() const { return faults_; }
 
  private:
@@ -61,8 +61,8 @@ class Models {
   std::function<void()> kill_controller_, start_controller_;
   World world_;
   Migrator migrator_;
-  Hands hands_;
-  SimStream stream_;
+  SimOperator hands_;
+  SimStore stream_;
   SimHypervisor hypervisor_;
   SimWake wake_;
   SimAgents agents_;

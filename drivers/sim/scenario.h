@@ -47,7 +47,7 @@ struct SwitchModel {
 };
 
 struct HostModel {
-  actors::HostPlan plan;
+  actors::HostConfig plan;
   std::int64_t cores = 1;
   actors::Mcores capacity;  ///< as its agent reports it; 0: all cores
   actors::Kib memory;
@@ -151,7 +151,7 @@ bool has_size(FaultKind kind);
 
 /// A deed is a virsh command that somebody runs on a VM. At `until` the deed is undone: the VM is
 /// resumed or started again, or the job ends. Migrations and redefine are not undone.
-enum class DeedKind {
+enum class ManualActionKind {
   migrate,       ///< to the host `to`, together with its definition
   migrate_bare,  ///< `virsh migrate` without options: the definition stays on the source
   pause,
@@ -165,7 +165,7 @@ enum class DeedKind {
   destroy_source,  ///< `virsh destroy` on the source, while a postcopy runs on its target
   destroy_remains  ///< `virsh destroy` of the incomplete copy of a lost VM
 };
-constexpr auto names(DeedKind) {
+constexpr auto names(ManualActionKind) {
   using namespace std::string_view_literals;
   return std::array{"migrate"sv,   "migrate_bare"sv, "pause"sv,          "save"sv,
                     "shut_down"sv, "destroy"sv,      "undefine"sv,       "rename"sv,
@@ -173,12 +173,13 @@ constexpr auto names(DeedKind) {
 }
 
 /// True if the deed uses `to`.
-constexpr bool needs_host(DeedKind kind) {
-  return kind == DeedKind::migrate || kind == DeedKind::migrate_bare || kind == DeedKind::undefine;
+constexpr bool needs_host(ManualActionKind kind) {
+  return kind == ManualActionKind::migrate || kind == ManualActionKind::migrate_bare ||
+         kind == ManualActionKind::undefine;
 }
 
-struct Deed {
-  DeedKind kind = DeedKind::pause;
+struct ManualAction {
+  ManualActionKind kind = ManualActionKind::pause;
   std::size_t vm = 0;  ///< index in the scenario's list of VMs
   std::size_t to = 0;  ///< index of a host
   Duration at{}, until = Duration::max();
@@ -220,7 +221,7 @@ struct Scenario {
   std::vector<SwitchModel> switches;
   std::vector<VmModel> vms;
   std::vector<Fault> faults;
-  std::vector<Deed> deeds;  ///< virsh commands of people and tools, not of nemuri
+  std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
   std::vector<PaperFigure> paper;
   config::Faults warnings{};  ///< about old names in `conf`
 };

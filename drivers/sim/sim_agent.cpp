@@ -6,7 +6,7 @@
 namespace drivers::sim {
 
 using actors::ports::AgentState;
-using actors::ports::HostHello;
+using actors::ports::HostInfo;
 
 namespace {
 
@@ -30,7 +30,7 @@ SimAgent::SimAgent(AgentWorld shared, std::size_t host)
 
 void SimAgent::start() {
   state_ = model().asleep ? AgentState::down : AgentState::up;
-  say_hello(true);
+  send_info(true);
   if (!model().asleep) begin_samples();
 }
 
@@ -44,7 +44,7 @@ void SimAgent::check() {
     begin_anew();
   }
   const bool awake = shared_.world.hosts()[host_].power == HostPower::awake;
-  if (std::exchange(was_silent_, silent()) && !silent() && awake) say_hello(false);
+  if (std::exchange(was_silent_, silent()) && !silent() && awake) send_info(false);
 }
 
 // Nobody can restart the agent of a host that sleeps, so this waits until the host is awake.
@@ -59,7 +59,7 @@ void SimAgent::follow_name() {
 
 void SimAgent::end() {
   ++samples_;
-  keeper_ = agent::PowerKeeper{kAckLimit};
+  keeper_ = agent::SuspendMachine{kAckLimit};
   told_to_sleep_.reset();
 }
 
@@ -68,7 +68,7 @@ void SimAgent::booted() {
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
   const std::int64_t epoch = gate_.epoch();
-  gate_ = agent::OrderGate{boot_};
+  gate_ = agent::CommandValidator{boot_};
   gate_.heard(epoch);
   revision_ = seq_ = 0;
   if (!dead_) begin_anew();
@@ -77,7 +77,7 @@ void SimAgent::booted() {
 void SimAgent::begin_anew() {
   if (shared_.world.hosts()[host_].power != HostPower::awake) return;
   state_ = AgentState::up;
-  say_hello(true);
+  send_info(true);
   begin_samples();
 }
 
@@ -85,79 +85,79 @@ Duration SimAgent::boottime() const {
   return up_before_ + shared_.loop.now().time_since_epoch();
 }
 
-void SimAgent::say_hello(bool fresh) {
-  if (fresh) hello_ = boottime();
+void SimAgent::send_info(bool fresh) {
+  if (fresh) up_since_ = boottime();
   revision_ = std::max(revision_ + 1, boottime().count());
-  put_hello();
+  put_info();
 }
 
 // The agent writes its hello after each connect, because Redis may have lost it.
 void SimAgent::reconnected() {
-  if (shared_.world.hosts()[host_].power == HostPower::awake) put_hello();
+  if (shared_.world.hosts()[host_].power == HostPower::awake) put_info();
 }
 
-void SimAgent::put_hello() {
-  HostHello hello{.host = name(),
-                  .boot = boot_,
-                  .state = state_,
-                  .revision = revision_,
-                  .hello = hello_,
-                  .capacity = model().capacity,
-                  .cores = model().cores,
-                  .memory = model().memory,
-                  .address = name().text,  // as if conf.yaml had a libvirt_uri for each host
-                  .migration_address = {},
-                  .version = "sim",
-                  .epoch = gate_.epoch(),
-                  .vms = {},
-                  .facts = {{.userfaultfd = actors::ports::Userfaultfd::everybody,
-                             .qemu_user = {},
-                             .address_here = {},
-                             .machine = model().plan.name.text}}};
-  hello.vms.reserve(shared_.world.hosts()[host_].domains.size());
+void SimAgent::put_info() {
+  HostInfo info{.host = name(),
+                .boot = boot_,
+                .state = state_,
+                .revision = revision_,
+                .up_since = up_since_,
+                .capacity = model().capacity,
+                .cores = model().cores,
+                .memory = model().memory,
+                .address = name().text,  // as if conf.yaml had a libvirt_uri for each host
+                .migration_address = {},
+                .version = "sim",
+                .epoch = gate_.epoch(),
+                .vms = {},
+                .facts = {{.userfaultfd = actors::ports::Userfaultfd::everybody,
+                           .qemu_user = {},
+                           .address_here = {},
+                           .machine = model().plan.name.text}}};
+  info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
-    hello.vms.push_back({vm.id,
-                         vm.model.name,
-                         static_cast<std::int32_t>(vm.model.vcpus),
-                         vm.model.memory,
-                         std::nullopt,
-                         {{.backends = {kShare}}}});
+    info.vms.push_back({vm.id,
+                        vm.model.name,
+                        static_cast<std::int32_t>(vm.model.vcpus),
+                        vm.model.memory,
+                        std::nullopt,
+                        {{.backends = {kShare}}}});
   }
-  if (!silent()) shared_.outlet.write(std::move(hello));
+  if (!silent()) shared_.outlet.write(std::move(info));
 }
 
 void SimAgent::domains_changed() {
-  if (!dead_ && !off_ && samples_ > 0) say_hello(false);
+  if (!dead_ && !off_ && samples_ > 0) send_info(false);
 }
 
 // After a start or resume, the agent reads `orders:H` from the end of the stream. So it never sees
 // orders that were given while it was down.
-void SimAgent::hear(const actors::OrderId& id, const actors::ports::Order& order) {
+void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentCommand& command) {
   if (silent() || shared_.world.hosts()[host_].power != HostPower::awake) return;
   const std::int64_t epoch = gate_.epoch();
-  const auto wrong = gate_.check(order, Duration{0});
-  if (gate_.epoch() != epoch) put_hello();
+  const auto wrong = gate_.check(command, Duration{0});
+  if (gate_.epoch() != epoch) put_info();
   if (wrong)
     return act(agent::Say{{.host = {},
-                           .order = id,
+                           .command = id,
                            .kind = actors::ports::ReplyKind::refused,
                            .refusal = actors::ports::RefusalKind::stale_order,
                            .detail = *wrong,
-                           .vm = order.vm}});
-  switch (order.kind) {
-    case actors::ports::OrderKind::suspend: return feed(agent::SuspendAsked{id});
-    case actors::ports::OrderKind::cancel: return feed(agent::CancelAsked{id, order.of});
-    case actors::ports::OrderKind::ack:
-      if (order.of) feed(agent::AckHeard{*order.of});
+                           .vm = command.vm}});
+  switch (command.kind) {
+    case actors::ports::CommandKind::suspend: return feed(agent::SuspendAsked{id});
+    case actors::ports::CommandKind::cancel: return feed(agent::CancelAsked{id, command.of});
+    case actors::ports::CommandKind::ack:
+      if (command.of) feed(agent::AckHeard{*command.of});
       return;
-    case actors::ports::OrderKind::end_incoming: return end_incoming(id, *order.vm);
-    case actors::ports::OrderKind::probe: return probe(id, *order.probe);
-    case actors::ports::OrderKind::identify: return;
+    case actors::ports::CommandKind::end_incoming: return end_incoming(id, *command.vm);
+    case actors::ports::CommandKind::probe: return probe(id, *command.probe);
+    case actors::ports::CommandKind::identify: return;
   }
 }
 
-void SimAgent::probe(const actors::OrderId& id, const actors::ports::Probe& probe) {
+void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& probe) {
   using actors::ports::Condition;
   if (meets(FaultKind::libvirtd_killed)) return;
   actors::ports::ProbeResult result{probe.id};
@@ -168,10 +168,10 @@ void SimAgent::probe(const actors::OrderId& id, const actors::ports::Probe& prob
   const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
   for (const actors::ports::Resource& resource : probe.resources)
     result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
-  act(agent::Say{{.host = {}, .order = id, .detail = {}, .probe = std::move(result)}});
+  act(agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});
 }
 
-void SimAgent::end_incoming(const actors::OrderId& id, const actors::VmId& vm) {
+void SimAgent::end_incoming(const actors::CommandId& id, const actors::VmId& vm) {
   using actors::ports::RefusalKind;
   const auto refuse = [&](RefusalKind refusal, std::string detail) {
     act(agent::Say{
@@ -201,11 +201,11 @@ void SimAgent::watch_deadline() {
   });
 }
 
-void SimAgent::act(const agent::Look& look) {
+void SimAgent::act(const agent::CheckSleep& look) {
   shared_.loop.after(kLooks, [this, number = look.look] { feed(this->look(number)); });
 }
 
-agent::Looked SimAgent::look(int number) const {
+agent::SleepChecked SimAgent::look(int number) const {
   if (meets(FaultKind::libvirtd_killed))
     return {number, agent::Presence::unknown, "libvirt does not answer"};
   const auto& domains = shared_.world.hosts()[host_].domains;
@@ -226,7 +226,7 @@ void SimAgent::act(const agent::Say& say) {
 void SimAgent::act(const agent::GoDown&) {
   ++samples_;
   state_ = AgentState::down;
-  say_hello(false);
+  send_info(false);
 }
 
 void SimAgent::act(const agent::Sleep&) {
@@ -241,7 +241,7 @@ void SimAgent::act(const agent::Sleep&) {
 
 void SimAgent::act(const agent::ComeUp&) {
   state_ = AgentState::up;
-  say_hello(true);
+  send_info(true);
   begin_samples();
 }
 

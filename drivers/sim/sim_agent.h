@@ -1,13 +1,13 @@
 // The agent of one simulated host. It sends a sample each second, and a hello at its start, after
 // each resume and when the host's VMs change. It also puts its host to sleep.
 //
-// The code of the real agent (OrderGate, PowerKeeper) decides how it answers orders. Only the
-// checks of the host, the clock and the sleep are simulated.
+// The code of the real agent (CommandValidator, SuspendMachine) decides how it answers orders. Only
+// the checks of the host, the clock and the sleep are simulated.
 #pragma once
 
 #include <optional>
 
-#include "drivers/agent/power_keeper.h"
+#include "drivers/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
 #include "drivers/sim/faults.h"
 #include "drivers/sim/migrator.h"
@@ -32,7 +32,7 @@ class SimAgent {
   void start();
   /// Call this when Redis is reachable again.
   void reconnected();
-  void hear(const actors::OrderId& id, const actors::ports::Order& order);
+  void hear(const actors::CommandId& id, const actors::ports::AgentCommand& command);
   void domains_changed();
   void power_changed();
   /// Call this when a fault begins or ends.
@@ -50,8 +50,8 @@ class SimAgent {
   void follow_name();
   void booted();
   void begin_anew();
-  void say_hello(bool fresh);
-  void put_hello();
+  void send_info(bool fresh);
+  void put_info();
   void begin_samples();
   void sample_again(int serial);
   void send_sample();
@@ -60,15 +60,15 @@ class SimAgent {
   Duration wall_clock() const;
   std::vector<actors::ports::VmSample> vm_samples(const Host& host, std::int64_t dt_ms);
 
-  void end_incoming(const actors::OrderId& id, const actors::VmId& vm);
-  void probe(const actors::OrderId& id, const actors::ports::Probe& probe);
+  void end_incoming(const actors::CommandId& id, const actors::VmId& vm);
+  void probe(const actors::CommandId& id, const actors::ports::Probe& probe);
   void feed(const agent::PowerEvent& event);
-  void act(const agent::Look& look);
+  void act(const agent::CheckSleep& look);
   void act(const agent::Say& say);
   void act(const agent::GoDown&);
   void act(const agent::Sleep&);
   void act(const agent::ComeUp&);
-  agent::Looked look(int number) const;
+  agent::SleepChecked look(int number) const;
   void watch_deadline();
 
   /// What the agent knows of a domain.
@@ -90,9 +90,9 @@ class SimAgent {
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last hello
   bool dead_ = false, off_ = false, was_silent_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
-  agent::OrderGate gate_;
-  agent::PowerKeeper keeper_;
-  Duration hello_{};  ///< BOOTTIME of the last start or resume
+  agent::CommandValidator gate_;
+  agent::SuspendMachine keeper_;
+  Duration up_since_{};  ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
   int samples_ = 0;  ///< increased to cancel the running timer for samples
   std::optional<Instant> counted_;

@@ -70,7 +70,7 @@ void SimAgent::send_sample() {
                     .vms = std::move(vms)};
   for (const VmSample& vm : sample.vms)
     sample.use.memory = sample.use.memory + vm.use.memory;
-  if (seq_ % actors::ports::kHelloEvery == 0) put_hello();
+  if (seq_ % actors::ports::kInfoEvery == 0) put_info();
   hand_over(std::move(sample));
 }
 

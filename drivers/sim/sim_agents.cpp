@@ -4,10 +4,10 @@
 
 namespace drivers::sim {
 
-using actors::OrderId;
+using actors::CommandId;
+using actors::ports::AgentCommand;
+using actors::ports::DomainEvent;
 using actors::ports::Done;
-using actors::ports::News;
-using actors::ports::Order;
 using reactor::Errc;
 using reactor::Error;
 
@@ -18,14 +18,15 @@ constexpr Duration kAnswers{2};
 constexpr Duration kInventoryWritten{20};
 
 // True if a domain appears or disappears. All other news only change the state of a domain.
-bool changes_inventory(News news) {
-  return news == News::started || news == News::arriving || news == News::stopped_migrated ||
-         news == News::stopped_failed || news == News::stopped;
+bool changes_inventory(DomainEvent domain_event) {
+  return domain_event == DomainEvent::started || domain_event == DomainEvent::arriving ||
+         domain_event == DomainEvent::stopped_migrated ||
+         domain_event == DomainEvent::stopped_failed || domain_event == DomainEvent::stopped;
 }
 
 }  // namespace
 
-SimAgents::SimAgents(AgentWorld shared, SimStream& stream) : shared_(shared), stream_(stream) {
+SimAgents::SimAgents(AgentWorld shared, SimStore& stream) : shared_(shared), stream_(stream) {
   for (std::size_t host = 0; host < shared.world.hosts().size(); ++host)
     agents_.push_back(std::make_unique<SimAgent>(shared, host));
   shared.world.add(*this);
@@ -46,10 +47,10 @@ void SimAgents::reconnected() {
     agent->reconnected();
 }
 
-void SimAgents::give(const HostId& host, const Order& order, Done<OrderId> done) {
+void SimAgents::give(const HostId& host, const AgentCommand& command, Done<CommandId> done) {
   const bool written = stream_.leads();
-  const OrderId id{stream_.next_id().text};
-  if (written) shared_.loop.after(kReachesAgent, [=, this] { deliver(host, id, order); });
+  const CommandId id{stream_.next_id().text};
+  if (written) shared_.loop.after(kReachesAgent, [=, this] { deliver(host, id, command); });
   shared_.loop.after(kAnswers, [written, id, host, done = std::move(done)] {
     if (written) return done(id);
     done(Error{Errc::unreachable, "XADD orders:" + host.text + ": Redis does not answer"});
@@ -57,11 +58,11 @@ void SimAgents::give(const HostId& host, const Order& order, Done<OrderId> done)
 }
 
 // The agent before the host's own one may have taken its name: see SimAgent::name().
-void SimAgents::deliver(const HostId& host, const OrderId& id, const Order& order) {
+void SimAgents::deliver(const HostId& host, const CommandId& id, const AgentCommand& command) {
   const auto own = shared_.world.find(host);
   if (!own) return;
   for (const std::size_t place : std::set{*own, (*own + agents_.size() - 1) % agents_.size()})
-    if (agents_[place]->name() == host) agents_[place]->hear(id, order);
+    if (agents_[place]->name() == host) agents_[place]->hear(id, command);
 }
 
 void SimAgents::power_changed(std::size_t host) {
@@ -69,8 +70,8 @@ void SimAgents::power_changed(std::size_t host) {
   agents_[host]->check();
 }
 
-void SimAgents::happened(std::size_t host, std::size_t /*vm*/, News news) {
-  if (!changes_inventory(news)) return;
+void SimAgents::happened(std::size_t host, std::size_t /*vm*/, DomainEvent domain_event) {
+  if (!changes_inventory(domain_event)) return;
   shared_.loop.after(kInventoryWritten, [this, host] { agents_[host]->domains_changed(); });
 }
 

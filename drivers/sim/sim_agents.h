@@ -4,14 +4,14 @@
 #include <memory>
 
 #include "drivers/sim/sim_agent.h"
-#include "drivers/sim/sim_stream.h"
+#include "drivers/sim/sim_store.h"
 
 namespace drivers::sim {
 
-class SimAgents final : public actors::ports::Orders, private WorldListener {
+class SimAgents final : public actors::ports::AgentCommands, private WorldListener {
  public:
   /// `stream`: give() writes its orders there.
-  SimAgents(AgentWorld shared, SimStream& stream);
+  SimAgents(AgentWorld shared, SimStore& stream);
 
   /// Call this once, before the loop runs.
   void start();
@@ -19,20 +19,22 @@ class SimAgents final : public actors::ports::Orders, private WorldListener {
   void check();
   void reconnected();
   /// Passes an order to the host's agent directly, for example one that came from a real Redis.
-  void hear(std::size_t host, const actors::OrderId& id, const actors::ports::Order& order) {
-    agents_[host]->hear(id, order);
+  void hear(std::size_t host, const actors::CommandId& id,
+            const actors::ports::AgentCommand& command) {
+    agents_[host]->hear(id, command);
   }
 
-  void give(const HostId& host, const actors::ports::Order& order,
-            actors::ports::Done<actors::OrderId> done) override;
+  void give(const HostId& host, const actors::ports::AgentCommand& command,
+            actors::ports::Done<actors::CommandId> done) override;
 
  private:
-  void happened(std::size_t host, std::size_t vm, actors::ports::News news) override;
+  void happened(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event) override;
   void power_changed(std::size_t host) override;
-  void deliver(const HostId& host, const actors::OrderId& id, const actors::ports::Order& order);
+  void deliver(const HostId& host, const actors::CommandId& id,
+               const actors::ports::AgentCommand& command);
 
   AgentWorld shared_;
-  SimStream& stream_;
+  SimStore& stream_;
   std::vector<std::unique_ptr<SimAgent>> agents_;
 };
 

@@ -6,11 +6,11 @@ namespace drivers::sim {
 
 using actors::ports::Description;
 using actors::ports::DomainAct;
-using actors::ports::DomainLook;
+using actors::ports::DomainStatus;
 using actors::ports::Done;
+using actors::ports::InspectCall;
+using actors::ports::Inspection;
 using actors::ports::MigrateCall;
-using actors::ports::Survey;
-using actors::ports::SurveyCall;
 using actors::ports::VmSnapshots;
 using reactor::Errc;
 using reactor::Error;
@@ -50,11 +50,11 @@ std::optional<std::string> somebody_at_work(const Domain* domain) {
   return std::nullopt;
 }
 
-bool may_change_snapshots(const DomainLook& look) {
+bool may_change_snapshots(const DomainStatus& look) {
   return look.state != actors::ports::DomainState::absent && look.job == actors::ports::Job::none;
 }
 
-actors::ports::VmNeeds needs_of(const VmId& vm, const VmModel& model) {
+actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model) {
   return {.vm = vm,
           .name = model.name,
           .memory = model.memory,
@@ -63,7 +63,7 @@ actors::ports::VmNeeds needs_of(const VmId& vm, const VmModel& model) {
           .machine = "pc",
           .cpu = {},
           .page_sizes = {},
-          .ties = {}};
+          .blockers = {}};
 }
 
 }  // namespace
@@ -99,18 +99,18 @@ void SimHypervisor::close(const HostId& host) {
   const auto place = world_.find(host);
   if (!place) return;
   wanted_.erase(*place);
-  linked_.erase(*place);
+  connected_.erase(*place);
   delayed_.erase(*place);
 }
 
 void SimHypervisor::connect(std::size_t host) {
   loop_.after(kConnects, [this, host] {
-    if (!wanted_.contains(host) || !answers(host) || !linked_.insert(host).second) return;
+    if (!wanted_.contains(host) || !answers(host) || !connected_.insert(host).second) return;
     const HostId& name = world_.hosts()[host].model.plan.name;
-    actors::ports::HostLook look{name.text, {}};
+    actors::ports::HostDomains look{name.text, {}};
     for (const std::size_t vm : world_.known_on(host))
       look.domains.push_back(world_.look(host, vm));
-    listener_->linked(name, std::move(look));
+    listener_->connected(name, std::move(look));
   });
 }
 
@@ -122,7 +122,7 @@ void SimHypervisor::lose(std::size_t host) {
 
 void SimHypervisor::client_ended() {
   wanted_.clear();
-  linked_.clear();
+  connected_.clear();
   delayed_.clear();
   calls_.clear();
 }
@@ -136,7 +136,7 @@ void SimHypervisor::reset(std::size_t host) {
 void SimHypervisor::unlink(std::size_t host, const std::string& why) {
   const HostId& name = world_.hosts()[host].model.plan.name;
   delayed_.erase(host);
-  if (linked_.erase(host) > 0) listener_->unlinked(name, name.text + " " + why);
+  if (connected_.erase(host) > 0) listener_->disconnected(name, name.text + " " + why);
   std::vector<int> lost;
   for (const auto& [number, call] : calls_)
     if (call.source == host) lost.push_back(number);
@@ -174,9 +174,11 @@ void SimHypervisor::power_changed(std::size_t host) {
   connect(host);
 }
 
-void SimHypervisor::happened(std::size_t host, std::size_t vm, actors::ports::News news) {
-  send(host, [this, host, vm, news] {
-    listener_->news({world_.hosts()[host].model.plan.name, world_.vms()[vm].id, news});
+void SimHypervisor::happened(std::size_t host, std::size_t vm,
+                             actors::ports::DomainEvent domain_event) {
+  send(host, [this, host, vm, domain_event] {
+    listener_->domain_event(
+        {world_.hosts()[host].model.plan.name, world_.vms()[vm].id, domain_event});
   });
 }
 
@@ -186,21 +188,21 @@ void SimHypervisor::send(std::size_t host, Event event) {
 }
 
 void SimHypervisor::arrive(std::size_t host, Event event) {
-  if (!linked_.contains(host)) return;
+  if (!connected_.contains(host)) return;
   if (answers(host)) return event();
   delayed_[host].push_back(std::move(event));
 }
 
-std::optional<std::size_t> SimHypervisor::linked(const HostId& host) const {
+std::optional<std::size_t> SimHypervisor::connected(const HostId& host) const {
   const auto place = world_.find(host);
-  return place && linked_.contains(*place) && answers(*place) ? place : std::nullopt;
+  return place && connected_.contains(*place) && answers(*place) ? place : std::nullopt;
 }
 
 // Runs `how` after the time `takes`, unless libvirtd has died meanwhile. If only the connection is
 // lost meanwhile, `how` still runs, but `done` gets outcome_unknown.
 template <class T, class How>
 void SimHypervisor::ask(const HostId& host, Duration takes, Done<T> done, How how) {
-  const auto place = linked(host);
+  const auto place = connected(host);
   loop_.after(takes, [this, host, place, how, done = std::move(done)] {
     if (!place || !daemon_runs(*place))
       return done(Error{Errc::unreachable, "libvirt of " + host.text + ": no connection"});
@@ -210,11 +212,12 @@ void SimHypervisor::ask(const HostId& host, Duration takes, Done<T> done, How ho
   });
 }
 
-void SimHypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainLook> done) {
-  ask(host, kLibvirtAnswers, std::move(done), [this, vm](std::size_t place) -> Result<DomainLook> {
-    const auto known = world_.find(vm);
-    return known ? world_.look(place, *known) : DomainLook{.vm = vm};
-  });
+void SimHypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {
+  ask(host, kLibvirtAnswers, std::move(done),
+      [this, vm](std::size_t place) -> Result<DomainStatus> {
+        const auto known = world_.find(vm);
+        return known ? world_.look(place, *known) : DomainStatus{.vm = vm};
+      });
 }
 
 void SimHypervisor::describe(const HostId& host, const VmId& vm, Done<Description> done) {
@@ -254,22 +257,22 @@ void SimHypervisor::restore_snapshots(const HostId& host, const VmId& vm, const 
 }
 
 // All hosts offer the same CPU and machine types.
-void SimHypervisor::survey(const SurveyCall& call, Done<Survey> done) {
+void SimHypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
   ask(call.host, kLibvirtAnswers, std::move(done),
-      [this, call](std::size_t place) -> Result<Survey> {
+      [this, call](std::size_t place) -> Result<Inspection> {
         const actors::Kib memory = world_.hosts()[place].model.memory;
-        Survey out;
-        out.offers = {.libvirt_version = 9'000'000,
-                      .qemu_version = 7'002'000,
-                      .uuid = call.host.text,
-                      .memory = memory,
-                      .free = memory,
-                      .guests = {{"kvm", "x86_64", {"pc"}}},
-                      .huge_pages = {},
-                      .defined = {}};
+        Inspection out;
+        out.capabilities = {.libvirt_version = 9'000'000,
+                            .qemu_version = 7'002'000,
+                            .uuid = call.host.text,
+                            .memory = memory,
+                            .free = memory,
+                            .guests = {{"kvm", "x86_64", {"pc"}}},
+                            .huge_pages = {},
+                            .defined = {}};
         for (const VmId& vm : call.vms)
           if (const auto known = world_.find(vm); known && world_.domain(place, *known))
-            out.vms.push_back(needs_of(vm, world_.vms()[*known].model));
+            out.vms.push_back(requirements_of(vm, world_.vms()[*known].model));
         return out;
       });
 }
@@ -285,7 +288,7 @@ void SimHypervisor::resume_postcopy(const MigrateCall& call, Done<Unit> done) {
 }
 
 void SimHypervisor::begin_call(const HostId& at, Done<Unit> done, const Begin& begin) {
-  const auto source = linked(at);
+  const auto source = connected(at);
   if (!source) return ask(at, kLibvirtAnswers, std::move(done), [](std::size_t) { return Unit{}; });
   const int number = ++last_call_;
   calls_.emplace(number, Call{*source, std::move(done)});
@@ -355,7 +358,7 @@ Result<Unit> SimHypervisor::suspend(std::size_t host, std::size_t vm) {
   if (!here || here->job || !executes(here->state))
     return Error{Errc::refused, "domain is not running"};
   world_.set_state(host, vm, actors::ports::DomainState::paused, false);
-  world_.announce(host, vm, actors::ports::News::suspended);
+  world_.announce(host, vm, actors::ports::DomainEvent::suspended);
   return Unit{};
 }
 
@@ -369,7 +372,7 @@ Result<Unit> SimHypervisor::destroy(std::size_t host, std::size_t vm) {
   const Domain* here = world_.domain(host, vm);
   if (!here) return not_found(world_.vms()[vm].id);
   if (!is_part(here->state)) return Error{Errc::refused, "it is a complete copy of the VM"};
-  world_.end(host, vm, actors::ports::Ending::destroyed);
+  world_.end(host, vm, actors::ports::ShutoffReason::destroyed);
   migrator_.domain_destroyed(vm);
   return Unit{};
 }

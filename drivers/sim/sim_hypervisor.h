@@ -27,12 +27,12 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   /// The host's libvirtd was restarted, so its connections are reset.
   void reset(std::size_t host);
   /// True if events of this host reach the controller now.
-  bool is_heard(std::size_t host) const { return linked_.contains(host) && answers(host); }
+  bool is_heard(std::size_t host) const { return connected_.contains(host) && answers(host); }
 
   void open(const HostId& host, const std::string& uri) override;
   void close(const HostId& host) override;
   void look_up(const HostId& host, const VmId& vm,
-               actors::ports::Done<actors::ports::DomainLook> done) override;
+               actors::ports::Done<actors::ports::DomainStatus> done) override;
   void describe(const HostId& host, const VmId& vm,
                 actors::ports::Done<actors::ports::Description> done) override;
   void remove_snapshots(const HostId& host, const VmId& vm, const actors::ports::VmSnapshots& saved,
@@ -40,8 +40,8 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   void restore_snapshots(const HostId& host, const VmId& vm,
                          const actors::ports::VmSnapshots& saved,
                          actors::ports::Done<reactor::Unit> done) override;
-  void survey(const actors::ports::SurveyCall& call,
-              actors::ports::Done<actors::ports::Survey> done) override;
+  void inspect(const actors::ports::InspectCall& call,
+               actors::ports::Done<actors::ports::Inspection> done) override;
   void migrate(const actors::ports::MigrateCall& call,
                actors::ports::Done<reactor::Unit> done) override;
   void resume_postcopy(const actors::ports::MigrateCall& call,
@@ -51,7 +51,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
              actors::ports::Done<reactor::Unit> done) override;
 
  private:
-  void happened(std::size_t host, std::size_t vm, actors::ports::News news) override;
+  void happened(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event) override;
   void power_changed(std::size_t host) override;
   using Event = std::function<void()>;
   void send(std::size_t host, Event event);
@@ -78,14 +78,14 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   reactor::Result<reactor::Unit> destroy(std::size_t host, std::size_t vm);
 
   /// The index of the host, if there is a connection to it.
-  std::optional<std::size_t> linked(const HostId& host) const;
+  std::optional<std::size_t> connected(const HostId& host) const;
 
   reactor::Scheduler& loop_;
   World& world_;
   Migrator& migrator_;
   const Faults& faults_;
   actors::ports::HypervisorListener* listener_ = nullptr;
-  std::set<std::size_t> wanted_, linked_;
+  std::set<std::size_t> wanted_, connected_;
   /// Events that are delayed while the link is lost. TCP delivers them if the link returns in time.
   std::map<std::size_t, std::vector<Event>> delayed_;
   struct Call {

@@ -8,9 +8,9 @@
 
 namespace drivers::sim {
 
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
-using actors::ports::Ending;
-using actors::ports::News;
+using actors::ports::ShutoffReason;
 
 namespace {
 
@@ -36,14 +36,14 @@ Ucores asks(const Domain& domain) {
   return domain.wants * (kAllPct - domain.slow_pct) / kAllPct;
 }
 
-News news_of(Ending how) {
+DomainEvent event_of(ShutoffReason how) {
   switch (how) {
-    case Ending::shut_down: return News::shut_down;
-    case Ending::destroyed: return News::destroyed;
-    case Ending::crashed: return News::crashed;
-    case Ending::saved: return News::saved;
-    case Ending::migrated: return News::stopped_migrated;
-    case Ending::unknown: return News::stopped;
+    case ShutoffReason::shut_down: return DomainEvent::shut_down;
+    case ShutoffReason::destroyed: return DomainEvent::destroyed;
+    case ShutoffReason::crashed: return DomainEvent::crashed;
+    case ShutoffReason::saved: return DomainEvent::saved;
+    case ShutoffReason::migrated: return DomainEvent::stopped_migrated;
+    case ShutoffReason::unknown: return DomainEvent::stopped;
   }
   INVARIANT(false);
 }
@@ -72,7 +72,7 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
     const std::size_t host = host_at_.at(model.on);
     vms_.push_back(
         {.model = model, .id = vm_id(vm), .tape = LoadTape{loads.branch(vm)}, .on = {host}});
-    hosts_[host].domains.push_back({.vm = vm, .run = ++runs_});
+    hosts_[host].domains.push_back({.vm = vm, .domain_id = ++runs_});
     define(host, vm);
     follow_load(vm);
   }
@@ -117,7 +117,7 @@ std::set<std::size_t> World::known_on(std::size_t host) const {
   return out;
 }
 
-actors::ports::DomainLook World::look(std::size_t host, std::size_t vm) const {
+actors::ports::DomainStatus World::look(std::size_t host, std::size_t vm) const {
   using actors::ports::Job;
   const Domain* here = domain(host, vm);
   const auto defined = hosts_[host].defined.find(vm);
@@ -125,9 +125,9 @@ actors::ports::DomainLook World::look(std::size_t host, std::size_t vm) const {
   if (!here && !known) return {.vm = vms_[vm].id, .state = DomainState::absent};
   const VmModel& model = vms_[vm].model;
   return {.vm = vms_[vm].id,
-          .run = here ? here->run : 0,
+          .domain_id = here ? here->domain_id : 0,
           .state = here ? here->state : DomainState::shut_off,
-          .ending = here ? Ending::unknown : defined->second.ending,
+          .shutoff = here ? ShutoffReason::unknown : defined->second.shutoff,
           .job = here && here->job    ? Job::migration
                  : here && here->busy ? Job::other
                                       : Job::none,
@@ -227,7 +227,7 @@ void World::appear(std::size_t host, std::size_t vm, DomainState state) {
   INVARIANT(!domain(host, vm) && hosts_[host].power == HostPower::awake);
   bring_up_to_date(hosts_[host]);
   hosts_[host].domains.push_back(
-      {.vm = vm, .run = ++runs_, .state = state, .job = true, .since = loop_.now()});
+      {.vm = vm, .domain_id = ++runs_, .state = state, .job = true, .since = loop_.now()});
   vms_[vm].on.push_back(host);
   share(hosts_[host]);
 }
@@ -237,7 +237,7 @@ void World::begin(std::size_t host, std::size_t vm) {
   if (hosts_[host].defined.contains(vm)) hosts_[host].defined.at(vm).outdated = false;
   appear(host, vm, DomainState::running);
   set_state(host, vm, DomainState::running, false);
-  announce(host, vm, actors::ports::News::started);
+  announce(host, vm, actors::ports::DomainEvent::started);
 }
 
 void World::set_state(std::size_t host, std::size_t vm, DomainState state, bool job) {
@@ -283,11 +283,11 @@ void World::vanish(std::size_t host, std::size_t vm) {
   share(hosts_[host]);
 }
 
-void World::end(std::size_t host, std::size_t vm, Ending how) {
+void World::end(std::size_t host, std::size_t vm, ShutoffReason how) {
   vanish(host, vm);
   const auto defined = hosts_[host].defined.find(vm);
-  if (defined != hosts_[host].defined.end()) defined->second.ending = how;
-  announce(host, vm, news_of(how));
+  if (defined != hosts_[host].defined.end()) defined->second.shutoff = how;
+  announce(host, vm, event_of(how));
 }
 
 void World::wish(std::size_t vm, Wish wish) {
@@ -305,9 +305,9 @@ void World::leaves(std::size_t host, const Domain& domain) {
   vm.left = {host, domain.cpu_ns};
 }
 
-void World::announce(std::size_t host, std::size_t vm, actors::ports::News news) {
+void World::announce(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event) {
   for (WorldListener* listener : listeners_)
-    listener->happened(host, vm, news);
+    listener->happened(host, vm, domain_event);
 }
 
 void World::suspend(std::size_t host) {
@@ -327,7 +327,7 @@ void World::crash(std::size_t host) {
   if (hosts_[host].power == HostPower::off) return;
   set_power(host, HostPower::off);
   for (auto& [vm, definition] : hosts_[host].defined) {
-    definition.ending = actors::ports::Ending::unknown;
+    definition.shutoff = actors::ports::ShutoffReason::unknown;
     if (vms_[vm].wish == Wish::off && vms_[vm].left.host == host) vms_[vm].end_forgotten = true;
   }
   for (const Domain& domain : hosts_[host].domains) {

@@ -28,7 +28,7 @@ enum class HostPower { awake, going_down, asleep, coming_up, off };
 
 struct Domain {
   std::size_t vm = 0;
-  std::int64_t run = 0;  ///< as in actors::ports::DomainLook
+  std::int64_t domain_id = 0;  ///< as in actors::ports::DomainStatus
   actors::ports::DomainState state = actors::ports::DomainState::running;
   bool job = false;           ///< this domain is the source or target of a migration
   bool busy = false;          ///< a save, snapshot, backup or block job is active
@@ -43,8 +43,8 @@ struct Domain {
 
 /// What libvirt keeps on a host's disk to start a VM there.
 struct Definition {
-  actors::ports::Ending ending{};  ///< how the VM's last run on this host ended
-  bool outdated = false;           ///< the VM later ran elsewhere, so its disks may have changed
+  actors::ports::ShutoffReason shutoff{};  ///< how the VM's last run on this host ended
+  bool outdated = false;  ///< the VM later ran elsewhere, so its disks may have changed
 };
 
 struct Host {
@@ -102,7 +102,8 @@ VmId vm_id(std::size_t place);
 class WorldListener {
  public:
   virtual ~WorldListener() = default;
-  virtual void happened(std::size_t host, std::size_t vm, actors::ports::News news) = 0;
+  virtual void happened(std::size_t host, std::size_t vm,
+                        actors::ports::DomainEvent domain_event) = 0;
   virtual void power_changed(std::size_t host) = 0;
 };
 
@@ -121,7 +122,7 @@ class World {
   const Domain* domain(std::size_t host, std::size_t vm) const;
   /// VMs that libvirt lists on this host, running or only defined.
   std::set<std::size_t> known_on(std::size_t host) const;
-  actors::ports::DomainLook look(std::size_t host, std::size_t vm) const;
+  actors::ports::DomainStatus look(std::size_t host, std::size_t vm) const;
   /// Updates the counters of the host and returns it.
   const Host& counted(std::size_t host);
   const Totals& totals() const { return totals_; }
@@ -142,7 +143,7 @@ class World {
   void spend_on_moving(std::size_t host, Ucores cpu);
   void vanish(std::size_t host, std::size_t vm);
   /// The VM ends on this host. If it is defined there, it can be started again.
-  void end(std::size_t host, std::size_t vm, actors::ports::Ending how);
+  void end(std::size_t host, std::size_t vm, actors::ports::ShutoffReason how);
   void define(std::size_t host, std::size_t vm);
   void undefine(std::size_t host, std::size_t vm);
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
@@ -150,7 +151,7 @@ class World {
   void set_busy(std::size_t host, std::size_t vm, bool busy);
   void wish(std::size_t vm, Wish wish);
   void lose(std::size_t vm) { vms_[vm].lost = true; }
-  void announce(std::size_t host, std::size_t vm, actors::ports::News news);
+  void announce(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event);
 
   // What the hardware does. suspend() affects only an awake host, and resume() only a sleeping one.
   void suspend(std::size_t host);

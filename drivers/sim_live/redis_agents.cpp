@@ -6,7 +6,7 @@ namespace drivers::sim_live {
 class RedisAgents::Line {
  public:
   Line(reactor::Loop& loop, const redis::Endpoint& endpoint, const std::string& orders,
-       std::function<void(agent::HeardOrder)> on_order)
+       std::function<void(agent::ReceivedCommand)> on_command)
       : outbox_([this](const agent::Words& words, redis::ReplyDone done) {
           redis_.command(words, std::move(done));
         }),
@@ -16,7 +16,7 @@ class RedisAgents::Line {
                    listening_ = true;
                    open();
                  },
-                 std::move(on_order)}) {}
+                 std::move(on_command)}) {}
 
   agent::Outbox& outbox() { return outbox_; }
 
@@ -28,20 +28,21 @@ class RedisAgents::Line {
   bool listening_ = false;
   agent::Outbox outbox_;
   redis::Connection redis_;
-  agent::OrderReader orders_;
+  agent::CommandReceiver orders_;
 };
 
 RedisAgents::RedisAgents(reactor::Loop& loop, const RedisAccess& access,
-                         const std::vector<actors::HostId>& hosts, const OnOrder& on_order)
+                         const std::vector<actors::HostId>& hosts, const OnCommand& on_command)
     : keys_(access.pool) {
   for (std::size_t place = 0; place < hosts.size(); ++place) {
     const actors::HostId& host = hosts[place];
     redis::Endpoint endpoint = access.endpoint;
     endpoint.user = redis::agent_user(host);
     endpoint.password_file = access.secrets + "/" + endpoint.user;
-    lines_.emplace(host, std::make_shared<Line>(
-                             loop, endpoint, keys_.orders(host),
-                             [on_order, place](const auto& order) { on_order(place, order); }));
+    lines_.emplace(host, std::make_shared<Line>(loop, endpoint, keys_.orders(host),
+                                                [on_command, place](const auto& command) {
+                                                  on_command(place, command);
+                                                }));
   }
 }
 
@@ -53,8 +54,8 @@ void RedisAgents::reply(actors::ports::Reply reply) {
   lines_.at(reply.host)->outbox().put_reply(agent::write_reply(keys_, reply));
 }
 
-void RedisAgents::write(actors::ports::HostHello hello) {
-  lines_.at(hello.host)->outbox().put_hello(agent::write_hello(keys_, hello));
+void RedisAgents::write(actors::ports::HostInfo info) {
+  lines_.at(info.host)->outbox().put_info(agent::write_info(keys_, info));
 }
 
 }  // namespace drivers::sim_live

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "drivers/agent/order_reader.h"
+#include "drivers/agent/command_receiver.h"
 #include "drivers/agent/outbox.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
@@ -24,15 +24,15 @@ struct RedisAccess {
 
 class RedisAgents final : public sim::AgentOutlet {
  public:
-  using OnOrder = std::function<void(std::size_t host, const agent::HeardOrder& order)>;
+  using OnCommand = std::function<void(std::size_t host, const agent::ReceivedCommand& command)>;
 
   /// Begins to connect at once. `hosts`: the scenario's hosts, in its order.
   RedisAgents(reactor::Loop& loop, const RedisAccess& access,
-              const std::vector<actors::HostId>& hosts, const OnOrder& on_order);
+              const std::vector<actors::HostId>& hosts, const OnCommand& on_command);
 
   void add(actors::ports::HostSample sample) override;
   void reply(actors::ports::Reply reply) override;
-  void write(actors::ports::HostHello hello) override;
+  void write(actors::ports::HostInfo info) override;
 
  private:
   class Line;

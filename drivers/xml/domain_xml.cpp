@@ -24,10 +24,10 @@ using namespace std::string_view_literals;
 using actors::as_name;
 using actors::CpuId;
 using actors::Kib;
+using actors::ports::Blocker;
+using actors::ports::BlockerKind;
 using actors::ports::GuestCpu;
-using actors::ports::Tie;
-using actors::ports::TieKind;
-using actors::ports::VmNeeds;
+using actors::ports::VmRequirements;
 using pugi::xml_node;
 
 constexpr std::int64_t kHugestKib = 1024LL * 1024;
@@ -48,7 +48,7 @@ std::string lower_case(std::string text) {
   return text;
 }
 
-Tie tie(TieKind kind, std::string what) {
+Blocker blocker(BlockerKind kind, std::string what) {
   return {kind, std::move(what)};
 }
 
@@ -71,31 +71,34 @@ bool adds_disk(const xml_node& argument) {
 }
 
 // Only the agents can tell whether two hosts have the same disk (domain_resources.h).
-std::optional<Tie> tie_of_disk(const xml_node& disk) {
+std::optional<Blocker> blocker_of_disk(const xml_node& disk) {
   constexpr std::array kUnmigratable{"vmdk"sv, "vdi"sv, "vhdx"sv, "vpc"sv, "qcow"sv, "ploop"sv};
   const std::string type = attribute(disk, "type"), target = target_of(disk);
   const std::string format = attribute(disk.child("driver"), "type");
-  if (type.starts_with("vhost")) return tie(TieKind::vhost_user, "vhost-user disk " + target);
-  if (type == "nvme") return tie(TieKind::local_disk, "host NVMe disk " + target);
-  if (type == "dir") return tie(TieKind::host_folder, "folder of the host as disk " + target);
+  if (type.starts_with("vhost"))
+    return blocker(BlockerKind::vhost_user, "vhost-user disk " + target);
+  if (type == "nvme") return blocker(BlockerKind::local_disk, "host NVMe disk " + target);
+  if (type == "dir")
+    return blocker(BlockerKind::host_folder, "folder of the host as disk " + target);
   if (disk.child("source").child("reservations"))  // they belong to the host, not to the VM
-    return tie(TieKind::host_device, "SCSI reservations on " + target);
+    return blocker(BlockerKind::host_device, "SCSI reservations on " + target);
   if (is_local_nbd(disk.child("source")) && !disk.child("shareable"))
-    return tie(TieKind::local_disk, "local NBD disk " + target);
-  if (disk.child("transient")) return tie(TieKind::not_migratable, "transient disk " + target);
+    return blocker(BlockerKind::local_disk, "local NBD disk " + target);
+  if (disk.child("transient"))
+    return blocker(BlockerKind::not_migratable, "transient disk " + target);
   if (attribute(disk.child("target"), "bus") == "nvme")
-    return tie(TieKind::not_migratable, "emulated NVMe disk " + target);
+    return blocker(BlockerKind::not_migratable, "emulated NVMe disk " + target);
   if (std::ranges::count(kUnmigratable, format) > 0)
-    return tie(TieKind::not_migratable, "disk " + target + " in format " + format);
+    return blocker(BlockerKind::not_migratable, "disk " + target + " in format " + format);
   return std::nullopt;
 }
 
-std::optional<Tie> tie_of_interface(const xml_node& interface) {
+std::optional<Blocker> blocker_of_interface(const xml_node& interface) {
   const std::string type = attribute(interface, "type");
   if (type == "hostdev")
-    return tie(TieKind::host_device, "host device (interface of type hostdev)");
-  if (type == "vhostuser") return tie(TieKind::vhost_user, "vhost-user interface");
-  if (type == "vdpa") return tie(TieKind::host_device, "vDPA interface");
+    return blocker(BlockerKind::host_device, "host device (interface of type hostdev)");
+  if (type == "vhostuser") return blocker(BlockerKind::vhost_user, "vhost-user interface");
+  if (type == "vdpa") return blocker(BlockerKind::host_device, "vDPA interface");
   return std::nullopt;
 }
 
@@ -108,22 +111,25 @@ bool opens_host_device(const xml_node& device) {
   return type == "dev" || type == "evdev" || type == "passthrough" || tpm || smartcard;
 }
 
-std::optional<Tie> tie_of(const xml_node& device) {
+std::optional<Blocker> blocker_of(const xml_node& device) {
   const std::string_view name = device.name();
-  if (name == "disk") return tie_of_disk(device);
+  if (name == "disk") return blocker_of_disk(device);
   if (attribute(device.child("model").child("acceleration"), "accel3d") == "yes")
-    return tie(TieKind::not_migratable, "video with 3D acceleration");
-  if (name == "interface") return tie_of_interface(device);
+    return blocker(BlockerKind::not_migratable, "video with 3D acceleration");
+  if (name == "interface") return blocker_of_interface(device);
   if (name == "hostdev")
-    return tie(TieKind::host_device, "host device (" + as_name(attribute(device, "type")) + ")");
-  if (name == "filesystem") return tie(TieKind::host_folder, "folder of the host (filesystem)");
+    return blocker(BlockerKind::host_device,
+                   "host device (" + as_name(attribute(device, "type")) + ")");
+  if (name == "filesystem")
+    return blocker(BlockerKind::host_folder, "folder of the host (filesystem)");
   if (name == "shmem")
-    return tie(TieKind::shared_memory,
-               "memory shared with the host (shmem " + as_name(attribute(device, "name")) + ")");
+    return blocker(BlockerKind::shared_memory, "memory shared with the host (shmem " +
+                                                   as_name(attribute(device, "name")) + ")");
   if (name == "memory" && device.attribute("model").as_string() != "dimm"sv)
-    return tie(TieKind::shared_memory, "memory device " + as_name(attribute(device, "model")));
+    return blocker(BlockerKind::shared_memory,
+                   "memory device " + as_name(attribute(device, "model")));
   if (opens_host_device(device))
-    return tie(TieKind::host_device, "host device (" + as_name(name) + ")");
+    return blocker(BlockerKind::host_device, "host device (" + as_name(name) + ")");
   return std::nullopt;
 }
 
@@ -145,7 +151,7 @@ bool has_memory_in_file(const xml_node& domain) {
 }
 
 // Pages of 1 GiB rule out postcopy: the guest would wait for a whole GiB at each missing page.
-void read_memory(const xml_node& domain, VmNeeds& into) {
+void read_memory(const xml_node& domain, VmRequirements& into) {
   const xml_node backing = domain.child("memoryBacking");
   const xml_node pages = backing.child("hugepages");
   for (const xml_node& page : pages.children("page"))
@@ -154,9 +160,10 @@ void read_memory(const xml_node& domain, VmNeeds& into) {
   const bool gigantic = std::ranges::any_of(
       into.page_sizes, [](const Kib& size) { return size.count >= kHugestKib; });
   if (gigantic)
-    into.ties.push_back(tie(TieKind::gigantic_pages, "huge pages of 1 GiB or more: no postcopy"));
+    into.blockers.push_back(
+        blocker(BlockerKind::gigantic_pages, "huge pages of 1 GiB or more: no postcopy"));
   if (has_memory_in_file(domain))
-    into.ties.push_back(tie(TieKind::file_memory, "file-backed memory: no postcopy"));
+    into.blockers.push_back(blocker(BlockerKind::file_memory, "file-backed memory: no postcopy"));
   const bool shared = attribute(backing.child("source"), "type") == "memfd" ||
                       attribute(backing.child("access"), "mode") == "shared";
   const bool at_once = attribute(backing.child("allocation"), "mode") == "immediate";
@@ -164,7 +171,7 @@ void read_memory(const xml_node& domain, VmNeeds& into) {
 }
 
 // Other software marks its VMs with XML namespaces of its own. CloudStack uses SMBIOS.
-std::optional<Tie> manager_of(const xml_node& domain) {
+std::optional<Blocker> manager_of(const xml_node& domain) {
   constexpr std::array<std::pair<std::string_view, const char*>, 3> kManagers{
       {{"http://openstack.org/xmlns/libvirt/nova/", "OpenStack"},
        {"http://ovirt.org/vm/", "oVirt"},
@@ -176,11 +183,11 @@ std::optional<Tie> manager_of(const xml_node& domain) {
     for (const pugi::xml_attribute& attribute : node.attributes())
       for (const auto& [space, name] : kManagers)
         if (std::string_view{attribute.value()}.starts_with(space))
-          return tie(TieKind::other_manager, std::string{"managed by "} + name);
+          return blocker(BlockerKind::other_manager, std::string{"managed by "} + name);
   for (const std::string& product :
        texts_at(domain, "sysinfo/system/entry[@name='product']/text()"))
     if (product.starts_with("CloudStack"))
-      return tie(TieKind::other_manager, "managed by CloudStack");
+      return blocker(BlockerKind::other_manager, "managed by CloudStack");
   return std::nullopt;
 }
 
@@ -195,32 +202,34 @@ std::optional<std::string> needs_tsc_frequency(const xml_node& domain) {
   return std::nullopt;
 }
 
-void read_ties(const xml_node& domain, VmNeeds& into) {
-  if (auto manager = manager_of(domain)) into.ties.push_back(*std::move(manager));
+void read_blockers(const xml_node& domain, VmRequirements& into) {
+  if (auto manager = manager_of(domain)) into.blockers.push_back(*std::move(manager));
   read_memory(domain, into);
   if (domain.child("launchSecurity"))
-    into.ties.push_back(tie(TieKind::encrypted_memory, "encrypted memory (launchSecurity)"));
+    into.blockers.push_back(
+        blocker(BlockerKind::encrypted_memory, "encrypted memory (launchSecurity)"));
   if (attribute(domain.child("cpu"), "migratable") == "off")
-    into.ties.push_back(tie(TieKind::cpu_not_migratable, "CPU with migratable='off'"));
+    into.blockers.push_back(blocker(BlockerKind::cpu_not_migratable, "CPU with migratable='off'"));
   if (const auto feature = needs_tsc_frequency(domain))
-    into.ties.push_back(
-        tie(TieKind::cpu_not_migratable, *feature + " without a tsc timer's frequency"));
+    into.blockers.push_back(
+        blocker(BlockerKind::cpu_not_migratable, *feature + " without a tsc timer's frequency"));
   if (domain.child("qemu:commandline").find_child(adds_disk))
-    into.ties.push_back(tie(TieKind::local_disk, "disk in qemu:commandline"));
+    into.blockers.push_back(blocker(BlockerKind::local_disk, "disk in qemu:commandline"));
   for (const xml_node& device : domain.child("devices").children()) {
-    if (auto one = tie_of(device)) into.ties.push_back(*std::move(one));
+    if (auto one = blocker_of(device)) into.blockers.push_back(*std::move(one));
   }
 }
 
 // Shortens the lists, because the controller keeps them for each VM, and a host can report
 // thousands of VMs. Some ties of each kind remain, which is enough to keep the VM from moving.
-void keep_short(VmNeeds& needs) {
+void keep_short(VmRequirements& requirements) {
   constexpr std::size_t kMostOfAKind = 4, kMostSizes = 16, kMostLabels = 64;
-  std::map<TieKind, std::size_t> seen;
-  std::erase_if(needs.ties, [&](const Tie& one) { return ++seen[one.kind] > kMostOfAKind; });
-  needs.page_sizes.resize(std::min(needs.page_sizes.size(), kMostSizes));
-  needs.labels.resize(std::min(needs.labels.size(), kMostLabels));
-  needs = VmNeeds{needs};  // a copy has no spare capacity
+  std::map<BlockerKind, std::size_t> seen;
+  std::erase_if(requirements.blockers,
+                [&](const Blocker& one) { return ++seen[one.kind] > kMostOfAKind; });
+  requirements.page_sizes.resize(std::min(requirements.page_sizes.size(), kMostSizes));
+  requirements.labels.resize(std::min(requirements.labels.size(), kMostLabels));
+  requirements = VmRequirements{requirements};  // a copy has no spare capacity
 }
 
 // Whoever sets the labels chooses the prefix (`virsh metadata --key`). Only the namespace is fixed.
@@ -250,14 +259,15 @@ CpuId id_of(const GuestCpu& cpu) {
 }
 
 // In modes host-passthrough and maximum, the VM's XML names no CPU model, so `host_cpu` is used.
-std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmNeeds& needs,
+std::optional<GuestCpu> read_cpu(const xml_node& domain, const VmRequirements& requirements,
                                  const std::string& host_cpu) {
   const xml_node node = domain.child("cpu");
   const std::string mode = attribute(node, "mode");
   const bool of_host = mode == "host-passthrough" || mode == "maximum";
   if (!node || (of_host ? host_cpu.empty() : !node.child("model"))) return std::nullopt;
   constexpr std::size_t kLongest = 16 << 10;
-  GuestCpu cpu{{}, needs.virt, needs.arch, of_host ? host_cpu : text_of(node), of_host};
+  GuestCpu cpu{
+      {}, requirements.virt, requirements.arch, of_host ? host_cpu : text_of(node), of_host};
   if (cpu.xml.size() > kLongest) return std::nullopt;
   cpu.id = id_of(cpu);
   return cpu;
@@ -271,23 +281,23 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
     return std::nullopt;
   const xml_node domain = document.child("domain");
   DomainFacts out;
-  VmNeeds& needs = out.needs;
+  VmRequirements& requirements = out.requirements;
   const auto uuid = actors::VmId::parse(lower_case(domain.child_value("uuid")));
-  needs.name = domain.child_value("name");
-  if (needs.name.empty() || (!uuid && domain.child("uuid"))) return std::nullopt;
-  if (uuid) needs.vm = *uuid;
+  requirements.name = domain.child_value("name");
+  if (requirements.name.empty() || (!uuid && domain.child("uuid"))) return std::nullopt;
+  if (uuid) requirements.vm = *uuid;
   const xml_node vcpu = domain.child("vcpu");
   out.vcpus = std::max(vcpu.attribute("current").as_int(vcpu.text().as_int(1)), 1);
-  needs.memory = {kib(domain.child("memory"), "")};
-  needs.virt = attribute(domain, "type");
+  requirements.memory = {kib(domain.child("memory"), "")};
+  requirements.virt = attribute(domain, "type");
   const xml_node type = domain.child("os").child("type");
-  needs.arch = attribute(type, "arch");
-  needs.machine = attribute(type, "machine");
-  read_ties(domain, needs);
-  needs.labels = read_labels(domain.child("metadata"));
-  keep_short(needs);
-  out.cpu = read_cpu(domain, needs, host_cpu);
-  if (out.cpu) needs.cpu = out.cpu->id;
+  requirements.arch = attribute(type, "arch");
+  requirements.machine = attribute(type, "machine");
+  read_blockers(domain, requirements);
+  requirements.labels = read_labels(domain.child("metadata"));
+  keep_short(requirements);
+  out.cpu = read_cpu(domain, requirements, host_cpu);
+  if (out.cpu) requirements.cpu = out.cpu->id;
   return out;
 }
 

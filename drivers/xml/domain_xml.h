@@ -12,7 +12,7 @@
 namespace drivers::xml {
 
 struct DomainFacts {
-  actors::ports::VmNeeds needs;
+  actors::ports::VmRequirements requirements;
   std::int32_t vcpus = 1;                      ///< the current number, not the maximum
   std::optional<actors::ports::GuestCpu> cpu;  ///< the VM's CPU model; `needs.cpu` is its id
 };

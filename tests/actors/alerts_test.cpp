@@ -14,11 +14,12 @@ using reactor::Instant;
 
 namespace {
 
-Change vm(const std::string& from, const std::string& to, ReasonCode code = ReasonCode::looked) {
+Change vm(const std::string& from, const std::string& to,
+          ReasonCode code = ReasonCode::status_checked) {
   return {ActorKind::vm, "uuid1", "web1", from, to, {.code = code}, {}, "h2"};
 }
 Change host(const std::string& from, const std::string& to,
-            ReasonCode code = ReasonCode::wake_late) {
+            ReasonCode code = ReasonCode::wake_timed_out) {
   return {ActorKind::host, "h1", "h1", from, to, {.code = code}, {}, {}};
 }
 Change pool(const std::string& from, const std::string& to,
@@ -63,9 +64,9 @@ TEST_CASE("alerts: a host becomes faulty: raised, repeated at the interval, clea
   CHECK(people.after(1ms) == Told{"faulty repeated 2"});
   CHECK(people.after(1min, {host("faulty", "asleep"), host("asleep", "waking")}).empty());
   CHECK(people.after(14min, {host("waking", "faulty")}) == Told{"faulty repeated 3"});
-  CHECK(people.after(1s, {host("faulty", "awake", ReasonCode::said_hello)}) ==
+  CHECK(people.after(1s, {host("faulty", "awake", ReasonCode::host_answered)}) ==
         Told{"faulty cleared 3"});
-  CHECK(people.last.reason.code == ReasonCode::said_hello);
+  CHECK(people.last.reason.code == ReasonCode::host_answered);
   CHECK(people.last.since == Instant{1h});
   CHECK(people.after(1h).empty());
 }
@@ -83,7 +84,7 @@ TEST_CASE("alerts: a postcopy breaks: told until it is over, at once when people
   People people;
   CHECK(people.hear({vm("moving", "stranded")}) == Told{"stranded raised 1"});
   CHECK(people.last.host == "h2");
-  CHECK(people.after(1min, {migration(ReasonCode::looked)}).empty());
+  CHECK(people.after(1min, {migration(ReasonCode::status_checked)}).empty());
   for (const auto code :
        {ReasonCode::half_open, ReasonCode::resume_stuck, ReasonCode::needs_operator}) {
     CHECK(people.after(1min, {migration(code)}).size() == 1);
@@ -113,7 +114,7 @@ TEST_CASE("alerts: a VM that stays lost: told for a day") {
       told.push_back(line);
   CHECK(told.size() == 96);
   CHECK(told.back() == "lost cleared 96");
-  CHECK(people.last.reason.code == ReasonCode::told_long_enough);
+  CHECK(people.last.reason.code == ReasonCode::alert_expired);
 }
 
 TEST_CASE("alerts: a VM is lost, with lost_for 0s: told once") {
@@ -133,7 +134,7 @@ TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") 
   CHECK(people.hear({pool("blind", "blind")}).empty());
   CHECK(people.after(9s, {pool("blind", "leading", ReasonCode::leading_pool)}).empty());
   CHECK(people.after(1h).empty());  // nobody was told, so its end is nobody's news
-  CHECK(people.hear({pool("leading", "held", ReasonCode::hosts_silent)}).empty());
+  CHECK(people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)}).empty());
   CHECK(people.after(10s) == Told{"held raised 1"});
   CHECK(people.after(1s, {pool("held", "blind")}).empty());
   CHECK(people.after(15min) == Told{"held repeated 2"});
@@ -145,17 +146,17 @@ TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") 
 
 TEST_CASE("alerts: held, blind, held again: why it is held, not that it leads") {
   People people;
-  people.hear({pool("leading", "held", ReasonCode::hosts_silent)});
+  people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)});
   people.after(10s, {pool("held", "blind")});
   people.after(1s, {pool("blind", "held", ReasonCode::leading_pool),
-                    pool("held", "held", ReasonCode::hosts_silent)});
+                    pool("held", "held", ReasonCode::hosts_unreachable)});
   CHECK(people.after(15min) == Told{"held repeated 2"});
-  CHECK(people.last.reason.code == ReasonCode::hosts_silent);
+  CHECK(people.last.reason.code == ReasonCode::hosts_unreachable);
 }
 
 TEST_CASE("alerts: a reload of conf.yaml while the pool is held: the alert stays") {
   People people;
-  people.hear({pool("leading", "held", ReasonCode::hosts_silent)});
+  people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)});
   CHECK(people.after(10s) == Told{"held raised 1"});
   CHECK(people.hear({pool("running", "running", ReasonCode::settings_read)}).empty());
   CHECK(people.after(15min) == Told{"held repeated 2"});
@@ -163,11 +164,11 @@ TEST_CASE("alerts: a reload of conf.yaml while the pool is held: the alert stays
 
 TEST_CASE("alerts: that telling failed while the pool is held: not why it is held") {
   People people;
-  people.hear({pool("leading", "held", ReasonCode::hosts_silent)});
+  people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)});
   CHECK(people.after(10s) == Told{"held raised 1"});
   people.hear({pool("held", "held", ReasonCode::alert_failed)});
   CHECK(people.after(15min) == Told{"held repeated 2"});
-  CHECK(people.last.reason.code == ReasonCode::hosts_silent);
+  CHECK(people.last.reason.code == ReasonCode::hosts_unreachable);
 }
 
 TEST_CASE("alerts: a VM goes to and fro: told till it has calmed down, or is gone") {
@@ -200,12 +201,12 @@ TEST_CASE("alerts: as JSON on one line") {
                     .id = "uuid1",
                     .name = "web \"1\"",
                     .host = "h2",
-                    .reason = {.code = ReasonCode::looked, .about = "h2"}};
+                    .reason = {.code = ReasonCode::status_checked, .about = "h2"}};
   CHECK(alert_line(alert, "lab", 1'000ms, 61'000ms) ==
         R"({"alert":"stranded","step":"repeated","times":2,"pool":"lab","since_ms":1000,)"
         R"("wall_ms":61000,"actor":"vm","id":"uuid1","name":"web \"1\"","host":"h2",)"
         R"("text":"a check of h2 shows",)"
-        R"("reason":{"code":"looked","values":[],"about":"h2","detail":""}})");
+        R"("reason":{"code":"status_checked","values":[],"about":"h2","detail":""}})");
 }
 
 TEST_CASE("alerts: a VM runs twice: told until one copy is gone, even if the other is paused") {

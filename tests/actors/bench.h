@@ -1,4 +1,4 @@
-// A pool for the tests of policies: no director, no time.
+// A pool for the tests of policies: no reconciler, no time.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -26,11 +26,11 @@ struct Bench {
     return add(id, Role::server, state);
   }
   Host& add(const HostId& id, Role role, HostState state = HostState::awake) {
-    const HostPlan plan{.name = id, .role = role};
+    const HostConfig plan{.name = id, .role = role};
     pool.settings.hosts.push_back(plan);
     Host& host = pool.hosts[id];
     host.actor.configure(turn(), plan);
-    host.desk = AdmissionDesk{id};
+    host.admission = Admission{id};
     pool.order_hosts();
     host.terms = policy->terms(pool, host);
     bring(host, state);
@@ -45,7 +45,7 @@ struct Bench {
   }
 
   void label(const std::string& name, const std::string& text) {
-    pool.vms.at(vm_id(name)).needs = ports::VmNeeds{.labels = {text}};
+    pool.vms.at(vm_id(name)).requirements = ports::VmRequirements{.labels = {text}};
     pool.regroup(vm_id(name));
   }
 
@@ -53,24 +53,24 @@ struct Bench {
 
   void report(Host& host, std::int64_t gib, ports::AgentState state = ports::AgentState::up) {
     host.actor.take(turn(),
-                    ports::HostHello{.state = state, .capacity = {1'000}, .memory = {gib << 20}});
+                    ports::HostInfo{.state = state, .capacity = {1'000}, .memory = {gib << 20}});
   }
 
   void may_sleep(Host& host, bool may) {
-    HostPlan config = host.actor.config();
+    HostConfig config = host.actor.config();
     config.may_sleep = may;
     host.actor.configure(turn(), config);
   }
 
   void refuse_sleep(Host& host) {
-    host.actor.suspend_sent(turn(), OrderId{}, {});
+    host.actor.suspend_sent(turn(), CommandId{}, {});
     host.actor.take(turn(), ports::Reply{.kind = ports::ReplyKind::refused,
                                          .refusal = ports::RefusalKind::unable});
   }
 
   void bring(Host& host, HostState state) {
     report(host, 16, state == HostState::asleep ? ports::AgentState::down : ports::AgentState::up);
-    if (state == HostState::silent) return;
+    if (state == HostState::unreachable) return;
     if (state != HostState::asleep) host.actor.accept_connection(turn(), {});
     measure(host.name());
     const bool sleeps = state == HostState::suspending || state == HostState::faulty;
@@ -100,7 +100,7 @@ struct Bench {
   /// It has a ticket there, as its host is overloaded.
   void leave(const std::string& name, const HostId& target) {
     Host& host = pool.hosts.at(target);
-    host.desk.on(kNow, host.terms.desk, Asked{vm_id(name), {}, Motive::overload});
+    host.admission.on(kNow, host.terms.admission, Asked{vm_id(name), {}, Motive::overload});
     tell(name, Granted{target, Motive::overload, {}});
   }
 
@@ -108,7 +108,7 @@ struct Bench {
   void fail_to_reach(const std::string& name, const HostId& target,
                      ReasonCode code = ReasonCode::migration_failed) {
     for (const VmEvent& event : {VmEvent{Granted{target, Motive::overload, {}}},
-                                 VmEvent{MigrationBegan{}}, VmEvent{Stayed{{.code = code}}}})
+                                 VmEvent{MigrationBegan{}}, VmEvent{MoveFailed{{.code = code}}}})
       tell(name, event, {});
   }
 
@@ -124,11 +124,11 @@ struct Bench {
     host.load = {};
     host.load.take(kNow, sample(id, 10s), pool.settings);
     host.terms = policy->terms(pool, host);
-    host.desk.on(kNow, host.terms.desk,
-                 Measured{.used = Load{host.load.latest(), host.use.memory},
-                          .vms = std::ssize(host.use.residents),
-                          .awake = host.actor.state() == HostState::awake,
-                          .usable = true});
+    host.admission.on(kNow, host.terms.admission,
+                      Measured{.used = Load{host.load.latest(), host.use.memory},
+                               .vms = std::ssize(host.use.residents),
+                               .awake = host.actor.state() == HostState::awake,
+                               .usable = true});
   }
 
   /// In GiB, at its maximum.

@@ -11,7 +11,7 @@ namespace {
 
 /// What the answer says about this VM or host.
 std::string why(const World& world, const std::string& name, const std::string& about) {
-  const auto answer = explanation_of(world.now(), world.director(), name);
+  const auto answer = explanation_of(world.now(), world.reconciler(), name);
   REQUIRE(answer.ok());
   for (const auto& line : answer.value()["lines"])
     if (line["about"] == about) return line["why"];
@@ -38,7 +38,7 @@ TEST_CASE("explanation: with proof off, an empty host does not wait for a test")
 TEST_CASE("explanation: a host that is silent: said of it, and of its VMs") {
   World world = quiet_world();
   world.fail("wh1", FaultKind::agent_silent);
-  REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::silent; }, 10s));
+  REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::unreachable; }, 10s));
   CHECK(why(world, "wh1", "now").find("does not answer; check the host") == 0);
   CHECK(why(world, "wh1", "a") == "no VM can leave wh1 until it is awake and answers");
   CHECK(why(world, "a", "now") == "no VM can leave wh1 until it is awake and answers");
@@ -63,7 +63,7 @@ TEST_CASE("explanation: a VM whose migration broke: what happened, and no other 
 
 TEST_CASE("explanation: a name of nobody, or of two: refused") {
   World world = quiet_world();
-  CHECK_FALSE(explanation_of(world.now(), world.director(), "nobody").ok());
+  CHECK_FALSE(explanation_of(world.now(), world.reconciler(), "nobody").ok());
 }
 
 TEST_CASE("explanation: the name of a VM cannot put a command into the advice") {
@@ -72,7 +72,7 @@ TEST_CASE("explanation: the name of a VM cannot put a command into the advice") 
   REQUIRE(world.run_until([&] { return world.parked("x$(id)"); }));
   world.run(1min);
   CHECK(why(world, "wh1", "x$(id)").ends_with("nemuri explain " + vm_id("x$(id)").text()));
-  const auto refused = destination_of(world.now(), world.director(), "x$(id)", {});
+  const auto refused = destination_of(world.now(), world.reconciler(), "x$(id)", {});
   REQUIRE_FALSE(refused.ok());
   CHECK(refused.error().detail.ends_with("nemuri explain " + vm_id("x$(id)").text()));
 }
@@ -82,8 +82,8 @@ TEST_CASE("explanation and status: a host's text is not UTF-8: both can be writt
   world.vm("c").unmovable = "disk \xff";
   world.add("c", "wh1");
   world.run(20s);
-  const auto explanation = explanation_of(world.now(), world.director(), "c");
-  for (const Json& answer : {explanation.value(), status_of(world.now(), world.director())})
+  const auto explanation = explanation_of(world.now(), world.reconciler(), "c");
+  for (const Json& answer : {explanation.value(), status_of(world.now(), world.reconciler())})
     CHECK(answer.dump().find(R"(disk \\xff)") != std::string::npos);
 }
 
@@ -91,10 +91,10 @@ TEST_CASE("status of some hosts: lists their VMs and the VMs asked for, and noth
   World world = quiet_world();
   make_active(world);
   const std::vector<HostId> hosts{{"wh1"}, {"nobody"}, {"wh1"}};
-  const Json some = status_of(world.now(), world.director(), hosts, {vm_id("nobody")});
+  const Json some = status_of(world.now(), world.reconciler(), hosts, {vm_id("nobody")});
   CHECK(some["hosts"].size() == 1);
   REQUIRE(some["vms"].size() == 1);
   CHECK(some["vms"][0]["name"] == "b");
-  CHECK(status_of(world.now(), world.director(), hosts, {vm_id("a")})["vms"] ==
-        status_of(world.now(), world.director())["vms"]);
+  CHECK(status_of(world.now(), world.reconciler(), hosts, {vm_id("a")})["vms"] ==
+        status_of(world.now(), world.reconciler())["vms"]);
 }

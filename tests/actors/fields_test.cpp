@@ -13,7 +13,7 @@ using namespace actors;
 namespace {
 
 Json plan_json() {
-  return to_json(HostPlan{.name = {"wh1"}, .role = Role::warehouse, .libvirt_uri = "test:///x"});
+  return to_json(HostConfig{.name = {"wh1"}, .role = Role::warehouse, .libvirt_uri = "test:///x"});
 }
 
 template <class T>
@@ -37,7 +37,7 @@ const Json& real_snapshot() {
     REQUIRE(world.run_until([&] { return world.migrating("c"); }));
     world.load("a", 100);
     REQUIRE(world.run_until([&] { return world.leaves("a"); }, 60s));
-    return Json::parse(world.director().snapshot());
+    return Json::parse(world.reconciler().snapshot());
   }();
   return kSnapshot;
 }
@@ -90,11 +90,11 @@ void mutate_gently(Json& tree, Dice& dice) {
   }
 }
 
-/// Whether it was taken for a director; then it has run for a hundred ticks.
+/// Whether it was taken for a reconciler; then it has run for a hundred ticks.
 bool runs(const Json& snapshot) {
-  auto director = Director::restore(snapshot.dump());
-  if (!director.ok()) return false;
-  const std::unique_ptr<Director> live = std::move(director).value();
+  auto reconciler = Reconciler::restore(snapshot.dump());
+  if (!reconciler.ok()) return false;
+  const std::unique_ptr<Reconciler> live = std::move(reconciler).value();
   for (int i = 1; i <= 100; ++i)
     live->turn(reactor::Instant{1h + i * 100ms}, {input::Ticked{}});
   return true;
@@ -103,7 +103,7 @@ bool runs(const Json& snapshot) {
 }  // namespace
 
 TEST_CASE("fields: what was written is read back") {
-  HostPlan plan;
+  HostConfig plan;
   REQUIRE(from_json_text(plan_json().dump(), plan));
   CHECK(plan.name == HostId{"wh1"});
   CHECK(plan.role == Role::warehouse);
@@ -113,18 +113,18 @@ TEST_CASE("fields: what was written is read back") {
 TEST_CASE("fields: a key missing, or no object at all: malformed; one too many: passed over") {
   Json missing = plan_json();
   missing.erase("role");
-  CHECK_FALSE(reads<HostPlan>(missing));
-  CHECK(reads<HostPlan>(changed(plan_json(), "colour", "red")));
+  CHECK_FALSE(reads<HostConfig>(missing));
+  CHECK(reads<HostConfig>(changed(plan_json(), "colour", "red")));
   for (const Json& other : {Json{}, Json(3), Json("x"), Json::array(), Json::object()})
-    CHECK_FALSE(reads<HostPlan>(other));
+    CHECK_FALSE(reads<HostConfig>(other));
 }
 
 TEST_CASE("fields: a value of the wrong type: malformed") {
   for (const char* key : {"name", "role", "may_sleep", "verify", "libvirt_uri"})
     for (const Json& wrong : {Json{}, Json(3), Json(1.5), Json::array(), Json::object()})
-      CHECK_FALSE(reads<HostPlan>(changed(plan_json(), key, wrong)));
-  CHECK_FALSE(reads<HostPlan>(changed(plan_json(), "may_sleep", "true")));
-  CHECK_FALSE(reads<HostPlan>(changed(plan_json(), "role", "storehouse")));
+      CHECK_FALSE(reads<HostConfig>(changed(plan_json(), key, wrong)));
+  CHECK_FALSE(reads<HostConfig>(changed(plan_json(), "may_sleep", "true")));
+  CHECK_FALSE(reads<HostConfig>(changed(plan_json(), "role", "storehouse")));
 }
 
 TEST_CASE("fields: numbers: whole, in the type's range, no more than any sum of ours can bear") {
@@ -160,7 +160,7 @@ TEST_CASE("fields: a set has no item twice, and an array has exactly its size") 
 
 TEST_CASE("fields: an unknown key is skipped, however deep its value is") {
   const std::string deep = std::string(100'000, '[') + std::string(100'000, ']');
-  HostPlan plan;
+  HostConfig plan;
   REQUIRE(from_json_text("{\"x\":" + deep + "," + plan_json().dump().substr(1), plan));
   CHECK(to_json(plan) == plan_json());
 }
@@ -178,12 +178,12 @@ TEST_CASE("fields: variants: the kind picks the reader; a kind nobody knows is m
 TEST_CASE("fields: text: cut short, nested deeply, or no UTF-8: malformed") {
   for (const std::string& text : {std::string{"{\"name\":"}, std::string(100'000, '['),
                                   std::string{"\"\xff\""}, std::string{}}) {
-    HostPlan plan;
+    HostConfig plan;
     CHECK_FALSE(from_json_text(text, plan));
   }
 }
 
-TEST_CASE("fields: a snapshot with every value left out in turn: malformed, or a director") {
+TEST_CASE("fields: a snapshot with every value left out in turn: malformed, or a reconciler") {
   std::vector<Json*> all;
   Json whole = real_snapshot();
   list_all(whole, all);
@@ -197,7 +197,7 @@ TEST_CASE("fields: a snapshot with every value left out in turn: malformed, or a
   }
 }
 
-TEST_CASE("fields: snapshots damaged at random: malformed, or a director that runs") {
+TEST_CASE("fields: snapshots damaged at random: malformed, or a reconciler that runs") {
   int taken = 0;
   for (std::uint64_t seed = 0; seed < 2'000; ++seed) {
     CAPTURE(seed);

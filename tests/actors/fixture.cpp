@@ -18,31 +18,31 @@ struct World::Run final : drivers::sim::AgentOutlet {
   /// Adds the quirks to the answers that the controller gets.
   struct QuirkyPorts final : experiments::PortsOfOneStart {
     QuirkyPorts(Run& of, drivers::sim::Models& to)
-        : PortsOfOneStart({to.hypervisor(), to.wake(), to.orders(), to.stream()}, *of.referee),
+        : PortsOfOneStart({to.hypervisor(), to.wake(), to.orders(), to.store()}, *of.referee),
           run(of) {}
 
     void open(const HostId& host, const std::string& uri) override {
       close(host);  // the real driver connects again for a new URI, and the model does not
       PortsOfOneStart::open(host, uri);
     }
-    void look_up(const HostId& host, const VmId& vm, Done<DomainLook> answer) override {
+    void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> answer) override {
       PortsOfOneStart::look_up(host, vm, [=](const auto& result) {
         if (!result.ok()) return answer(result);
-        DomainLook found = result.value();
+        DomainStatus found = result.value();
         if (found.state == DomainState::shut_off) found.has_memory = false;  // as libvirt says
         answer(found);
       });
     }
-    void survey(const SurveyCall& call, Done<Survey> answer) override {
-      if (!run.hosts[call.host].answers_surveys) return;
-      PortsOfOneStart::survey(call, [=, this](const auto& result) {
+    void inspect(const InspectCall& call, Done<Inspection> answer) override {
+      if (!run.hosts[call.host].answers_inspections) return;
+      PortsOfOneStart::inspect(call, [=, this](const auto& result) {
         if (!result.ok()) return answer(result);
-        Survey found = result.value();
-        found.offers.guests = {{"kvm", "x86_64", run.hosts[call.host].machines}};
-        found.offers.libvirt_version = run.hosts[call.host].libvirt_version;
-        for (VmNeeds& needs : found.vms) {
-          needs.machine = run.vms[needs.vm].machine;
-          needs.labels = run.vms[needs.vm].labels;
+        Inspection found = result.value();
+        found.capabilities.guests = {{"kvm", "x86_64", run.hosts[call.host].machines}};
+        found.capabilities.libvirt_version = run.hosts[call.host].libvirt_version;
+        for (VmRequirements& requirements : found.vms) {
+          requirements.machine = run.vms[requirements.vm].machine;
+          requirements.labels = run.vms[requirements.vm].labels;
         }
         answer(found);
       });
@@ -65,13 +65,13 @@ struct World::Run final : drivers::sim::AgentOutlet {
       if (run.hosts[host].tells_power) return PortsOfOneStart::read(host, answer);
       answer(Error{Errc::unreachable, "no answer"});
     }
-    void give(const HostId& host, const Order& order, Done<OrderId> answer) override {
+    void give(const HostId& host, const AgentCommand& command, Done<CommandId> answer) override {
       const HostQuirks& quirks = run.hosts[host];
-      if (order.probe && order.probe->vm && run.vms[*order.probe->vm].console_open)
-        run.with_console.insert(order.probe->id);
-      if (order.kind != OrderKind::suspend || !quirks.refuses)
-        return PortsOfOneStart::give(host, order, answer);
-      const OrderId id{run.models->stream().next_id().text};
+      if (command.probe && command.probe->vm && run.vms[*command.probe->vm].console_open)
+        run.with_console.insert(command.probe->id);
+      if (command.kind != CommandKind::suspend || !quirks.refuses)
+        return PortsOfOneStart::give(host, command, answer);
+      const CommandId id{run.models->store().next_id().text};
       answer(id);
       run.reply({host, id, ReplyKind::refused, *quirks.refuses, quirks.says});
     }
@@ -86,24 +86,24 @@ struct World::Run final : drivers::sim::AgentOutlet {
   void add(HostSample sample) override {
     std::erase_if(sample.vms, [&](const VmSample& one) { return vms[one.vm].hidden; });
     sample.use.memory = sample.use.memory + hosts[sample.host].programs;
-    models->stream().add(std::move(sample));
+    models->store().add(std::move(sample));
   }
   void reply(Reply reply) override {
     if (reply.probe) reply.probe->console_open = with_console.contains(reply.probe->id);
-    models->stream().reply(std::move(reply));
+    models->store().reply(std::move(reply));
   }
-  void write(HostHello hello) override {
-    hello.facts->duties = hosts[hello.host].duties;
-    for (auto& one : hello.vms) {
+  void write(HostInfo info) override {
+    info.facts->duties = hosts[info.host].duties;
+    for (auto& one : info.vms) {
       one.unmovable = vms[one.vm].unmovable;
       one.attachments->console_open = vms[one.vm].console_open;
     }
-    models->stream().write(std::move(hello));
+    models->store().write(std::move(info));
   }
 
   void note(const JournalEntry& entry) {
     at_snapshot = entry.state.has_value();
-    TurnRules{controller->director()}.check({.changes = entry.changes, .effects = entry.effects});
+    TurnRules{controller->reconciler()}.check({.changes = entry.changes, .effects = entry.effects});
     std::ranges::copy(entry.changes, std::back_inserter(done.changes));
     std::ranges::copy(entry.effects, std::back_inserter(done.effects));
   }
@@ -112,8 +112,8 @@ struct World::Run final : drivers::sim::AgentOutlet {
       host.capacity = {host.cores * 1'000};
     models.emplace(loop, scenario, drivers::sim::kWallAtStart, this);
     referee.emplace(loop, *models, scenario.settings);
-    models->stream().keep_stats(48h);
-    models->stream().tell(relay);
+    models->store().keep_stats(48h);
+    models->store().tell(relay);
     loop.after(0s, [this] {  // after the test has set its VMs and quirks
       models->start(relay);
       tick();
@@ -122,11 +122,11 @@ struct World::Run final : drivers::sim::AgentOutlet {
   void start_controller() {
     if (!models) build_models();
     referee->controller_starts();
-    const auto wall = [this] { return models->stream().wall_clock(); };
+    const auto wall = [this] { return models->store().wall_clock(); };
     controller.emplace(loop, ports.emplace(*this, *models).ports(),
                        ControllerSetup{scenario.settings, "test", wall});
     relay.set(&*controller, &*controller);
-    models->stream().tell(relay);
+    models->store().tell(relay);
     controller->command(input::Ticked{});  // the first turn creates the hosts
   }
   void tick() {
@@ -152,7 +152,7 @@ World::World(const Settings& settings, Duration copy_takes) : run_(std::make_uni
   set(settings);
   run_->scenario.link = {
       .bytes_s = (2LL << 30) * 1s / copy_takes, .setup = 100ms, .cpu_per_100mb_s = 0};
-  for (const HostPlan& plan : settings.hosts)
+  for (const HostConfig& plan : settings.hosts)
     run_->scenario.hosts.push_back({.plan = plan, .memory = {16 << 20}, .suspend_takes = 1s});
 }
 World::World(World&&) noexcept = default;
@@ -170,8 +170,8 @@ reactor::Instant World::now() const {
 const Settings& World::settings() const {
   return run_->scenario.settings;
 }
-const Director& World::director() const {
-  return run_->controller.value().director();
+const Reconciler& World::reconciler() const {
+  return run_->controller.value().reconciler();
 }
 const Turn& World::done() const {
   return run_->done;
@@ -193,7 +193,7 @@ bool World::run_until(const std::function<bool()>& reached, Duration limit) {
   for (const reactor::Instant end = now() + limit; now() < end && !reached();) {
     run_->loop.run_until(std::min(*run_->loop.next(), end));
     run_->controller->end_turn();
-    run_->referee->check(director());
+    run_->referee->check(reconciler());
     if (!run_->referee->broken().empty()) FAIL(run_->referee->broken().front());
   }
   return reached();
@@ -225,7 +225,7 @@ void World::define(Name vm, Name host, std::int64_t gib) {
   if (!sim().find(vm_id(vm)))
     sim().wish(sim().add_vm(vm_id(vm), {.name = vm, .memory = {gib << 20}}), Wish::off);
   sim().define(host_at(host), vm_at(vm));
-  sim().announce(host_at(host), vm_at(vm), News::changed);
+  sim().announce(host_at(host), vm_at(vm), DomainEvent::changed);
 }
 
 void World::add(Name vm, Name host, std::int64_t mcores, std::int64_t gib) {
@@ -238,7 +238,7 @@ void World::add(Name vm, Name host, std::int64_t mcores, std::int64_t gib) {
 void World::shut_off(Name vm) {
   sim().wish(vm_at(vm), Wish::off);
   while (!place(vm).empty())
-    sim().end(host_at(place(vm)), vm_at(vm), Ending::unknown);
+    sim().end(host_at(place(vm)), vm_at(vm), ShutoffReason::unknown);
   models().migrator().domain_destroyed(vm_at(vm));
 }
 
@@ -296,5 +296,5 @@ std::int64_t World::count(Name id, ReasonCode code) const {
 
 void World::check_replays() {
   REQUIRE(run_until([&] { return run_->at_snapshot; }));
-  ::check_replays(tests::starts_of(models().stream()).back());
+  ::check_replays(tests::starts_of(models().store()).back());
 }

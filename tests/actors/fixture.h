@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
 #include "tests/vm_id.h"
 
@@ -19,7 +19,7 @@ struct HostQuirks {
   actors::Kib programs;                     ///< memory that other programs use
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
   std::int64_t libvirt_version = 9'000'000;
-  bool tells_power = true, answers_surveys = true;
+  bool tells_power = true, answers_inspections = true;
   actors::Duration start_takes = 2s;  ///< of a VM; the call gives up after 10 s
 };
 
@@ -98,8 +98,8 @@ class World {
 
   // What the controller knows.
   const actors::Settings& settings() const;
-  const actors::Director& director() const;
-  const actors::Pool& pool() const { return director().pool(); }
+  const actors::Reconciler& reconciler() const;
+  const actors::Pool& pool() const { return reconciler().pool(); }
   const actors::Host& seen(Name host) const { return pool().hosts.at({host}); }
   const actors::Copy& copy(Name vm, Name host) const {
     return pool().inventory.at(vm_id(vm)).on({host});
@@ -138,14 +138,14 @@ class World {
     return found;
   }
   auto migrations() const { return effects<actors::effect::Migrate>(); }
-  auto orders(Name host) const { return effects<actors::effect::GiveOrder>(host); }
+  auto orders(Name host) const { return effects<actors::effect::SendCommand>(host); }
   auto wakes(Name host) const { return effects<actors::effect::WakeHost>(host).size(); }
-  auto kept_record(Name host) const {
-    return effects<actors::effect::KeepRecord>(host).back().record;
+  auto saved_record(Name host) const {
+    return effects<actors::effect::SaveRecord>(host).back().record;
   }
   actors::Copy saved_copy(Name vm, Name host) const {
     actors::Inventory next;
-    next.load({host}, kept_record(host).copies);
+    next.load({host}, saved_record(host).copies);
     return next.at(vm_id(vm)).on({host});
   }
   auto acts(actors::ports::DomainAct act) const {

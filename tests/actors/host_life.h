@@ -10,7 +10,7 @@
 using namespace actors;
 using namespace std::chrono_literals;
 using enum HostState;
-using ports::OrderKind;
+using ports::CommandKind;
 using ports::Power;
 using ports::RefusalKind;
 using ports::ReplyKind;
@@ -18,12 +18,12 @@ using reactor::Instant;
 using reactor::Tick;
 
 inline constexpr Needed kNobody{0, true}, kOne{1, true};
-inline const OrderAnswered kGoodbye{ReplyKind::going_down, RefusalKind::none, {}};
+inline const CommandAnswered kGoodbye{ReplyKind::going_down, RefusalKind::none, {}};
 
 /// A host actor, its settings and the time it lives in.
 struct HostLife {
   PowerMachine actor{};
-  HostPlan plan{};
+  HostConfig plan{};
   PowerSettings settings{};
   Instant now{1h};
 
@@ -36,7 +36,7 @@ struct HostLife {
 
 inline HostLife awake_host() {
   HostLife life;
-  life.on(Linked{true});
+  life.on(Connected{true});
   life.on(Sampled{});
   REQUIRE(life.actor.state() == awake);
   return life;
@@ -52,7 +52,7 @@ inline HostLife suspending_host() {
 inline HostLife sleeping_host() {
   HostLife life = suspending_host();
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   life.after(3s, Tick{});
   REQUIRE(life.actor.state() == asleep);
   return life;

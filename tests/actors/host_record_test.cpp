@@ -12,7 +12,7 @@ using reactor::Instant;
 
 namespace {
 
-const HostPlan kPlan{.name = {"s1"}, .wake_ways = {"wol", "ipmi"}};
+const HostConfig kPlan{.name = {"s1"}, .wake_methods = {"wol", "ipmi"}};
 
 HostRecord with_wakes(int good, int bad, Duration took) {
   HostRecord out;
@@ -34,21 +34,21 @@ TEST_CASE("wake record: proven by a wake, for proof_max_age") {
   record.woke(Instant{1h}, kPlan, 0, 5s, 5s, false);  // booted anew
   CHECK_FALSE(record.proven(Instant{1h}, settings));
   record.woke(Instant{1h}, kPlan, 0, 5s, 5s, true);
-  CHECK(record.proven(Instant{1h} + settings.proof_max_age - 1ms, settings));
-  CHECK_FALSE(record.proven(Instant{1h} + settings.proof_max_age, settings));
+  CHECK(record.proven(Instant{1h} + settings.wake_test_max_age - 1ms, settings));
+  CHECK_FALSE(record.proven(Instant{1h} + settings.wake_test_max_age, settings));
 }
 
 TEST_CASE(
     "wake record: each way by itself: those before the one that woke had their turns in vain") {
   HostRecord record;
   record.woke(Instant{1h}, kPlan, 1, 65s, 5s, true);
-  REQUIRE(record.ways().size() == 2);
-  CHECK(record.ways()[0].name == "wol");
-  CHECK(record.ways()[0].tried == 1);
-  CHECK(record.ways()[0].woke == 0);
-  CHECK_FALSE(record.ways()[0].took.percentile(50));
-  CHECK(record.ways()[1].woke == 1);
-  CHECK(record.ways()[1].took.percentile(50) == 5s);
+  REQUIRE(record.methods().size() == 2);
+  CHECK(record.methods()[0].name == "wol");
+  CHECK(record.methods()[0].tried == 1);
+  CHECK(record.methods()[0].woke == 0);
+  CHECK_FALSE(record.methods()[0].took.percentile(50));
+  CHECK(record.methods()[1].woke == 1);
+  CHECK(record.methods()[1].took.percentile(50) == 5s);
   CHECK(record.percentile(50) == 65s);
 }
 
@@ -74,7 +74,7 @@ TEST_CASE("wake record: grade: what fails is last; chance in the times changes n
 TEST_CASE("wake record: kept and read by a controller on another clock: as old as it is") {
   HostRecord record = with_wakes(3, 1, 4s);
   record.slept();
-  const auto again = SavedHost::read(SavedHost{record}.kept(1'000h), 998h);
+  const auto again = SavedHost::read(SavedHost{record}.to_text(1'000h), 998h);
   REQUIRE(again);
   CHECK(again->record.woke_at() == Instant{3h});
   CHECK(again->record.woken() == 3);

@@ -3,9 +3,9 @@
 
 TEST_CASE("host: suspending: goodbye is acknowledged, and silence after it proves sleep") {
   HostLife life = suspending_host();
-  CHECK(life.on(kGoodbye).effects == std::vector<HostEffect>{TellAgent{OrderKind::ack}});
+  CHECK(life.on(kGoodbye).effects == std::vector<HostEffect>{TellAgent{CommandKind::ack}});
   CHECK_FALSE(life.after(2'999ms, Tick{}).change);
-  CHECK(why(life.after(1ms, Tick{})) == ReasonCode::proven_asleep);
+  CHECK(why(life.after(1ms, Tick{})) == ReasonCode::confirmed_asleep);
   CHECK(life.actor.state() == asleep);
 }
 
@@ -15,28 +15,28 @@ TEST_CASE("host: asleep: its agent says much later that it could not sleep: no p
   life.after(3s, Tick{});
   REQUIRE(life.actor.state() == asleep);
   CHECK_FALSE(life.actor.refused_sleep());
-  life.on(OrderAnswered{ReplyKind::refused, ports::RefusalKind::unable, "frozen"});
+  life.on(CommandAnswered{ReplyKind::refused, ports::RefusalKind::unable, "frozen"});
   CHECK(life.actor.refused_sleep());
 }
 
 TEST_CASE("host: suspending: verified by a command: its power is asked once a second till asleep") {
   HostLife life = suspending_host();
-  life.plan.verify = SuspendProof::command;
+  life.plan.verify = SuspendCheck::command;
   life.on(kGoodbye);
   CHECK(life.after(3s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
   CHECK(life.after(900ms, Tick{}).effects.empty());
   CHECK_FALSE(life.on(PowerSaid{Power::on}).change);
   CHECK(life.after(100ms, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
-  CHECK(why(life.on(PowerSaid{Power::asleep})) == ReasonCode::proven_asleep);
+  CHECK(why(life.on(PowerSaid{Power::asleep})) == ReasonCode::confirmed_asleep);
 }
 
 TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
-  for (const SuspendProof verify : {SuspendProof::command, SuspendProof::s3}) {
+  for (const SuspendCheck verify : {SuspendCheck::command, SuspendCheck::s3}) {
     HostLife life = suspending_host();
     life.plan.verify = verify;
     life.on(kGoodbye);
     life.after(3s, Tick{});
-    CHECK(life.on(PowerSaid{Power::off}).change.has_value() == (verify == SuspendProof::s3));
+    CHECK(life.on(PowerSaid{Power::off}).change.has_value() == (verify == SuspendCheck::s3));
   }
 }
 
@@ -56,7 +56,7 @@ TEST_CASE("host: suspending: in use after all, or nobody can tell: awake, asked 
        {std::pair{RefusalKind::in_use, ReasonCode::suspend_in_use},
         std::pair{RefusalKind::not_now, ReasonCode::suspend_not_now}}) {
     HostLife life = suspending_host();
-    CHECK(why(life.on(OrderAnswered{ReplyKind::refused, refusal, "its words"})) == code);
+    CHECK(why(life.on(CommandAnswered{ReplyKind::refused, refusal, "its words"})) == code);
     CHECK(life.actor.state() == awake);
     CHECK_FALSE(life.on(kNobody).change);
     for (int i = 0; i < 9; ++i)
@@ -69,33 +69,33 @@ TEST_CASE("host: suspending: in use after all, or nobody can tell: awake, asked 
 
 TEST_CASE("host: suspending: the order was lost, or it is up again at once: awake") {
   HostLife lost = suspending_host();
-  CHECK(why(lost.on(OrderLost{"connection refused"})) == ReasonCode::order_lost);
+  CHECK(why(lost.on(CommandLost{"connection refused"})) == ReasonCode::command_not_sent);
   CHECK(lost.actor.state() == awake);
 
   HostLife up_again = suspending_host();
   up_again.on(kGoodbye);
-  CHECK(why(up_again.after(1s, Sampled{})) == ReasonCode::said_hello);
+  CHECK(why(up_again.after(1s, Sampled{})) == ReasonCode::host_answered);
   CHECK(up_again.actor.state() == awake);
-  CHECK(up_again.actor.used_until() == up_again.now + up_again.settings.after_hand);
+  CHECK(up_again.actor.used_until() == up_again.now + up_again.settings.manual_grace);
 }
 
 TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken once it sleeps") {
   HostLife life = suspending_host();
   life.on(kGoodbye);
-  life.on(OrderAnswered{ReplyKind::refused, RefusalKind::too_late, "a"});
-  life.on(Linked{false});
+  life.on(CommandAnswered{ReplyKind::refused, RefusalKind::too_late, "a"});
+  life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.on(kNobody).change->to == waking);
 }
 
 TEST_CASE("host: suspending: an operator wants it on the way down: woken once it sleeps") {
   HostLife life = suspending_host();
-  life.on(UsedByHand{.how = "nemuri wake", .wake = true});
+  life.on(ManualUse{.how = "nemuri wake", .wake = true});
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.on(kNobody).effects == std::vector<HostEffect>{Wake{0, 0}});
-  life.on(Linked{true});
+  life.on(Connected{true});
   CHECK(life.after(5s, Sampled{}).change->to == awake);
   CHECK_FALSE(life.on(kNobody).change);
 }
@@ -103,33 +103,33 @@ TEST_CASE("host: suspending: an operator wants it on the way down: woken once it
 TEST_CASE("host: asleep: an operator wants it: woken") {
   HostLife life = suspending_host();
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
-  CHECK(life.on(UsedByHand{.how = "nemuri wake", .wake = true}).change->to == waking);
+  CHECK(life.on(ManualUse{.how = "nemuri wake", .wake = true}).change->to == waking);
 }
 
 TEST_CASE("host: suspending: refused as unable: faulty for the back-off") {
   HostLife life = suspending_host();
   const HostOutcome out =
-      life.on(OrderAnswered{ReplyKind::refused, RefusalKind::unable, "no S3 here"});
+      life.on(CommandAnswered{ReplyKind::refused, RefusalKind::unable, "no S3 here"});
   CHECK(why(out) == ReasonCode::suspend_refused);
   CHECK(life.actor.state() == faulty);
-  CHECK(out.change->reason.clears_at == life.now + life.settings.backoff_first);
+  CHECK(out.change->reason.clears_at == life.now + life.settings.min_backoff);
 }
 
 TEST_CASE("host: suspending: not down in time: faulty, and the order is taken back") {
   HostLife life = suspending_host();
   CHECK_FALSE(life.after(29'999ms, Tick{}).change);
   const HostOutcome out = life.after(1ms, Tick{});
-  CHECK(why(out) == ReasonCode::suspend_late);
-  CHECK(out.effects == std::vector<HostEffect>{TellAgent{OrderKind::cancel}});
+  CHECK(why(out) == ReasonCode::suspend_timed_out);
+  CHECK(out.effects == std::vector<HostEffect>{TellAgent{CommandKind::cancel}});
 }
 
 TEST_CASE("host: suspending: demand on the way down wakes it once it is down") {
   HostLife life = suspending_host();
   CHECK_FALSE(life.on(kOne).change);
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
   const HostOutcome out = life.on(Tick{});
   CHECK(why(out) == ReasonCode::host_needed);
@@ -139,9 +139,9 @@ TEST_CASE("host: suspending: demand on the way down wakes it once it is down") {
 TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake for a while") {
   HostLife life = sleeping_host();
   CHECK_FALSE(life.after(1h, kNobody).change);
-  life.on(Linked{true});
-  CHECK(why(life.on(Sampled{})) == ReasonCode::woke_unasked);
-  life.after(life.settings.after_hand - 1s, Sampled{});
+  life.on(Connected{true});
+  CHECK(why(life.on(Sampled{})) == ReasonCode::woke_unexpectedly);
+  life.after(life.settings.manual_grace - 1s, Sampled{});
   CHECK_FALSE(life.on(kNobody).change);
   life.after(1s, Sampled{});
   CHECK(life.on(kNobody).change->to == suspending);
@@ -149,7 +149,7 @@ TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake
 
 TEST_CASE("host: asleep: woken by its own clock: that was no person") {
   HostLife life = sleeping_host();
-  life.after(life.settings.dead_man - 5s, Linked{true});
+  life.after(life.settings.max_sleep - 5s, Connected{true});
   life.on(Sampled{});
   CHECK(life.on(kNobody).change->to == suspending);
 }

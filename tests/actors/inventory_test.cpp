@@ -7,20 +7,20 @@
 
 using namespace actors;
 using ports::DomainState;
-using ports::Ending;
+using ports::ShutoffReason;
 
 namespace {
 
 struct OneVm {
   Observed shows(const HostId& host, DomainState state) {
     const auto job = is_part(state) ? ports::Job::migration : ports::Job::none;
-    return inventory.observe(host, {.vm = id, .run = 1, .state = state, .job = job, .name = "a"},
-                             true);
+    return inventory.observe(
+        host, {.vm = id, .domain_id = 1, .state = state, .job = job, .name = "a"}, true);
   }
   /// The VM is shut off on `one`. A new controller follows, so all must pass through the store.
-  std::optional<SavedMemory> off(Ending how, std::optional<bool> has_memory = {}) {
+  std::optional<SavedMemory> off(ShutoffReason how, std::optional<bool> has_memory = {}) {
     inventory.observe(one, {id, 0, DomainState::shut_off, how, has_memory, {}, "a"}, true);
-    const std::string text = SavedHost{{}, inventory.saved(one)}.kept({});
+    const std::string text = SavedHost{{}, inventory.saved(one)}.to_text({});
     inventory = {};
     inventory.load(one, SavedHost::read(text, {}).value().copies);
     return vm().on(one).saved;
@@ -54,7 +54,7 @@ TEST_CASE_FIXTURE(OneVm, "inventory: a migration is ours only with a saved opera
   CHECK_FALSE(is_ours(vm(), ends_of(vm()).value(), true));
   for (const int domain_id : {1, 2}) {
     inventory.set_operation(
-        id, Operation{.saved = {.source = one, .target = two, .source_run = domain_id}});
+        id, Operation{.saved = {.source = one, .target = two, .source_domain_id = domain_id}});
     CHECK(is_ours(vm(), ends_of(vm()).value(), true) == (domain_id == 1));
   }
 }
@@ -70,42 +70,42 @@ TEST_CASE_FIXTURE(OneVm, "inventory: a VM that ends without a definition leaves 
 TEST_CASE_FIXTURE(OneVm,
                   "inventory: saved memory: when a start would lose it, or load an old one") {
   using enum SavedMemory;
-  CHECK_FALSE(off(Ending::shut_down));
-  CHECK(off(Ending::saved) == fresh);
+  CHECK_FALSE(off(ShutoffReason::shut_down));
+  CHECK(off(ShutoffReason::saved) == fresh);
   SUBCASE("libvirtd restarts, and no longer knows whether the VM ran after the save") {
     for (int first = 0; first < 2; ++first, inventory = {}) {
-      CHECK(off(Ending::unknown, true) == outdated);
+      CHECK(off(ShutoffReason::unknown, true) == outdated);
       CHECK(vm().on(one).last_end == kSavedUnseen);
     }
   }
   SUBCASE("libvirtd restarts, and has forgotten that somebody saved it to a file") {
-    CHECK(off(Ending::unknown) == in_file);
-    CHECK(off(Ending::unknown) == in_file);
-    CHECK_FALSE(off(Ending::destroyed));
+    CHECK(off(ShutoffReason::unknown) == in_file);
+    CHECK(off(ShutoffReason::unknown) == in_file);
+    CHECK_FALSE(off(ShutoffReason::destroyed));
   }
   SUBCASE("it migrated away while no controller ran") {
     inventory.end(id, one);
-    off(Ending::migrated);
+    off(ShutoffReason::migrated);
     CHECK(vm().on(one).is_old());
   }
   SUBCASE("somebody started it without this memory, and ended it") {
     shows(one, DomainState::running);
-    CHECK(off(Ending::destroyed, true) == outdated);
-    CHECK(off(Ending::unknown) == outdated);  // libvirtd has restarted
+    CHECK(off(ShutoffReason::destroyed, true) == outdated);
+    CHECK(off(ShutoffReason::unknown) == outdated);  // libvirtd has restarted
   }
   SUBCASE("it was saved to a file, which is too old once it ran elsewhere") {
     shows(one, DomainState::running);
-    CHECK(off(Ending::saved, false) == in_file);
-    CHECK(off(Ending::saved, false) == in_file);
+    CHECK(off(ShutoffReason::saved, false) == in_file);
+    CHECK(off(ShutoffReason::saved, false) == in_file);
     shows(two, DomainState::running);
-    CHECK(off(Ending::saved, false) == old_file);
-    CHECK(off(Ending::saved, true) == outdated);  // started and saved again, unseen
+    CHECK(off(ShutoffReason::saved, false) == old_file);
+    CHECK(off(ShutoffReason::saved, true) == outdated);  // started and saved again, unseen
   }
   SUBCASE("it ran elsewhere since then, so the memory is too old") {
     shows(two, DomainState::running);
-    CHECK(off(Ending::saved) == outdated);
+    CHECK(off(ShutoffReason::saved) == outdated);
     CHECK(vm().on(one).is_old());
-    CHECK(off(Ending::saved, false) == old_file);  // after `virsh managedsave-remove`
+    CHECK(off(ShutoffReason::saved, false) == old_file);  // after `virsh managedsave-remove`
     shows(one, DomainState::running);
     CHECK_FALSE(vm().on(one).saved);
   }

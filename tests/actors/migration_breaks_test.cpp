@@ -5,20 +5,20 @@
 TEST_CASE("migration: in doubt for a minute: stranded, looked at every ten seconds, may heal") {
   for (Life life : {copying_one(), switched_one(), resumed_one()}) {
     life = stranded_one(life);
-    CHECK(life.after(1s, Tick{}).effects == kLooks);
+    CHECK(life.after(1s, Tick{}).effects == kPolls);
     CHECK(life.after(9'900ms, Tick{}).effects.empty());
-    CHECK(life.after(100ms, Tick{}).effects == kLooks);
+    CHECK(life.after(100ms, Tick{}).effects == kPolls);
     Life healed = life;
     healed.found_at_target();
     CHECK(healed.phase() == complete);
     life.look(DomainState::running, DomainState::absent);
-    CHECK(life.phase() == stayed);
+    CHECK(life.phase() == failed);
   }
 }
 
 TEST_CASE("migration: stranded, and its owner starts it on the target: it has not arrived") {
   Life life = stranded_one(switched_one());
-  life.on(Heard{kTarget, News::started});
+  life.on(EventReceived{kTarget, DomainEvent::started});
   life.look(DomainState::shut_off, DomainState::running);
   CHECK(life.phase() == ended);
   CHECK(life.migration.taken_to().has_value());
@@ -30,8 +30,8 @@ TEST_CASE("migration: stranded, both ends failed: it is resumed, and completes")
       life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
   CHECK(out.effects == std::vector{MigrationEffect::resume});
   CHECK(life.phase() == recovering);
-  life.after(10s, Heard{kTarget, News::resumed_migrated});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.after(10s, EventReceived{kTarget, DomainEvent::resumed_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(Counted{});
   CHECK(life.phase() == complete);
 }
@@ -41,7 +41,7 @@ TEST_CASE("migration: stranded, one end failed: its source is stopped first") {
   const auto out = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(out.effects == std::vector{MigrationEffect::pause_source});
   CHECK(life.phase() == stranded);
-  CHECK(life.after(1s, Tick{}).effects == kLooks);  // often, while something is tried
+  CHECK(life.after(1s, Tick{}).effects == kPolls);  // often, while something is tried
 }
 
 namespace {
@@ -58,7 +58,7 @@ using Codes = std::vector<ReasonCode>;
 Life half_open_one() {
   Life life = stranded_one(resumed_one());
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
-  life.after(life.settings.half_open_after, Tick{});
+  life.after(life.settings.half_open_timeout, Tick{});
   const auto out = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(codes_of(out) == Codes{ReasonCode::half_open_ended});
   CHECK(out.effects == std::vector{MigrationEffect::end_incoming, MigrationEffect::pause_source});
@@ -70,8 +70,8 @@ Life half_open_one() {
 
 TEST_CASE("migration: half open: its agent ends the connection, said once, and it is resumed") {
   Life life = half_open_one();
-  CHECK(life.on(IncomingEnded{}).changes.empty());
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(CloseAnswered{}).changes.empty());
+  CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
   CHECK(life.phase() == recovering);
 }
@@ -81,12 +81,12 @@ TEST_CASE("migration: after a failed resume, the target hides its failure: it is
   Life life = stranded_one(resumed_one());
   life.look(kFailed, DomainState::running_postcopy_failed);
   life.on(ResumeEnded{kBroken});
-  for (const Duration time : {Duration{}, life.settings.half_open_after}) {
+  for (const Duration time : {Duration{}, life.settings.half_open_timeout}) {
     life.after(time, Tick{});
     life.look(kFailed, DomainState::running_postcopy);
   }
   CHECK(life.phase() == stranded);
-  life.on(IncomingEnded{"no connection"});
+  life.on(CloseAnswered{"no connection"});
   life.on(Tick{});
   CHECK(life.look(kFailed, DomainState::running_postcopy).effects ==
         std::vector{MigrationEffect::resume});
@@ -94,17 +94,17 @@ TEST_CASE("migration: after a failed resume, the target hides its failure: it is
 
 TEST_CASE("migration: half open, and the agent says no: why, then a person is told") {
   Life life = half_open_one();
-  CHECK(codes_of(life.on(IncomingEnded{"no connection"})) == Codes{ReasonCode::not_ended});
+  CHECK(codes_of(life.on(CloseAnswered{"no connection"})) == Codes{ReasonCode::not_ended});
   CHECK(life.migration.reason().detail == "no connection");
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   const auto out = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(codes_of(out) == Codes{ReasonCode::half_open});
   CHECK(life.migration.reason().about == "s1");
-  life.after(life.settings.half_open_after, Tick{});
+  life.after(life.settings.half_open_timeout, Tick{});
   const auto again = life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(again.changes.empty());
   CHECK(again.effects == std::vector{MigrationEffect::end_incoming, MigrationEffect::pause_source});
-  CHECK(life.on(IncomingEnded{"no connection"}).changes.empty());
+  CHECK(life.on(CloseAnswered{"no connection"}).changes.empty());
 }
 
 TEST_CASE(
@@ -114,9 +114,9 @@ TEST_CASE(
     return life.look(DomainState::paused_postcopy_failed, target);
   };
   CHECK(look(DomainState::paused_migrating).effects.empty());
-  life.after(life.settings.resume_limit, Tick{});
+  life.after(life.settings.resume_timeout, Tick{});
   CHECK(look(DomainState::paused_migrating).effects == std::vector{MigrationEffect::end_incoming});
-  life.on(IncomingEnded{});
+  life.on(CloseAnswered{});
   for (int i = 0; i < 2; ++i) {
     life.after(1s, Tick{});
     look(DomainState::absent);
@@ -132,12 +132,12 @@ TEST_CASE("migration: resuming fails: stranded again, until the operator is aske
   REQUIRE(out.changes.size() == 1);
   CHECK(out.changes.front().reason.code == ReasonCode::resume_failed);
   CHECK(life.phase() == stranded);
-  CHECK(life.after(1s, Tick{}).effects == kLooks);
+  CHECK(life.after(1s, Tick{}).effects == kPolls);
   const auto end =
       life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy_failed);
   REQUIRE(end.changes.size() == 1);
   CHECK(end.changes.front().reason.code == ReasonCode::needs_operator);
-  CHECK(life.after(10s, Tick{}).effects == kLooks);
+  CHECK(life.after(10s, Tick{}).effects == kPolls);
   life.found_at_target();  // he did it
   CHECK(life.phase() == complete);
 }
@@ -145,9 +145,9 @@ TEST_CASE("migration: resuming fails: stranded again, until the operator is aske
 namespace {
 
 /// A lost migration whose remains nemuri destroys just now.
-Life clearing_one() {
+Life restarting_one() {
   Life life = cleared_one();
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
         std::vector{MigrationEffect::destroy_at_source});
   life.on(Destroyed{});
@@ -157,25 +157,25 @@ Life clearing_one() {
 }  // namespace
 
 TEST_CASE("migration: lost, and to be started anew: what is left is destroyed, then it starts") {
-  Life life = clearing_one();
-  CHECK(life.after(10s, Tick{}).effects == kLooks);
+  Life life = restarting_one();
+  CHECK(life.after(10s, Tick{}).effects == kPolls);
   const auto out = life.look(DomainState::absent, DomainState::absent);
   CHECK(out.effects == std::vector{MigrationEffect::start_at_source});
-  CHECK(life.after(10s, Tick{}).effects == kLooks);
+  CHECK(life.after(10s, Tick{}).effects == kPolls);
   life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
-  CHECK(life.migration.reason().code == ReasonCode::started_anew);
+  CHECK(life.phase() == failed);
+  CHECK(life.migration.reason().code == ReasonCode::vm_restarted);
 }
 
 TEST_CASE("migration: lost, and Redis does not answer: nothing is destroyed until it does") {
   Life life = unchecked_one();
   for (int i = 0; i < 20; ++i) {
-    life.on(DefinitionKept{"Redis does not answer"});
-    CHECK(life.after(10s, Tick{}).effects == kLooks);
+    life.on(DefinitionSaved{"Redis does not answer"});
+    CHECK(life.after(10s, Tick{}).effects == kPolls);
     CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects ==
-          std::vector{MigrationEffect::keep_definition});
+          std::vector{MigrationEffect::save_definition});
   }
-  CHECK(life.phase() == clearing);
+  CHECK(life.phase() == restarting);
 }
 
 // Its owner may have changed a disk just after the definition was saved.
@@ -183,17 +183,17 @@ TEST_CASE(
     "migration: lost: the saved definition is used only if the source has no remains to ask") {
   for (const DomainState source : {DomainState::paused_postcopy_failed, DomainState::shut_off}) {
     Life life = unchecked_one();
-    life.on(DefinitionKept{"Redis does not answer"});
+    life.on(DefinitionSaved{"Redis does not answer"});
     life.after(10s, Tick{});
     const auto effects = life.look(source, DomainState::absent).effects;
-    CHECK(std::ranges::count(effects, MigrationEffect::keep_definition) ==
+    CHECK(std::ranges::count(effects, MigrationEffect::save_definition) ==
           (source == DomainState::shut_off ? 0 : 1));
   }
 }
 
 TEST_CASE("migration: lost, and no definition is saved: what can't be started is not destroyed") {
   Life life = unchecked_one();
-  CHECK(life.on(DefinitionKept{"no definition is saved", true}).effects.empty());
+  CHECK(life.on(DefinitionSaved{"no definition is saved", true}).effects.empty());
   CHECK(life.phase() == lost);
   CHECK(life.migration.reason().detail == "no definition is saved");
 }
@@ -203,7 +203,7 @@ TEST_CASE("migration: only its saved definition tells of it: lost, and not start
   life.settings.on_lost = OnLost::restart;
   life.migration = Migration::adopted(plan(), Found::nowhere, life.now);
   for (int i = 0; i < 2; ++i) {
-    CHECK(life.after(1s, Tick{}).effects == kLooks);
+    CHECK(life.after(1s, Tick{}).effects == kPolls);
     CHECK(life.look(DomainState::absent, DomainState::absent).effects.empty());
   }
   CHECK(life.phase() == lost);
@@ -220,23 +220,23 @@ TEST_CASE("migration: only its saved definition tells of it, then a part shows: 
     life.after(1s, Tick{});
     life.look(DomainState::paused_postcopy, DomainState::absent);
   }
-  CHECK(life.phase() == clearing);
+  CHECK(life.phase() == restarting);
 }
 
 TEST_CASE("migration: to be started anew, but its owner saved it meanwhile: ended") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   life.after(1s, Tick{});
-  life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::saved});
-  life.on(Looked{kTarget, DomainState::absent});
+  life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::saved});
+  life.on(Polled{kTarget, DomainState::absent});
   CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: started anew, and then its owner destroyed it: ended") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   life.after(1s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
-  life.on(Heard{kSource, News::started});
-  life.on(Heard{kSource, News::destroyed});
+  life.on(EventReceived{kSource, DomainEvent::started});
+  life.on(EventReceived{kSource, DomainEvent::destroyed});
   life.after(1s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == ended);
@@ -245,23 +245,23 @@ TEST_CASE("migration: started anew, and then its owner destroyed it: ended") {
 TEST_CASE("migration: started anew before our call came back: it is left running") {
   Life life = resumed_one();
   life.settings.on_lost = OnLost::restart;
-  life.on(EndUnlinked{kTarget});
+  life.on(EndDisconnected{kTarget});
   life.target_rebooted = Rebooted::yes;
   for (int i = 0; i < 2; ++i) {
     life.after(1s, Tick{});
     life.look(DomainState::paused_postcopy, DomainState::absent);
   }
-  REQUIRE(life.phase() == clearing);
-  life.on(DefinitionKept{});
+  REQUIRE(life.phase() == restarting);
+  life.on(DefinitionSaved{});
   life.after(10s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::running, DomainState::absent).effects.empty());
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
 }
 
 TEST_CASE("migration: lost, and then an end has the whole of it: only the other one is cleared") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   life.after(10s, Tick{});
   CHECK(life.look(DomainState::paused_postcopy_failed, DomainState::running).effects ==
         std::vector{MigrationEffect::destroy_at_source});
@@ -271,29 +271,29 @@ TEST_CASE("migration: lost, and then an end has the whole of it: only the other 
 }
 
 TEST_CASE("migration: lost, and to be started anew: an end that does not answer is waited for") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   life.after(10s, Tick{});
-  CHECK(life.on(Looked{kSource, DomainState::absent}).effects.empty());
-  CHECK(life.on(Looked{kTarget, std::nullopt}).effects.empty());
-  CHECK(life.phase() == clearing);
+  CHECK(life.on(Polled{kSource, DomainState::absent}).effects.empty());
+  CHECK(life.on(Polled{kTarget, std::nullopt}).effects.empty());
+  CHECK(life.phase() == restarting);
 }
 
 TEST_CASE("migration: lost, and an end does not answer: waited for, and a person is told once") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   int told = 0;
   for (int second = 0; second < 1000; ++second)
     for (const PhaseChanged& change : life.after(1s, Tick{}).changes)
-      told += change.reason.code == ReasonCode::waits_for_nothing ? 1 : 0;
+      told += change.reason.code == ReasonCode::migration_hangs ? 1 : 0;
   CHECK(told == 1);
-  CHECK(life.phase() == clearing);
+  CHECK(life.phase() == restarting);
 }
 
 TEST_CASE("migration: lost, and it can't be started: after some tries it is the operator's") {
-  Life life = clearing_one();
+  Life life = restarting_one();
   for (int i = 1; i < 5; ++i) {
     life.after(10s, Tick{});
     CHECK(life.look(DomainState::absent, DomainState::absent).effects.size() == 1);
-    life.on(NotCleared{ports::DomainAct::start, "no answer", reactor::Errc::unreachable});
+    life.on(ActFailed{ports::DomainAct::start, "no answer", reactor::Errc::unreachable});
   }
   life.after(10s, Tick{});
   life.look(DomainState::absent, DomainState::absent);

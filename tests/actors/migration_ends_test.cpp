@@ -6,10 +6,10 @@ TEST_CASE("migration: its guest shuts itself down: ended, and not started anew")
   for (const auto& [begun, end] :
        {std::pair{copying_one(), kSource}, {switched_one(), kTarget}, {resumed_one(), kTarget}}) {
     Life life = to_be_restarted(begun);
-    life.on(Heard{end, News::shut_down});
+    life.on(EventReceived{end, DomainEvent::shut_down});
     life.on(CallEnded{kBroken});
     life.migration = restored(life.migration);
-    look_twice(life, DomainState::absent, DomainState::absent);
+    poll_twice(life, DomainState::absent, DomainState::absent);
     CHECK(life.phase() == ended);
     CHECK(life.migration.over());
     CHECK(life.migration.reason().code == ReasonCode::ended_moving);
@@ -20,7 +20,7 @@ TEST_CASE("migration: its guest shuts itself down: ended, and not started anew")
 TEST_CASE(
     "migration: its guest shut itself down on its target: what is left at its source is removed") {
   Life life = to_be_restarted(resumed_one());
-  life.on(Heard{kTarget, News::shut_down});
+  life.on(EventReceived{kTarget, DomainEvent::shut_down});
   life.look(DomainState::paused_postcopy_failed, DomainState::absent);
   const auto effects = life.look(DomainState::paused_postcopy_failed, DomainState::absent).effects;
   CHECK(effects == std::vector{MigrationEffect::destroy_at_source});
@@ -30,26 +30,26 @@ TEST_CASE(
 
 TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: tried again") {
   const auto look = [](Life& life) {
-    life.after(life.settings.look_again, Tick{});
+    life.after(life.settings.poll_interval, Tick{});
     return life.look(DomainState::absent, DomainState::running_postcopy_failed).effects;
   };
   Life life = resumed_one();
-  life.on(Heard{kSource, News::destroyed});
+  life.on(EventReceived{kSource, DomainEvent::destroyed});
   look(life);
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
-  CHECK(look(life).empty());               // libvirt still works on it
-  life.now += life.settings.resume_limit;  // does not count, as the call was never sent
-  life.on(NotCleared{ports::DomainAct::destroy, "Redis does not answer", reactor::Errc::busy});
+  CHECK(look(life).empty());                 // libvirt still works on it
+  life.now += life.settings.resume_timeout;  // does not count, as the call was never sent
+  life.on(ActFailed{ports::DomainAct::destroy, "Redis does not answer", reactor::Errc::busy});
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
-  life.on(NotCleared{ports::DomainAct::destroy, "QEMU does not end", reactor::Errc::refused});
+  life.on(ActFailed{ports::DomainAct::destroy, "QEMU does not end", reactor::Errc::refused});
   CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
-  const NotCleared refused{ports::DomainAct::destroy, "no", reactor::Errc::refused};
+  const ActFailed refused{ports::DomainAct::destroy, "no", reactor::Errc::refused};
   SUBCASE("libvirt never answers") {
-    life.now += life.settings.resume_limit;
+    life.now += life.settings.resume_timeout;
   }
   SUBCASE("one more try at the time limit, as the cause may be gone") {
     life.on(refused);
-    life.now += life.settings.resume_limit;
+    life.now += life.settings.resume_timeout;
     CHECK(look(life) == std::vector{MigrationEffect::destroy_at_target});
     life.on(refused);
   }
@@ -59,15 +59,15 @@ TEST_CASE("migration: ended by its owner, and the remains cannot be destroyed: t
 
 TEST_CASE("migration: it runs on its source again: a part that has not failed is not destroyed") {
   Life life = resumed_one();
-  life.on(Heard{kSource, News::started});
+  life.on(EventReceived{kSource, DomainEvent::started});
   CHECK(life.look(DomainState::running, DomainState::paused_migrating).effects.empty());
   CHECK(life.migration.taken_to() == HostId{"wh1"});
 }
 
 TEST_CASE("migration: destroyed and started on its source: the part on its target is removed") {
   Life life = resumed_one();
-  life.on(Heard{kSource, News::destroyed});
-  life.on(Heard{kSource, News::started});
+  life.on(EventReceived{kSource, DomainEvent::destroyed});
+  life.on(EventReceived{kSource, DomainEvent::started});
   const auto done = life.look(DomainState::running, DomainState::running_postcopy_failed);
   CHECK(done.effects == std::vector{MigrationEffect::destroy_at_target});
   CHECK(life.migration.taken_to() == HostId{"wh1"});
@@ -79,18 +79,18 @@ TEST_CASE(
   for (const bool heard : {true, false}) {
     Life life = resumed_one();
     life.on(CallEnded{kBroken});
-    if (heard) life.on(Heard{kSource, News::destroyed});
-    const Looked source =
-        heard ? Looked{kSource, DomainState::absent}  // a transient VM
-              : Looked{kSource, DomainState::shut_off, false, ports::Ending::destroyed};
+    if (heard) life.on(EventReceived{kSource, DomainEvent::destroyed});
+    const Polled source =
+        heard ? Polled{kSource, DomainState::absent}  // a transient VM
+              : Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::destroyed};
     std::vector<MigrationEffect> effects;
     for (int look = 0; look < 2; ++look) {
-      life.after(life.settings.look_again, Tick{});
+      life.after(life.settings.poll_interval, Tick{});
       life.on(source);
-      effects = life.on(Looked{kTarget, kPart}).effects;
+      effects = life.on(Polled{kTarget, kPart}).effects;
     }
     CHECK(effects == std::vector{MigrationEffect::destroy_at_target});
-    life.on(Heard{kTarget, News::destroyed});
+    life.on(EventReceived{kTarget, DomainEvent::destroyed});
     life.look(*source.state, DomainState::shut_off);
     CHECK(life.migration.reason().code == ReasonCode::ended_moving);
     CHECK(life.migration.reason().about == "wh1");
@@ -103,11 +103,11 @@ TEST_CASE("migration: one host reports an end, but the part on the other host wo
   for (const auto& [liar, source, target] : {std::tuple{kSource, absent, running_postcopy},
                                              std::tuple{kTarget, paused_postcopy, absent}}) {
     Life life = to_be_restarted(resumed_one());
-    life.on(Heard{liar, News::shut_down});
+    life.on(EventReceived{liar, DomainEvent::shut_down});
     for (int look = 0; look < 3; ++look)
       CHECK(life.look(source, target).effects.empty());
     CHECK_FALSE(life.migration.over());
-    life.now += life.settings.resume_limit;
+    life.now += life.settings.resume_timeout;
     CHECK(life.look(source, target).effects.empty());
     CHECK(life.phase() == lost);
   }
@@ -129,11 +129,11 @@ TEST_CASE("migration: the VM rests on its source, then its owner migrates it: ne
     Life life = copying_one();
     life.on(CallEnded{kBroken});
     for (int i = 0; i < rests; ++i) {
-      life.on(Looked{kSource, running_canceled});
-      life.on(Looked{kTarget, std::nullopt});
+      life.on(Polled{kSource, running_canceled});
+      life.on(Polled{kTarget, std::nullopt});
     }
-    life.on(Looked{kSource, running_canceled, true});
-    life.on(Looked{kSource, paused_postcopy, true});
+    life.on(Polled{kSource, running_canceled, true});
+    life.on(Polled{kSource, paused_postcopy, true});
     CHECK(life.migration.over() == (rests == 2));
     CHECK(life.migration.taken_to().has_value() == (rests == 2));
   }
@@ -141,9 +141,9 @@ TEST_CASE("migration: the VM rests on its source, then its owner migrates it: ne
 
 TEST_CASE("migration: destroyed by hand while all of it was at its source: ended") {
   Life life = to_be_restarted(copying_one());
-  life.on(Heard{kSource, News::destroyed});
+  life.on(EventReceived{kSource, DomainEvent::destroyed});
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::absent, DomainState::absent);
+  poll_twice(life, DomainState::absent, DomainState::absent);
   CHECK(life.phase() == ended);
 }
 
@@ -151,9 +151,9 @@ TEST_CASE("migration: destroyed by hand while all of it was at its source: ended
 TEST_CASE("migration: destroyed on the target before it ran there, and the source is reachable") {
   for (const bool call_ended : {true, false}) {
     Life life = to_be_restarted(switched_one());
-    life.on(Heard{kTarget, News::destroyed});
+    life.on(EventReceived{kTarget, DomainEvent::destroyed});
     if (call_ended) life.on(CallEnded{kBroken});
-    look_twice(life, DomainState::paused_postcopy, DomainState::absent);
+    poll_twice(life, DomainState::paused_postcopy, DomainState::absent);
     CHECK(life.phase() == lost);
   }
 }
@@ -161,23 +161,23 @@ TEST_CASE("migration: destroyed on the target before it ran there, and the sourc
 // libvirt destroys the copy on the target, too, when it loses the source's libvirt.
 TEST_CASE("migration: destroyed on the target before it ran there: by a person, or by libvirt") {
   Life life = to_be_restarted(switched_one());
-  life.on(EndUnlinked{kSource});
-  life.on(Heard{kTarget, News::destroyed});
+  life.on(EndDisconnected{kSource});
+  life.on(EventReceived{kTarget, DomainEvent::destroyed});
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
   CHECK(life.phase() == lost);
 }
 
 TEST_CASE("migration: its source crashed, and its remains vanished from a target that did not") {
   for (const Rebooted target : {Rebooted::no, Rebooted::yes}) {
     Life life = to_be_restarted(switched_one());
-    life.on(EndUnlinked{kTarget});
+    life.on(EndDisconnected{kTarget});
     life.on(CallEnded{kBroken});
     life.target_rebooted = target;
     Life undefined = life;  // its owner may have done this after the reboot
-    look_twice(life, DomainState::shut_off, DomainState::shut_off);
-    CHECK(life.phase() == (target == Rebooted::no ? lost : clearing));
-    look_twice(undefined, DomainState::shut_off, DomainState::absent);
+    poll_twice(life, DomainState::shut_off, DomainState::shut_off);
+    CHECK(life.phase() == (target == Rebooted::no ? lost : restarting));
+    poll_twice(undefined, DomainState::shut_off, DomainState::absent);
     CHECK(undefined.phase() == lost);
   }
 }
@@ -187,22 +187,23 @@ TEST_CASE("migration: ended on the target while nemuri did not reach it, then th
   for (const bool connected : {true, false}) {
     Life life = to_be_restarted(resumed_one());
     life.on(CallEnded{connected ? reactor::Error{reactor::Errc::vanished, "no domain"} : kBroken});
-    life.on(EndUnlinked{kTarget});
+    life.on(EndDisconnected{kTarget});
     life.target_rebooted = Rebooted::yes;
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
-    CHECK(life.phase() == (connected ? lost : clearing));
+    poll_twice(life, DomainState::paused_postcopy_failed, DomainState::shut_off);
+    CHECK(life.phase() == (connected ? lost : restarting));
   }
 }
 
 TEST_CASE("migration: saved, destroyed or crashed before its switch: ended, and not started anew") {
-  using enum ports::Ending;
-  for (const ports::Ending ending : {saved, destroyed, crashed, ports::Ending::shut_down}) {
+  using enum ports::ShutoffReason;
+  for (const ports::ShutoffReason ending :
+       {saved, destroyed, crashed, ports::ShutoffReason::shut_down}) {
     Life life = to_be_restarted(copying_one());
     life.on(CallEnded{kBroken});
     for (int i = 0; i < 2; ++i) {
-      life.after(life.settings.look_again, Tick{});
-      life.on(Looked{kSource, DomainState::shut_off, false, ending});
-      life.on(Looked{kTarget, DomainState::absent});
+      life.after(life.settings.poll_interval, Tick{});
+      life.on(Polled{kSource, DomainState::shut_off, false, ending});
+      life.on(Polled{kTarget, DomainState::absent});
     }
     CHECK(life.phase() == ended);
     CHECK(life.migration.reason().detail == words_of(ending));
@@ -214,7 +215,7 @@ TEST_CASE("migration: on neither end, but another host has it: it is there, and 
     life = to_be_restarted(life);
     life.elsewhere.found_on = HostId{"h9"};
     life.on(CallEnded{kBroken});
-    look_twice(life, DomainState::absent, DomainState::absent);
+    poll_twice(life, DomainState::absent, DomainState::absent);
     CHECK(life.phase() == ended);
     CHECK(life.migration.taken_to() == HostId{"h9"});
   }
@@ -223,26 +224,26 @@ TEST_CASE("migration: on neither end, but another host has it: it is there, and 
 // libvirt destroys an arrival only before it runs.
 TEST_CASE("migration: destroyed after it ran on its target: ended, and not started anew") {
   Life life = to_be_restarted(resumed_one());
-  life.on(Heard{kTarget, News::destroyed});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-  look_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
+  life.on(EventReceived{kTarget, DomainEvent::destroyed});
+  poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  poll_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
   CHECK(life.phase() == ended);
 }
 
 TEST_CASE("migration: broken, then destroyed on its target: not started anew") {
   Life life = to_be_restarted(resumed_one());
-  life.on(Heard{kTarget, News::postcopy_failed_target});
-  life.on(Heard{kTarget, News::destroyed});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  life.on(EventReceived{kTarget, DomainEvent::postcopy_failed_target});
+  life.on(EventReceived{kTarget, DomainEvent::destroyed});
+  poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
   CHECK(life.phase() == lost);
 }
 
 TEST_CASE("migration: on neither end, and somebody ended it on another host: not started anew") {
   Life life = to_be_restarted(copying_one());
   life.elsewhere.ended_on = HostId{"h9"};
-  life.elsewhere.ending = ports::Ending::shut_down;
+  life.elsewhere.shutoff = ports::ShutoffReason::shut_down;
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::absent, DomainState::absent);
+  poll_twice(life, DomainState::absent, DomainState::absent);
   CHECK(life.phase() == ended);
   CHECK(life.migration.reason().about == "h9");
 }
@@ -251,26 +252,26 @@ TEST_CASE(
     "migration: ended on another host, and the part on the source has not failed yet: waits") {
   Life life = to_be_restarted(switched_one());
   life.elsewhere.ended_on = HostId{"h9"};
-  life.elsewhere.ending = ports::Ending::shut_down;
+  life.elsewhere.shutoff = ports::ShutoffReason::shut_down;
   life.on(CallEnded{kBroken});
   for (int i = 0; i < 2; ++i)
-    look_twice(life, DomainState::paused_postcopy, DomainState::absent);
+    poll_twice(life, DomainState::paused_postcopy, DomainState::absent);
   CHECK(life.phase() == switched);
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-  look_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
+  poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  poll_twice(life, DomainState::shut_off, DomainState::absent);  // nemuri destroyed the remains
   CHECK(life.phase() == ended);
 }
 
 // Looks are all that is known of what happened while nobody listened.
 TEST_CASE("migration: ended at its target, and no news of it was heard: not started anew") {
-  using ports::Ending;
-  const auto found = [](Life life, DomainState source, Ending at_target) {
+  using ports::ShutoffReason;
+  const auto found = [](Life life, DomainState source, ShutoffReason at_target) {
     for (int i = 0; i < 2; ++i) {
-      life.after(life.settings.look_again, Tick{});
-      life.on(Looked{kSource, source});
-      const auto done = life.on(Looked{kTarget, DomainState::shut_off, false, at_target});
+      life.after(life.settings.poll_interval, Tick{});
+      life.on(Polled{kSource, source});
+      const auto done = life.on(Polled{kTarget, DomainState::shut_off, false, at_target});
       if (done.effects == std::vector{MigrationEffect::destroy_at_source})
-        life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
+        life.on(Polled{kSource, DomainState::shut_off, false, ShutoffReason::destroyed});
     }
     return life.phase();
   };
@@ -278,37 +279,38 @@ TEST_CASE("migration: ended at its target, and no news of it was heard: not star
   adopted.migration = Migration::adopted(plan(), Found::under_way, adopted.now);
   adopted = to_be_restarted(adopted);
   constexpr auto kHalf = DomainState::paused_postcopy_failed;
-  CHECK(found(adopted, kHalf, Ending::shut_down) == ended);
-  CHECK(found(adopted, kHalf, Ending::destroyed) == lost);    // by a person, or by libvirt
-  CHECK(found(adopted, kHalf, Ending::unknown) == clearing);  // its host lost power
+  CHECK(found(adopted, kHalf, ShutoffReason::shut_down) == ended);
+  CHECK(found(adopted, kHalf, ShutoffReason::destroyed) == lost);      // by a person, or by libvirt
+  CHECK(found(adopted, kHalf, ShutoffReason::unknown) == restarting);  // its host lost power
   Life before_first_look = adopted;
-  before_first_look.on(Heard{kTarget, News::destroyed});
-  CHECK(found(before_first_look, kHalf, Ending::destroyed) == lost);
-  CHECK(found(adopted, DomainState::shut_off, Ending::shut_down) == lost);  // the source lost power
+  before_first_look.on(EventReceived{kTarget, DomainEvent::destroyed});
+  CHECK(found(before_first_look, kHalf, ShutoffReason::destroyed) == lost);
+  CHECK(found(adopted, DomainState::shut_off, ShutoffReason::shut_down) ==
+        lost);  // the source lost power
   Life moved = to_be_restarted(switched_one());
   moved.on(CallEnded{kBroken});
-  CHECK(found(moved, DomainState::absent, Ending::unknown) == lost);
+  CHECK(found(moved, DomainState::absent, ShutoffReason::unknown) == lost);
   Life left = to_be_restarted(copying_one());  // somebody else has moved it to a third host
   left.on(CallEnded{kBroken});
   for (int i = 0; i < 2; ++i) {
-    left.after(left.settings.look_again, Tick{});
-    left.on(Looked{kSource, DomainState::shut_off, false, Ending::migrated});
-    left.on(Looked{kTarget, DomainState::absent});
+    left.after(left.settings.poll_interval, Tick{});
+    left.on(Polled{kSource, DomainState::shut_off, false, ShutoffReason::migrated});
+    left.on(Polled{kTarget, DomainState::absent});
   }
   CHECK(left.phase() == lost);
-  moved.on(Heard{kSource, News::stopped_migrated});
-  CHECK(found(moved, DomainState::absent, Ending::destroyed) == ended);
+  moved.on(EventReceived{kSource, DomainEvent::stopped_migrated});
+  CHECK(found(moved, DomainState::absent, ShutoffReason::destroyed) == ended);
 }
 
 TEST_CASE("migration: its owner ended the VM, and his start failed: not started anew") {
   using enum DomainState;
-  for (const auto& [end, news] :
-       {std::pair{kSource, News::destroyed}, std::pair{kTarget, News::shut_down}}) {
+  for (const auto& [end, domain_event] :
+       {std::pair{kSource, DomainEvent::destroyed}, std::pair{kTarget, DomainEvent::shut_down}}) {
     Life life = to_be_restarted(resumed_one());
-    life.on(Heard{end, news});
+    life.on(EventReceived{end, domain_event});
     life.on(CallEnded{kBroken});
-    life.on(Looked{end, paused_migrating});  // this is how libvirt shows a VM that starts
-    look_twice(life, end == kSource ? shut_off : paused_postcopy_failed,
+    life.on(Polled{end, paused_migrating});  // this is how libvirt shows a VM that starts
+    poll_twice(life, end == kSource ? shut_off : paused_postcopy_failed,
                end == kSource ? running_postcopy_failed : shut_off);
     CHECK(life.phase() == lost);
   }
@@ -319,16 +321,16 @@ TEST_CASE("migration: a copy vanished unheard: started anew only if its host has
   using enum DomainState;
   for (const End end : {kSource, kTarget})
     for (const auto& [rebooted, then] :
-         {std::pair{Rebooted::yes, clearing}, std::pair{Rebooted::no, lost},
+         {std::pair{Rebooted::yes, restarting}, std::pair{Rebooted::no, lost},
           std::pair{Rebooted::unknown, resumed}}) {
       Life life = to_be_restarted(resumed_one());
-      life.on(EndUnlinked{end});
+      life.on(EndDisconnected{end});
       life.on(CallEnded{kBroken});
       for (int i = 0; i < 2; ++i) {
-        life.after(life.settings.look_again, Tick{});
-        life.on(Looked{.end = end, .state = shut_off, .rebooted = rebooted});
-        life.on(end == kSource ? Looked{kTarget, running_postcopy_failed}
-                               : Looked{kSource, paused_postcopy_failed});
+        life.after(life.settings.poll_interval, Tick{});
+        life.on(Polled{.end = end, .state = shut_off, .rebooted = rebooted});
+        life.on(end == kSource ? Polled{kTarget, running_postcopy_failed}
+                               : Polled{kSource, paused_postcopy_failed});
       }
       CHECK(life.phase() == then);
     }
@@ -336,11 +338,11 @@ TEST_CASE("migration: a copy vanished unheard: started anew only if its host has
 
 TEST_CASE("migration: it was complete, and later both hosts show no VM: not started anew") {
   Life life = to_be_restarted(switched_one());
-  life.on(EndUnlinked{kTarget});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(EndDisconnected{kTarget});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(CallEnded{});
   // Meanwhile its owner moved it back and shut it down, and the source lost power.
-  look_twice(life, DomainState::shut_off, DomainState::absent);
+  poll_twice(life, DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == lost);
 }
 
@@ -350,51 +352,51 @@ TEST_CASE("migration: both hosts crashed: started anew only if it had left its s
   for (const bool left : {true, false})
     for (const bool heard_all : {true, false}) {
       Life life = to_be_restarted(left ? switched_one() : copying_one());
-      if (!heard_all) life.on(EndUnlinked{kTarget});
+      if (!heard_all) life.on(EndDisconnected{kTarget});
       life.on(CallEnded{kBroken});
       for (int i = 0; i < 2; ++i) {
-        life.after(life.settings.look_again, Tick{});
-        life.on(Looked{kSource, DomainState::shut_off});
-        life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::destroyed});
+        life.after(life.settings.poll_interval, Tick{});
+        life.on(Polled{kSource, DomainState::shut_off});
+        life.on(Polled{kTarget, DomainState::shut_off, false, ports::ShutoffReason::destroyed});
       }
-      CHECK(life.phase() == (left && heard_all ? clearing : lost));
+      CHECK(life.phase() == (left && heard_all ? restarting : lost));
       CHECK(life.migration.evidence().intervention == !(left && heard_all));
     }
 }
 
 TEST_CASE("migration: broken, and somebody destroys what is left of it: not started anew") {
-  const auto looks = [](Life& life, DomainState target, ports::Ending at_source) {
+  const auto looks = [](Life& life, DomainState target, ports::ShutoffReason at_source) {
     for (int i = 0; i < 2; ++i) {
-      life.after(life.settings.look_again, Tick{});
-      life.on(Looked{kSource, DomainState::shut_off, false, at_source});
-      life.on(Looked{kTarget, target, false, ports::Ending::unknown});
+      life.after(life.settings.poll_interval, Tick{});
+      life.on(Polled{kSource, DomainState::shut_off, false, at_source});
+      life.on(Polled{kTarget, target, false, ports::ShutoffReason::unknown});
     }
   };
   Life at_source = to_be_restarted(switched_one());
   at_source.on(CallEnded{kBroken});
-  looks(at_source, DomainState::absent, ports::Ending::destroyed);
+  looks(at_source, DomainState::absent, ports::ShutoffReason::destroyed);
   CHECK(at_source.phase() == lost);
   // The source loses power after this controller has found the migration.
   Life at_target;
   at_target.migration = Migration::adopted(plan(), Found::under_way, at_target.now);
   at_target = to_be_restarted(at_target);
   at_target.look(DomainState::paused_postcopy, DomainState::running_postcopy);
-  looks(at_target, DomainState::running_postcopy, ports::Ending::unknown);
-  at_target.on(Heard{kTarget, News::destroyed});
-  looks(at_target, DomainState::shut_off, ports::Ending::unknown);
+  looks(at_target, DomainState::running_postcopy, ports::ShutoffReason::unknown);
+  at_target.on(EventReceived{kTarget, DomainEvent::destroyed});
+  looks(at_target, DomainState::shut_off, ports::ShutoffReason::unknown);
   CHECK(at_target.phase() == ended);
 }
 
 TEST_CASE("migration: lost, and somebody ends what runs of it before nemuri does: not started") {
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::shut_off, DomainState::running_postcopy);
-  REQUIRE(life.phase() == clearing);
+  poll_twice(life, DomainState::shut_off, DomainState::running_postcopy);
+  REQUIRE(life.phase() == restarting);
   Life unheard = life;  // its guest shuts down while libvirtd is dead
-  unheard.on(Looked{kSource, DomainState::shut_off});
-  unheard.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::shut_down});
+  unheard.on(Polled{kSource, DomainState::shut_off});
+  unheard.on(Polled{kTarget, DomainState::shut_off, false, ports::ShutoffReason::shut_down});
   CHECK(unheard.phase() == ended);
-  life.on(Heard{kTarget, News::destroyed});
+  life.on(EventReceived{kTarget, DomainEvent::destroyed});
   life.look(DomainState::shut_off, DomainState::shut_off);
   CHECK(life.phase() == ended);
 }
@@ -405,12 +407,12 @@ TEST_CASE(
     for (const End end : {kSource, kTarget}) {
       Life life = stranded_one(resumed_one());
       const auto look = [&](DomainState source, DomainState target, std::int64_t run) {
-        life.on(Looked{kSource, source, false, {}, end == kSource ? run : 1});
-        life.on(Looked{kTarget, target, false, {}, end == kTarget ? run : 1});
+        life.on(Polled{kSource, source, false, {}, end == kSource ? run : 1});
+        life.on(Polled{kTarget, target, false, {}, end == kTarget ? run : 1});
       };
       look(DomainState::paused_postcopy_failed, DomainState::running_postcopy, 1);
       CHECK(life.phase() == stranded);
-      if (heard) life.on(Heard{end, News::started});
+      if (heard) life.on(EventReceived{end, DomainEvent::started});
       if (end == kSource) look(DomainState::running, DomainState::running_postcopy_failed, 2);
       if (end == kTarget) look(DomainState::paused_postcopy_failed, DomainState::running, 2);
       CHECK(life.phase() == ended);
@@ -423,7 +425,7 @@ TEST_CASE(
 TEST_CASE("migration: ended and undefined on its target unseen: not started anew on its source") {
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::shut_off, DomainState::absent);
+  poll_twice(life, DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == lost);
   CHECK(life.migration.evidence().intervention);
 }
@@ -433,9 +435,9 @@ TEST_CASE(
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
   for (int i = 0; i < 2; ++i) {
-    life.after(life.settings.look_again, Tick{});
-    life.on(Looked{kSource, DomainState::shut_off});
-    life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::migrated});
+    life.after(life.settings.poll_interval, Tick{});
+    life.on(Polled{kSource, DomainState::shut_off});
+    life.on(Polled{kTarget, DomainState::shut_off, false, ports::ShutoffReason::migrated});
   }
   CHECK(life.phase() == lost);
   CHECK(life.migration.evidence().intervention);
@@ -445,7 +447,7 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
   for (const DomainState source : {DomainState::absent, DomainState::shut_off}) {
     Life life = to_be_restarted(copying_one());
     life.on(CallEnded{kBroken});
-    look_twice(life, source, DomainState::shut_off);
+    poll_twice(life, source, DomainState::shut_off);
     REQUIRE(life.migration.over());
     CHECK_FALSE(life.migration.ended_on_target());
   }
@@ -453,12 +455,12 @@ TEST_CASE("migration: the VM never ran on the target: an old definition there do
 
 TEST_CASE("migration: only its source says that it arrived: an old definition does not count") {
   Life life = switched_one();
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(CallEnded{});
   for (int i = 0; i < 2; ++i) {
-    life.after(life.settings.look_again, Tick{});
-    life.on(Looked{kSource, DomainState::absent});
-    life.on(Looked{kTarget, DomainState::shut_off, false, ports::Ending::destroyed});
+    life.after(life.settings.poll_interval, Tick{});
+    life.on(Polled{kSource, DomainState::absent});
+    life.on(Polled{kTarget, DomainState::shut_off, false, ports::ShutoffReason::destroyed});
   }
   REQUIRE(life.migration.over());
   CHECK_FALSE(life.migration.ended_on_target());

@@ -4,15 +4,15 @@
 
 TEST_CASE("migration: on neither end, and another host is silent: not lost before it answers") {
   Life life = resumed_one();
-  life.elsewhere.silent = HostId{"h9"};
+  life.elsewhere.unreachable = HostId{"h9"};
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::absent, DomainState::absent);
+  poll_twice(life, DomainState::absent, DomainState::absent);
   CHECK(life.phase() == stranded);
   CHECK(life.migration.reason().code == ReasonCode::may_run_elsewhere);
   life.migration = restored(life.migration);
   life.elsewhere = {};
   for (int i = 0; i < 20; ++i)
-    look_twice(life, DomainState::absent, DomainState::absent);
+    poll_twice(life, DomainState::absent, DomainState::absent);
   CHECK(life.phase() == lost);
 }
 
@@ -26,10 +26,10 @@ TEST_CASE("migration: nobody answers for long before its switch: says where all 
 TEST_CASE("migration: nobody answered for long, and it has gone on copying: so does its record") {
   for (const auto whole : {DomainState::running, DomainState::running_migrated}) {
     Life life = stranded_one(copying_one());
-    life.on(Looked{kSource, whole, true});
-    life.on(Looked{kTarget, DomainState::paused_migrating});
+    life.on(Polled{kSource, whole, true});
+    life.on(Polled{kTarget, DomainState::paused_migrating});
     CHECK(life.phase() == copying);
-    life.on(Heard{kSource, News::suspended_postcopy});
+    life.on(EventReceived{kSource, DomainEvent::suspended_postcopy});
     CHECK(life.phase() == switched);
   }
 }
@@ -41,8 +41,8 @@ TEST_CASE("migration: its last words come twice, and in any order: complete, onc
     int completed = 0;
     for (int i = 0; i < 4; ++i) {
       const bool of_source = (i % 2 == 0) == source_first;
-      const auto out = of_source ? life.on(Heard{kSource, News::stopped_migrated})
-                                 : life.on(Heard{kTarget, News::resumed_migrated});
+      const auto out = of_source ? life.on(EventReceived{kSource, DomainEvent::stopped_migrated})
+                                 : life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
       completed += static_cast<int>(out.changes.size());
     }
     CHECK(completed == 1);
@@ -52,38 +52,39 @@ TEST_CASE("migration: its last words come twice, and in any order: complete, onc
 
 TEST_CASE("migration: words that come late do not undo what was heard since") {
   Life life = resumed_one();
-  for (const News late : {News::suspended_migrating, News::suspended_postcopy})
-    CHECK(life.on(Heard{kSource, late}).changes.empty());
-  CHECK(life.on(Heard{kTarget, News::arriving}).changes.empty());
+  for (const DomainEvent late : {DomainEvent::suspended_migrating, DomainEvent::suspended_postcopy})
+    CHECK(life.on(EventReceived{kSource, late}).changes.empty());
+  CHECK(life.on(EventReceived{kTarget, DomainEvent::arriving}).changes.empty());
   CHECK(life.phase() == resumed);
   CHECK(life.migration.downtime() == 300ms);
 }
 
 TEST_CASE("migration: a word on an earlier VM of its name: looked at, and nothing comes of it") {
-  for (const News old : {News::stopped, News::shut_down, News::destroyed}) {
+  for (const DomainEvent old :
+       {DomainEvent::stopped, DomainEvent::shut_down, DomainEvent::destroyed}) {
     Life life = to_be_restarted(copying_one());
-    life.on(Heard{kSource, old});
-    CHECK(life.on(Tick{}).effects == kLooks);
-    life.on(Looked{kSource, DomainState::running, true});
-    life.on(Looked{kTarget, DomainState::paused_migrating});
+    life.on(EventReceived{kSource, old});
+    CHECK(life.on(Tick{}).effects == kPolls);
+    life.on(Polled{kSource, DomainState::running, true});
+    life.on(Polled{kTarget, DomainState::paused_migrating});
     CHECK(life.phase() == copying);
-    life.on(Heard{kSource, News::suspended_postcopy});
+    life.on(EventReceived{kSource, DomainEvent::suspended_postcopy});
     life.on(CallEnded{kBroken});
-    look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-    CHECK(life.phase() == clearing);  // lost, and nobody meant it
+    poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+    CHECK(life.phase() == restarting);  // lost, and nobody meant it
   }
 }
 
 TEST_CASE(
     "migration: all of it has come, and its guest ends before the source says its last word") {
-  for (const News news : {News::shut_down, News::destroyed}) {
+  for (const DomainEvent domain_event : {DomainEvent::shut_down, DomainEvent::destroyed}) {
     Life life = to_be_restarted(resumed_one());
-    life.on(Heard{kTarget, News::resumed_migrated});
-    life.on(Heard{kTarget, news});
-    life.on(Heard{kSource, News::stopped_migrated});
+    life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
+    life.on(EventReceived{kTarget, domain_event});
+    life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
     life.on(CallEnded{});
     CHECK(life.phase() == resumed);
-    look_twice(life, DomainState::absent, DomainState::absent);
+    poll_twice(life, DomainState::absent, DomainState::absent);
     CHECK(life.phase() == ended);
   }
 }

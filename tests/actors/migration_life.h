@@ -13,15 +13,15 @@
 using namespace actors;
 using namespace std::chrono_literals;
 using enum Phase;
+using ports::DomainEvent;
 using ports::DomainState;
-using ports::News;
 using reactor::Instant;
 using reactor::Tick;
 
 constexpr auto kSource = End::source, kTarget = End::target;
 inline const reactor::Error kBroken{reactor::Errc::outcome_unknown, "client socket is closed"};
-inline const std::vector<MigrationEffect> kLooks{MigrationEffect::look_at_source,
-                                                 MigrationEffect::look_at_target};
+inline const std::vector<MigrationEffect> kPolls{MigrationEffect::poll_source,
+                                                 MigrationEffect::poll_target};
 
 inline MigrationPlan plan() {
   return {.id = {"m1"}, .vm = vm_id("v"), .source = {"wh1"}, .target = {"s1"}, .memory = {2097152}};
@@ -53,8 +53,8 @@ struct Life {
     look(DomainState::absent, DomainState::running_migrated);
   }
   MigrationOutcome look(DomainState source, DomainState target) {
-    const auto first = on(Looked{kSource, source}).effects;
-    MigrationOutcome out = on(Looked{.end = kTarget, .state = target, .rebooted = target_rebooted});
+    const auto first = on(Polled{kSource, source}).effects;
+    MigrationOutcome out = on(Polled{.end = kTarget, .state = target, .rebooted = target_rebooted});
     out.effects.insert(out.effects.begin(), first.begin(), first.end());
     return out;
   }
@@ -65,21 +65,21 @@ struct Life {
 inline Life copying_one() {
   Life life;
   life.on(Begin{});
-  life.on(DefinitionKept{});
+  life.on(DefinitionSaved{});
   REQUIRE(life.phase() == copying);
   return life;
 }
 
 inline Life switched_one() {
   Life life = copying_one();
-  life.after(100ms, Heard{kSource, News::suspended_postcopy});
+  life.after(100ms, EventReceived{kSource, DomainEvent::suspended_postcopy});
   REQUIRE(life.phase() == switched);
   return life;
 }
 
 inline Life resumed_one() {
   Life life = switched_one();
-  life.after(300ms, Heard{kTarget, News::resumed_postcopy});
+  life.after(300ms, EventReceived{kTarget, DomainEvent::resumed_postcopy});
   REQUIRE(life.phase() == resumed);
   return life;
 }
@@ -92,9 +92,9 @@ inline Life stranded_one(Life life) {
 }
 
 /// Two pairs of looks, because one pair may mix two moments.
-inline void look_twice(Life& life, DomainState source, DomainState target) {
+inline void poll_twice(Life& life, DomainState source, DomainState target) {
   for (int i = 0; i < 2; ++i) {
-    life.after(life.settings.look_again, Tick{});
+    life.after(life.settings.poll_interval, Tick{});
     life.look(source, target);
   }
 }
@@ -108,14 +108,14 @@ inline Life to_be_restarted(Life life) {
 inline Life unchecked_one() {
   Life life = to_be_restarted(resumed_one());
   life.on(CallEnded{kBroken});
-  look_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
-  REQUIRE(life.phase() == clearing);
+  poll_twice(life, DomainState::paused_postcopy_failed, DomainState::absent);
+  REQUIRE(life.phase() == restarting);
   return life;
 }
 
 /// The same, and nemuri is about to destroy the remains.
 inline Life cleared_one() {
   Life life = unchecked_one();
-  life.on(DefinitionKept{});
+  life.on(DefinitionSaved{});
   return life;
 }

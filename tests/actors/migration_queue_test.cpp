@@ -11,10 +11,10 @@ namespace {
 World all_move(int count, int sources, std::optional<std::int64_t> limit) {
   Settings settings = pool_of(sources + count, 0);
   settings.migration.max_parallel = limit;
-  settings.migration.doubt_limit = 1s;
-  settings.ticket_expiry = 3s;
+  settings.migration.status_timeout = 1s;
+  settings.ticket_timeout = 3s;
   settings.window = 2s;
-  for (HostPlan& host : settings.hosts)
+  for (HostConfig& host : settings.hosts)
     host.may_sleep = false;
   World world{settings, 8s};
   const auto host = [](int place) { return "wh" + std::to_string(place + 1); };
@@ -60,5 +60,5 @@ TEST_CASE("migration queue: a pause empties it") {
   World world = all_move(2, 2, 1);
   world.give(input::PauseAsked{true, {}});
   CHECK(world.vm_state("v1") == VmState::resting);
-  CHECK(world.seen("wh4").desk.tickets_out() == 0);
+  CHECK(world.seen("wh4").admission.tickets_out() == 0);
 }

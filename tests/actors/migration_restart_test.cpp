@@ -12,8 +12,8 @@ TEST_CASE(
 TEST_CASE("migration: started anew, and then its guest shuts down: not started again") {
   Life life = cleared_one();
   life.look(DomainState::shut_off, DomainState::absent);
-  life.on(Heard{kSource, News::started});
-  life.on(Heard{kSource, News::shut_down});
+  life.on(EventReceived{kSource, DomainEvent::started});
+  life.on(EventReceived{kSource, DomainEvent::shut_down});
   life.look(DomainState::shut_off, DomainState::absent);
   CHECK(life.phase() == ended);
 }
@@ -23,13 +23,13 @@ TEST_CASE("migration: cleared away: what the controller could not order does not
   life.after(10s, Tick{});
   for (int i = 0; i < 20; ++i) {
     for (int part = 0; part < 2; ++part)  // each part of it says so
-      life.on(NotCleared{ports::DomainAct::start, "the journal can't be written now",
-                         reactor::Errc::busy});
+      life.on(ActFailed{ports::DomainAct::start, "the journal can't be written now",
+                        reactor::Errc::busy});
     life.after(10s, Tick{});
     CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
           std::vector{MigrationEffect::start_at_source});
   }
-  CHECK(life.phase() == clearing);
+  CHECK(life.phase() == restarting);
 }
 
 TEST_CASE("migration: cleared away, and then its owner undefined it: not started") {
@@ -42,10 +42,11 @@ TEST_CASE("migration: cleared away, and then its owner undefined it: not started
 
 TEST_CASE("migration: cleared away, then started and destroyed on the target: not started anew") {
   Life life = cleared_one();
-  life.on(Heard{kTarget, News::postcopy_failed_target});  // the old copy no longer runs there
-  life.on(Heard{kTarget, News::started});
-  life.on(Heard{kTarget, News::destroyed});
-  look_twice(life, DomainState::shut_off, DomainState::shut_off);
+  life.on(EventReceived{kTarget,
+                        DomainEvent::postcopy_failed_target});  // the old copy no longer runs there
+  life.on(EventReceived{kTarget, DomainEvent::started});
+  life.on(EventReceived{kTarget, DomainEvent::destroyed});
+  poll_twice(life, DomainState::shut_off, DomainState::shut_off);
   CHECK(life.phase() == ended);
 }
 
@@ -54,7 +55,7 @@ TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
   for (int i = 0; i < 6; ++i) {
     life.after(10s, Tick{});
     life.look(DomainState::shut_off, DomainState::absent);
-    life.on(NotCleared{ports::DomainAct::start, "no disk"});
+    life.on(ActFailed{ports::DomainAct::start, "no disk"});
   }
   CHECK(life.phase() == lost);
   CHECK(life.migration.reason().detail == "no disk");
@@ -68,16 +69,16 @@ TEST_CASE("migration: started anew, and it takes its time to come up: not destro
   CHECK(life.look(DomainState::paused_migrating, DomainState::absent).effects.empty());
   life.after(10s, Tick{});
   life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
-  CHECK(life.migration.reason().code == ReasonCode::started_anew);
+  CHECK(life.phase() == failed);
+  CHECK(life.migration.reason().code == ReasonCode::vm_restarted);
 }
 
 TEST_CASE("migration: started anew, and its owner already migrates it: nothing is destroyed") {
   using enum DomainState;
   const auto lets_be = [](Life life, DomainState source, DomainState target) {
     life.after(10s, Tick{});
-    life.on(Looked{kSource, source, !is_gone(source)});
-    return life.on(Looked{kTarget, target, !is_gone(target)}).effects.empty() &&
+    life.on(Polled{kSource, source, !is_gone(source)});
+    return life.on(Polled{kTarget, target, !is_gone(target)}).effects.empty() &&
            life.migration.taken_to();
   };
   CHECK(lets_be(cleared_one(), running, paused_migrating));
@@ -96,31 +97,32 @@ TEST_CASE("migration: started anew, and its host crashes at once: started once m
   Life life = cleared_one();
   life.after(10s, Tick{});
   life.look(DomainState::shut_off, DomainState::absent);
-  life.on(EndUnlinked{kSource});
+  life.on(EndDisconnected{kSource});
   CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
         std::vector{MigrationEffect::start_at_source});
 }
 
 TEST_CASE("migration: cleared away, and destroyed while its host was not connected: not started") {
-  using ports::Ending;
+  using ports::ShutoffReason;
   for (const End end : {kSource, kTarget})
-    for (const bool unlinked : {false, true}) {
+    for (const bool disconnected : {false, true}) {
       Life life = cleared_one();
       life.look(DomainState::paused_postcopy_failed, DomainState::absent);
       life.on(Destroyed{});
       life.after(1s, Tick{});
-      if (unlinked) life.on(EndUnlinked{end});
-      life.on(Looked{kSource, DomainState::shut_off, false, Ending::destroyed});
-      const auto out = life.on(Looked{kTarget, DomainState::shut_off, false, Ending::destroyed});
-      CHECK(out.effects.empty() == unlinked);
-      CHECK(life.phase() == (unlinked ? lost : clearing));
+      if (disconnected) life.on(EndDisconnected{end});
+      life.on(Polled{kSource, DomainState::shut_off, false, ShutoffReason::destroyed});
+      const auto out =
+          life.on(Polled{kTarget, DomainState::shut_off, false, ShutoffReason::destroyed});
+      CHECK(out.effects.empty() == disconnected);
+      CHECK(life.phase() == (disconnected ? lost : restarting));
     }
 }
 
 TEST_CASE("migration: the remains are destroyed: started again only if nemuri's call did it") {
   const auto finds_them_destroyed = [](Life& life) {
-    life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::destroyed});
-    return life.on(Looked{kTarget, DomainState::absent}).effects;
+    life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::destroyed});
+    return life.on(Polled{kTarget, DomainState::absent}).effects;
   };
   Life early = unchecked_one();  // Redis does not answer, so nemuri has not asked yet
   CHECK(finds_them_destroyed(early).empty());
@@ -129,9 +131,9 @@ TEST_CASE("migration: the remains are destroyed: started again only if nemuri's 
   Life asked = cleared_one();
   asked.look(DomainState::paused_postcopy_failed, DomainState::absent);
   CHECK(finds_them_destroyed(asked).empty());
-  CHECK(asked.phase() == clearing);
+  CHECK(asked.phase() == restarting);
   Life late = asked;
-  late.on(NotCleared{ports::DomainAct::destroy, "domain is not running"});
+  late.on(ActFailed{ports::DomainAct::destroy, "domain is not running"});
   late.after(1s, Tick{});
   CHECK(finds_them_destroyed(late).empty());
   CHECK(late.phase() == lost);
@@ -143,12 +145,12 @@ TEST_CASE("migration: the remains are destroyed: started again only if nemuri's 
 
 TEST_CASE("migration: a destroy that fails also delays the owner's commands, so nemuri waits") {
   const auto finds_them_crashed = [](Life& life) {
-    life.on(Looked{kSource, DomainState::shut_off, false, ports::Ending::crashed});
-    return life.on(Looked{kTarget, DomainState::absent}).effects;
+    life.on(Polled{kSource, DomainState::shut_off, false, ports::ShutoffReason::crashed});
+    return life.on(Polled{kTarget, DomainState::absent}).effects;
   };
   Life life = cleared_one();
   life.look(DomainState::paused_postcopy_failed, DomainState::absent);
-  life.on(NotCleared{ports::DomainAct::destroy, "domain is not running"});
+  life.on(ActFailed{ports::DomainAct::destroy, "domain is not running"});
   CHECK(finds_them_crashed(life).empty());
   life.after(1s, Tick{});
   CHECK(finds_them_crashed(life) == std::vector{MigrationEffect::start_at_source});

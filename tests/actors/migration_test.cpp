@@ -10,24 +10,24 @@
 
 TEST_CASE("migration: begins: its definition is kept first, the call follows") {
   Life life;
-  CHECK(life.on(Begin{}).effects == std::vector{MigrationEffect::keep_definition});
-  CHECK(life.on(DefinitionKept{}).effects == std::vector{MigrationEffect::call});
+  CHECK(life.on(Begin{}).effects == std::vector{MigrationEffect::save_definition});
+  CHECK(life.on(DefinitionSaved{}).effects == std::vector{MigrationEffect::call});
   CHECK(life.phase() == copying);
 }
 
 TEST_CASE("migration: its definition can't be kept: it stays, and libvirt is not called") {
   Life life;
   life.on(Begin{});
-  CHECK(life.on(DefinitionKept{"no space"}).effects.empty());
-  CHECK(life.phase() == stayed);
+  CHECK(life.on(DefinitionSaved{"no space"}).effects.empty());
+  CHECK(life.phase() == failed);
   CHECK(life.migration.reason().detail == "no space");
 }
 
 TEST_CASE(
     "migration: postcopy as libvirt.md saw it: switched, resumed, complete, with its downtime") {
   Life life = resumed_one();
-  life.after(2s, Heard{kTarget, News::resumed_migrated});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.after(2s, EventReceived{kTarget, DomainEvent::resumed_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   CHECK(life.phase() == resumed);
   life.on(Counted{{.source = {"wh1"}, .vm = vm_id("v"), .bytes = 2048, .page_requests = 7}});
   CHECK(life.phase() == complete);
@@ -38,9 +38,9 @@ TEST_CASE(
 
 TEST_CASE("migration: precopy: complete from copying") {
   Life life = copying_one();
-  life.on(Heard{kSource, News::suspended_migrating});
-  life.after(280ms, Heard{kTarget, News::resumed_migrated});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
+  life.after(280ms, EventReceived{kTarget, DomainEvent::resumed_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(CallEnded{});
   SUBCASE("with statistics") {
     life.on(Counted{});
@@ -54,9 +54,9 @@ TEST_CASE("migration: precopy: complete from copying") {
 
 TEST_CASE("migration: the source's last word is lost: a look a second later finds it complete") {
   Life life = resumed_one();
-  life.on(Heard{kTarget, News::resumed_migrated});
+  life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
   CHECK(life.after(900ms, Tick{}).effects.empty());
-  CHECK(life.after(100ms, Tick{}).effects == kLooks);
+  CHECK(life.after(100ms, Tick{}).effects == kPolls);
   life.found_at_target();
   CHECK(life.phase() == complete);
 }
@@ -66,7 +66,7 @@ TEST_CASE("migration: found at its target before the events came: they are waite
   life.on(CallEnded{});
   life.look(DomainState::absent, DomainState::running_migrated);
   CHECK(life.phase() == resumed);
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   life.on(Counted{{.page_requests = 7}});
   life.look(DomainState::absent, DomainState::running_migrated);
   CHECK(life.migration.reason().code == ReasonCode::migration_complete);
@@ -74,9 +74,9 @@ TEST_CASE("migration: found at its target before the events came: they are waite
 
 TEST_CASE("migration: the call ends before the source's last events: the statistics still count") {
   Life life = resumed_one();
-  life.on(Heard{kTarget, News::resumed_migrated});
+  life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
   life.on(CallEnded{});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   life.on(Counted{{.page_requests = 7}});
   CHECK(life.migration.reason().code == ReasonCode::migration_complete);
 }
@@ -84,14 +84,14 @@ TEST_CASE("migration: the call ends before the source's last events: the statist
 TEST_CASE("migration: libvirt refuses: it stays, at once") {
   Life life = copying_one();
   life.on(CallEnded{reactor::Error{reactor::Errc::refused, "unsafe migration"}});
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
   CHECK(life.migration.reason().detail == "unsafe migration");
 }
 
 TEST_CASE("migration: the call's error is not the truth: both ends are looked at") {
   Life life = resumed_one();
   CHECK(life.on(CallEnded{kBroken}).changes.empty());
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy_failed, DomainState::running_postcopy);
   CHECK(life.phase() == resumed);
   life.after(1s, Tick{});
@@ -101,12 +101,12 @@ TEST_CASE("migration: the call's error is not the truth: both ends are looked at
 
 TEST_CASE("migration: found on its source only: stayed once the call is over, not before") {
   Life life = copying_one();
-  life.on(EndUnlinked{kTarget});
+  life.on(EndDisconnected{kTarget});
   life.look(DomainState::running, DomainState::absent);
   CHECK(life.phase() == copying);
   life.on(CallEnded{kBroken});
   life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
 }
 
 // libvirt.md §2 C1, and hosts that crash: nobody can put the halves together.
@@ -126,7 +126,7 @@ TEST_CASE("migration: no end has the whole of it, and a second look agrees: lost
   Life early;
   early.on(Begin{});
   early.look(DomainState::absent, DomainState::absent);
-  CHECK(early.after(1s, Tick{}).effects == kLooks);
+  CHECK(early.after(1s, Tick{}).effects == kPolls);
   early.look(DomainState::absent, DomainState::absent);
   CHECK(early.phase() == lost);
 }
@@ -134,8 +134,8 @@ TEST_CASE("migration: no end has the whole of it, and a second look agrees: lost
 TEST_CASE("migration: the source went while the target was looked at: no verdict of two moments") {
   Life life = resumed_one();
   life.on(CallEnded{kBroken});
-  life.on(Looked{kTarget, DomainState::running_postcopy});
-  life.on(Looked{kSource, DomainState::absent});
+  life.on(Polled{kTarget, DomainState::running_postcopy});
+  life.on(Polled{kSource, DomainState::absent});
   CHECK(life.phase() == resumed);
   life.found_at_target();
   CHECK(life.phase() == complete);
@@ -146,36 +146,36 @@ TEST_CASE("migration: an answer got lost: while its source has a job it has not 
   life.on(CallEnded{kBroken});
   for (int i = 0; i < 100; ++i) {
     life.after(1s, Tick{});
-    life.on(Looked{kSource, DomainState::running, true});
-    life.on(Looked{kTarget, DomainState::absent});
+    life.on(Polled{kSource, DomainState::running, true});
+    life.on(Polled{kTarget, DomainState::absent});
     REQUIRE(life.phase() == copying);
   }
   life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
 }
 
 TEST_CASE("migration: one end does not answer: no verdict") {
   Life life = resumed_one();
   life.on(CallEnded{kBroken});
-  life.on(Looked{kSource, DomainState::absent});
-  life.on(Looked{kTarget, std::nullopt});
+  life.on(Polled{kSource, DomainState::absent});
+  life.on(Polled{kTarget, std::nullopt});
   CHECK(life.phase() == resumed);
 }
 
 TEST_CASE("migration: a look after a doubt joins no older look") {
   Life life = resumed_one();
-  life.on(Looked{kSource, DomainState::absent});
+  life.on(Polled{kSource, DomainState::absent});
   life.on(CallEnded{kBroken});
   life.on(Tick{});
-  life.on(Looked{kTarget, DomainState::absent});
+  life.on(Polled{kTarget, DomainState::absent});
   CHECK(life.phase() == resumed);
 }
 
 TEST_CASE("migration: in doubt, but both ends say that it goes its way: never stranded") {
   Life life = switched_one();
-  life.on(EndUnlinked{kSource});
+  life.on(EndDisconnected{kSource});
   for (int second = 0; second < 600; ++second) {
-    CHECK(life.after(1s, Tick{}).effects == kLooks);
+    CHECK(life.after(1s, Tick{}).effects == kPolls);
     life.look(DomainState::paused_postcopy, DomainState::running_postcopy);
   }
   CHECK(life.phase() == resumed);
@@ -184,7 +184,7 @@ TEST_CASE("migration: in doubt, but both ends say that it goes its way: never st
 TEST_CASE(
     "migration: switched, and its target does not let it run: stranded, so that people hear") {
   Life life = switched_one();
-  life.on(EndUnlinked{kTarget});
+  life.on(EndDisconnected{kTarget});
   for (int s = 0; s < 70 && life.phase() == switched; ++s) {
     life.after(1s, Tick{});
     life.look(DomainState::paused_postcopy, DomainState::paused_migrating);
@@ -198,7 +198,7 @@ TEST_CASE(
 
 TEST_CASE("migration: phases that went by unheard are found by a look") {
   Life life = copying_one();
-  life.on(EndUnlinked{kSource});
+  life.on(EndDisconnected{kSource});
   life.look(DomainState::paused_postcopy, DomainState::paused_migrating);
   CHECK(life.phase() == switched);
   life.look(DomainState::paused_postcopy, DomainState::running_postcopy);
@@ -213,14 +213,14 @@ TEST_CASE("migration: precopy too long: aborted, and again; what comes of it is 
     return precopy;
   }()};
   life.on(Begin{});
-  life.on(DefinitionKept{});
+  life.on(DefinitionSaved{});
   CHECK(life.after(1'599'999ms, Tick{}).effects.empty());
   CHECK(life.after(1ms, Tick{}).effects == std::vector{MigrationEffect::abort});
   CHECK(life.after(9'999ms, Tick{}).effects.empty());
   CHECK(life.after(1ms, Tick{}).effects == std::vector{MigrationEffect::abort});  // it may be lost
   life.on(CallEnded{kBroken});
   life.look(DomainState::running, DomainState::absent);
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
   CHECK(life.migration.reason().detail.find("precopy did not end within ") != std::string::npos);
 }
 
@@ -233,17 +233,17 @@ TEST_CASE(
     return precopy;
   }()};
   life.on(Begin{});
-  life.on(DefinitionKept{});
+  life.on(DefinitionSaved{});
   const auto first = life.after(1'600s, Tick{}), again = life.after(10s, Tick{});
   CHECK(first.effects == std::vector{MigrationEffect::switch_over});
   REQUIRE(first.changes.size() == 1);
   CHECK(first.changes.front().reason.code == ReasonCode::switched_at_limit);
   CHECK(again.effects == std::vector{MigrationEffect::switch_over});
   CHECK(again.changes.empty());
-  life.on(Heard{kSource, News::suspended_postcopy});
+  life.on(EventReceived{kSource, DomainEvent::suspended_postcopy});
   CHECK(life.phase() == switched);
   CHECK(life.after(20s, Tick{}).effects.empty());
-  life.on(Heard{kTarget, News::resumed_postcopy});
+  life.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
   CHECK(life.after(1h, Tick{}).effects.empty());
 }
 
@@ -252,21 +252,21 @@ TEST_CASE("migration: postcopy: if the switch does not come, the tail says so on
   CHECK(life.after(59s, Tick{}).changes.empty());
   const auto late = life.after(1s, Tick{});
   REQUIRE(late.changes.size() == 1);
-  CHECK(late.changes.front().reason.code == ReasonCode::switch_late);
+  CHECK(late.changes.front().reason.code == ReasonCode::switch_overdue);
   CHECK(late.effects.empty());
   CHECK(life.after(1h, Tick{}).changes.empty());
 }
 
 TEST_CASE("migration: the target is silent, and then libvirt refuses: the VM stays") {
   Life life = copying_one();
-  life.on(EndUnlinked{kTarget});
+  life.on(EndDisconnected{kTarget});
   life.after(70s, Tick{});
   REQUIRE(life.phase() == stranded);
   Life resumed_there = life;
-  resumed_there.on(Heard{kTarget, News::resumed_postcopy});
+  resumed_there.on(EventReceived{kTarget, DomainEvent::resumed_postcopy});
   for (Life* each : {&life, &resumed_there})
     each->on(CallEnded{reactor::Error{reactor::Errc::refused, "no answer"}});
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
   CHECK(resumed_there.phase() == stranded);
 }
 
@@ -280,23 +280,23 @@ TEST_CASE("migration: adopted: begins in doubt and finds out where it stands") {
   const Instant now{1h};
   Life life;
   life.migration = Migration::adopted(plan(), Found::under_way, now);
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   life.look(DomainState::paused_postcopy, DomainState::running_postcopy);
   CHECK(life.phase() == resumed);
-  life.on(Heard{kTarget, News::resumed_migrated});
-  life.on(Heard{kSource, News::stopped_migrated});
+  life.on(EventReceived{kTarget, DomainEvent::resumed_migrated});
+  life.on(EventReceived{kSource, DomainEvent::stopped_migrated});
   CHECK(life.phase() == complete);
 }
 
 TEST_CASE("migration: adopted: switched, and its target does not answer: not aborted") {
   Life life;
-  life.settings.precopy_limit_per_gib = 5s;
+  life.settings.precopy_timeout_per_gib = 5s;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
-  life.on(Looked{kSource, DomainState::paused_postcopy, true});
+  life.on(Polled{kSource, DomainState::paused_postcopy, true});
   for (int i = 0; i < 100; ++i) {
     const auto effects = life.after(1s, Tick{}).effects;
     CHECK(std::ranges::count(effects, MigrationEffect::abort) == 0);
-    life.on(Looked{kSource, DomainState::paused_postcopy, true});
+    life.on(Polled{kSource, DomainState::paused_postcopy, true});
   }
 }
 
@@ -305,8 +305,8 @@ TEST_CASE("migration: adopted: as long as libvirt has a job for it, it only take
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   for (int i = 0; i < 100; ++i) {
     life.after(1s, Tick{});
-    life.on(Looked{kSource, DomainState::paused_postcopy, true});
-    life.on(Looked{kTarget, DomainState::running_postcopy, true});
+    life.on(Polled{kSource, DomainState::paused_postcopy, true});
+    life.on(Polled{kTarget, DomainState::running_postcopy, true});
   }
   CHECK(life.phase() == resumed);
   life.after(1s, Tick{});
@@ -328,12 +328,12 @@ TEST_CASE("migration: adopted: a half that is left over at its target, and no jo
 TEST_CASE("migration: QEMU hangs in the switch, and libvirt says nothing: an operator is told") {
   Life life = switched_one();
   for (int second = 0; second < 600; ++second) {
-    if (life.after(1s, Tick{}).effects != kLooks) continue;
-    life.on(Looked{kSource, DomainState::paused_postcopy, true});
-    life.on(Looked{kTarget, DomainState::paused_migrating, true});
+    if (life.after(1s, Tick{}).effects != kPolls) continue;
+    life.on(Polled{kSource, DomainState::paused_postcopy, true});
+    life.on(Polled{kTarget, DomainState::paused_migrating, true});
   }
   CHECK(life.phase() == stranded);
-  CHECK(life.migration.reason().code == ReasonCode::waits_for_nothing);
+  CHECK(life.migration.reason().code == ReasonCode::migration_hangs);
 }
 
 TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tried for a while") {
@@ -344,8 +344,8 @@ TEST_CASE("migration: adopted: where postcopies are the rule it is switched, tri
     std::ptrdiff_t switches = 0;
     for (int i = 0; i < 100; ++i) {
       life.after(1s, Tick{});
-      life.on(Looked{kSource, DomainState::running, true});
-      const auto effects = life.on(Looked{kTarget, DomainState::paused_migrating, true}).effects;
+      life.on(Polled{kSource, DomainState::running, true});
+      const auto effects = life.on(Polled{kTarget, DomainState::paused_migrating, true}).effects;
       switches += std::ranges::count(effects, MigrationEffect::switch_over);
     }
     CHECK(switches == (mode == ports::MigrationMode::postcopy ? 10 : 0));
@@ -358,10 +358,10 @@ TEST_CASE(
   life.settings.mode = ports::MigrationMode::precopy;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   life.on(Tick{});
-  life.on(Heard{kSource, News::suspended_migrating});
-  CHECK(life.on(Tick{}).effects == kLooks);
-  life.on(Looked{kSource, DomainState::paused_migrating, true});
-  CHECK(life.on(Looked{kTarget, DomainState::paused_migrating, true}).effects ==
+  life.on(EventReceived{kSource, DomainEvent::suspended_migrating});
+  CHECK(life.on(Tick{}).effects == kPolls);
+  life.on(Polled{kSource, DomainState::paused_migrating, true});
+  CHECK(life.on(Polled{kTarget, DomainState::paused_migrating, true}).effects ==
         std::vector{MigrationEffect::switch_over});
 }
 
@@ -369,9 +369,9 @@ TEST_CASE("migration: adopted: it had broken already: not switched once more, st
   Life life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
   for (int second = 0; second < 2; ++second) {
-    CHECK(life.after(1s, Tick{}).effects == kLooks);
-    life.on(Looked{kSource, DomainState::paused_postcopy_failed, true});
-    CHECK(life.on(Looked{kTarget, DomainState::running_postcopy_failed}).effects.empty());
+    CHECK(life.after(1s, Tick{}).effects == kPolls);
+    life.on(Polled{kSource, DomainState::paused_postcopy_failed, true});
+    CHECK(life.on(Polled{kTarget, DomainState::running_postcopy_failed}).effects.empty());
   }
   CHECK(life.phase() == resumed);
   life.after(60s, Tick{});
@@ -381,7 +381,7 @@ TEST_CASE("migration: adopted: it had broken already: not switched once more, st
 TEST_CASE("migration: adopted: one that can't be switched has the limit of a precopy") {
   Life life;
   life.migration = Migration::adopted(plan(), Found::under_way, life.now);
-  const auto effects = life.after(life.settings.precopy_limit_per_gib * 2, Tick{}).effects;
+  const auto effects = life.after(life.settings.precopy_timeout_per_gib * 2, Tick{}).effects;
   CHECK(std::ranges::count(effects, MigrationEffect::abort) == 1);
 }
 
@@ -390,7 +390,7 @@ TEST_CASE("migration: over: nothing changes it any more") {
   life.on(CallEnded{reactor::Error{reactor::Errc::busy, "full"}});
   REQUIRE(life.migration.over());
   CHECK(life.look(DomainState::absent, DomainState::running).changes.empty());
-  CHECK(life.on(Heard{kTarget, News::resumed_migrated}).changes.empty());
+  CHECK(life.on(EventReceived{kTarget, DomainEvent::resumed_migrated}).changes.empty());
   CHECK(life.after(1h, Tick{}).effects.empty());
 }
 
@@ -410,31 +410,32 @@ std::optional<DomainState> any_look(Dice& dice) {
 }
 
 // A guest that is shut down hides most of what else may happen to it.
-News any_news(Dice& dice, bool shuts_down) {
-  const auto news = static_cast<News>(dice.roll(16));
-  if (shuts_down) return dice.one_in(6) ? News::shut_down : news;
-  return news == News::shut_down ? News::stopped : news;
+DomainEvent any_domain_event(Dice& dice, bool shuts_down) {
+  const auto domain_event = static_cast<DomainEvent>(dice.roll(16));
+  if (shuts_down) return dice.one_in(6) ? DomainEvent::shut_down : domain_event;
+  return domain_event == DomainEvent::shut_down ? DomainEvent::stopped : domain_event;
 }
 
 MigrationEvent any_event(Dice& dice, bool shuts_down) {
   const End end = dice.one_in(2) ? kSource : kTarget;
   switch (dice.roll(11)) {
-    case 0: return DefinitionKept{dice.one_in(9) ? std::optional{std::string{"no"}} : std::nullopt};
+    case 0:
+      return DefinitionSaved{dice.one_in(9) ? std::optional{std::string{"no"}} : std::nullopt};
     case 1: return dice.one_in(5) ? MigrationEvent{CallEnded{any_error(dice)}} : Tick{};
     case 8: return dice.one_in(5) ? MigrationEvent{ResumeEnded{any_error(dice)}} : Tick{};
     case 2:
-    case 3: return Heard{end, any_news(dice, shuts_down)};
+    case 3: return EventReceived{end, any_domain_event(dice, shuts_down)};
     case 4:
     case 5: {
       const bool gone = shuts_down && dice.one_in(2);
-      return Looked{end, gone ? DomainState::absent : any_look(dice), dice.one_in(2)};
+      return Polled{end, gone ? DomainState::absent : any_look(dice), dice.one_in(2)};
     }
     case 6: return Counted{};
-    case 7: return EndUnlinked{end};
+    case 7: return EndDisconnected{end};
     case 9:
       if (dice.one_in(3)) return Destroyed{};
-      return NotCleared{dice.one_in(2) ? ports::DomainAct::start : ports::DomainAct::destroy, "no",
-                        dice.one_in(2) ? reactor::Errc::refused : reactor::Errc::busy};
+      return ActFailed{dice.one_in(2) ? ports::DomainAct::start : ports::DomainAct::destroy, "no",
+                       dice.one_in(2) ? reactor::Errc::refused : reactor::Errc::busy};
     default: return Tick{};
   }
 }
@@ -445,7 +446,7 @@ Life any_life(Dice& dice) {
   any.mode = static_cast<ports::MigrationMode>(dice.roll(4));
   life.settings.on_lost = static_cast<OnLost>(dice.roll(2));
   life.settings.resume_tries = 2;
-  life.settings.precopy_limit_per_gib = 1min;
+  life.settings.precopy_timeout_per_gib = 1min;
   life.migration = dice.one_in(5) ? Migration::adopted(any, Found::under_way, life.now)
                                   : Migration{std::move(any)};
   if (!life.migration.over()) life.on(Begin{});

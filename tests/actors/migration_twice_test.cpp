@@ -9,7 +9,7 @@ constexpr auto kWhole = DomainState::running, kCame = DomainState::running_migra
 /// Both ends run it, and the call came back with an error.
 Life twice() {
   Life life = copying_one();
-  life.on(Heard{kTarget, News::arriving});
+  life.on(EventReceived{kTarget, DomainEvent::arriving});
   life.on(CallEnded{kBroken});
   life.look(kWhole, kCame);
   REQUIRE(life.phase() == copying);  // the looks were not of one moment
@@ -21,7 +21,7 @@ Life twice() {
 TEST_CASE(
     "migration: whole at both ends, and a second look agrees: told, the target's is suspended") {
   Life life = twice();
-  CHECK(life.on(Tick{}).effects == kLooks);
+  CHECK(life.on(Tick{}).effects == kPolls);
   const auto outcome = life.look(kWhole, kCame);
   CHECK(outcome.effects == std::vector{MigrationEffect::suspend_target});
   REQUIRE(outcome.changes.size() == 1);
@@ -38,15 +38,15 @@ TEST_CASE("migration: whole at both ends: looked at until a person has decided, 
   }
   life.after(10s, Tick{});
   life.look(kWhole, DomainState::absent);
-  CHECK(life.phase() == stayed);
+  CHECK(life.phase() == failed);
 }
 
 TEST_CASE("migration: whole at both ends: the target's is kept, if that is what a person wants") {
   Life life = twice();
   life.look(kWhole, kCame);
   life.look(kWhole, DomainState::paused);
-  CHECK(life.look(kWhole, kWhole).effects.empty());  // he knows why
-  life.on(Heard{kSource, News::suspended});          // before he destroys it
+  CHECK(life.look(kWhole, kWhole).effects.empty());         // he knows why
+  life.on(EventReceived{kSource, DomainEvent::suspended});  // before he destroys it
   life.look(DomainState::absent, kWhole);
   CHECK(life.look(DomainState::absent, kWhole).effects.empty());
   CHECK(life.phase() == complete);
@@ -55,7 +55,7 @@ TEST_CASE("migration: whole at both ends: the target's is kept, if that is what 
 TEST_CASE("migration: whole at both ends: suspended again as long as it was not seen suspended") {
   Life life = twice();
   life.look(kWhole, kCame);
-  CHECK(life.on(Looked{kTarget, kCame}).effects == std::vector{MigrationEffect::suspend_target});
+  CHECK(life.on(Polled{kTarget, kCame}).effects == std::vector{MigrationEffect::suspend_target});
 }
 
 TEST_CASE("migration: whole at both ends for a moment: it came while its source was looked at") {
@@ -67,8 +67,8 @@ TEST_CASE("migration: whole at both ends for a moment: it came while its source 
 TEST_CASE("migration: its source has a job: it is on its way, whatever the target says") {
   Life life = copying_one();
   for (int i = 0; i < 3; ++i) {
-    life.on(Looked{kSource, kWhole, true});
-    CHECK(life.on(Looked{kTarget, kCame}).effects.empty());
+    life.on(Polled{kSource, kWhole, true});
+    CHECK(life.on(Polled{kTarget, kCame}).effects.empty());
   }
   CHECK(life.phase() == copying);
 }
@@ -76,7 +76,7 @@ TEST_CASE("migration: its source has a job: it is on its way, whatever the targe
 TEST_CASE("migration: whole at both ends before it has begun") {
   Life life;
   life.on(Begin{});
-  life.on(EndUnlinked{kTarget});
+  life.on(EndDisconnected{kTarget});
   for (int i = 0; i < 2; ++i)
     life.look(kWhole, kCame);
   CHECK(life.phase() == stranded);
@@ -85,7 +85,7 @@ TEST_CASE("migration: whole at both ends before it has begun") {
 TEST_CASE("migration: the VM on its target was booted while nemuri did not watch: not suspended") {
   for (const DomainState there : {kWhole, DomainState::paused}) {
     Life life = copying_one();
-    life.on(EndUnlinked{kTarget});
+    life.on(EndDisconnected{kTarget});
     life.on(CallEnded{kBroken});
     life.look(kWhole, there);
     CHECK(life.look(kWhole, there).effects.empty());
@@ -95,7 +95,7 @@ TEST_CASE("migration: the VM on its target was booted while nemuri did not watch
 
 TEST_CASE("migration: its source claims a pause and an arrival, but nothing came: not suspended") {
   Life life = copying_one();
-  life.on(Heard{kSource, News::suspended});
+  life.on(EventReceived{kSource, DomainEvent::suspended});
   life.on(CallEnded{kBroken});
   life.look(DomainState::absent, kCame);
   CHECK(life.look(DomainState::absent, kCame).effects.empty());
@@ -104,7 +104,7 @@ TEST_CASE("migration: its source claims a pause and an arrival, but nothing came
 
 TEST_CASE("migration: whole at both ends, but not by our precopy: no copy is suspended") {
   Life started = copying_one();
-  started.on(Heard{kTarget, News::started});
+  started.on(EventReceived{kTarget, DomainEvent::started});
   const Life nothing_came = copying_one();  // a lying source; the target has always run the VM
   for (Life life : {resumed_one(), started, nothing_came}) {
     life.on(CallEnded{kBroken});

@@ -11,9 +11,9 @@ namespace {
 
 constexpr reactor::Instant kStart{24h};
 
-Pool allows(std::int64_t moves_per_hour) {
+Pool allows(std::int64_t max_per_hour) {
   Pool pool;
-  pool.settings.flapping.moves_per_hour = moves_per_hour;
+  pool.settings.flapping.max_per_hour = max_per_hour;
   return pool;
 }
 

@@ -1,5 +1,5 @@
-// What the director does with proposals and rules that make no sense.
-#include "actors/director/moves.h"
+// What the reconciler does with proposals and rules that make no sense.
+#include "actors/reconciler/moves.h"
 
 #include "actors/policy/pack.h"
 #include "tests/actors/bench.h"
@@ -13,21 +13,21 @@ struct TwoHosts {
     bench.pool.settings.policy = "pack";
     bench.vm("a", bench.add({"h1"}).name(), 300);
     bench.vm("b", bench.add({"h2"}).name(), 800);
-    stage.pool = std::move(bench.pool);
-    stage.now = kNow;
+    context.pool = std::move(bench.pool);
+    context.now = kNow;
     moves.use_policy();
   }
   std::int64_t said(ReasonCode code) const {
-    return std::ranges::count(stage.out.changes, code,
+    return std::ranges::count(context.out.changes, code,
                               [](const Change& one) { return one.reason.code; });
   }
 
-  Stage stage;
-  Vms vms{stage};
-  Surveys surveys{stage, vms};
-  Migrations migrations{stage, vms, surveys};
-  TargetChecks checks{stage, vms};
-  Moves moves{stage, vms, checks, migrations};
+  TurnContext context;
+  Vms vms{context};
+  Inspector inspector{context, vms};
+  Migrations migrations{context, vms, inspector};
+  TargetChecks checks{context, vms};
+  Moves moves{context, vms, checks, migrations};
 };
 
 }  // namespace
@@ -46,17 +46,17 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: a policy proposes nonsense: refused, and sai
   }
   moves.follow_all({move, move});
   CHECK(said(why) == 1);
-  CHECK(stage.pool.waiting().empty());
+  CHECK(context.pool.waiting().empty());
   CHECK_NOTHROW(moves.follow_all({Say{{"y"}, {}}, Stay{vm_id("y"), {}}}));
 }
 
 TEST_CASE_FIXTURE(TwoHosts, "moves: each rule that names no VM is reported once") {
-  Settings settings = stage.pool.settings;
+  Settings settings = context.pool.settings;
   for (const char* name : {"a", "typo", "old*"})
     settings.rules.push_back({.vms = {name}, .at_most = 1});
-  stage.pool.use(settings);
+  context.pool.use(settings);
   for (const Duration later : {0min, 1min}) {
-    stage.now = kNow + later;
+    context.now = kNow + later;
     moves.plan();
   }
   CHECK(said(ReasonCode::rule_without_vm) == 2);
@@ -64,13 +64,14 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: each rule that names no VM is reported once"
 
 TEST_CASE_FIXTURE(TwoHosts, "moves: labels count only if they come from the VM's own host") {
   const auto labels_from = [&](const char* host, std::vector<std::string> labels) {
-    surveys.take({{host}, ports::Survey{.vms = {{.vm = vm_id("a"), .labels = std::move(labels)}}}});
+    inspector.take(
+        {{host}, ports::Inspection{.vms = {{.vm = vm_id("a"), .labels = std::move(labels)}}}});
   };
   labels_from("h2", {"hosts=h2"});
-  CHECK(stage.pool.rules.all().empty());
+  CHECK(context.pool.rules.all().empty());
   labels_from("h1", {"manage=no", "postcopy=no", "apart=db"});
   labels_from("h2", {});
   CHECK(said(ReasonCode::excluded) == 1);
-  CHECK(stage.pool.mode_of(vm_id("a")) == ports::MigrationMode::precopy);
-  CHECK(stage.pool.rules.all().size() == 1);
+  CHECK(context.pool.mode_of(vm_id("a")) == ports::MigrationMode::precopy);
+  CHECK(context.pool.rules.all().size() == 1);
 }

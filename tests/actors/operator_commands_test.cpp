@@ -55,10 +55,12 @@ TEST_CASE("commands: a resume by hand uses the target's migration address") {
 TEST_CASE("commands: a URI with a command in it stays a word of virsh's") {
   const std::string uri = "qemu+ssh://h1/system?socket=$(reboot)";
   for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator, ReasonCode::runs_twice,
-                          ReasonCode::waits_for_nothing, ReasonCode::lost}) {
-    const std::string text = commands_for(
-        code,
-        {.vm = vm_id("a"), .source_uri = uri, .target_uri = uri, .source_run = 7, .target_run = 9});
+                          ReasonCode::migration_hangs, ReasonCode::lost}) {
+    const std::string text = commands_for(code, {.vm = vm_id("a"),
+                                                 .source_uri = uri,
+                                                 .target_uri = uri,
+                                                 .source_domain_id = 7,
+                                                 .target_domain_id = 9});
     const auto found = text.find(uri);
     REQUIRE(found != text.npos);
     for (auto at = found; at != text.npos; at = text.find(uri, at + 1))
@@ -82,16 +84,19 @@ TEST_CASE("commands: half open: closes only the connections from one IP address"
 
 // Not even after a `#`: zsh runs comments that are pasted into a terminal.
 TEST_CASE("commands: while a migration may still be repaired, no command destroys anything") {
-  const Trouble trouble{.vm = vm_id("a"), .source_run = 7, .target_run = 9};
+  const Trouble trouble{.vm = vm_id("a"), .source_domain_id = 7, .target_domain_id = 9};
   for (const auto code : {ReasonCode::half_open, ReasonCode::needs_operator,
-                          ReasonCode::resume_stuck, ReasonCode::waits_for_nothing})
+                          ReasonCode::resume_stuck, ReasonCode::migration_hangs})
     CHECK(commands_for(code, trouble).find("destroy") == std::string::npos);
 }
 
 // Whoever pastes it may do so an hour later, when the VM runs there again.
 TEST_CASE("commands: what is destroyed is only ever a part that a migration left") {
-  const Trouble trouble{
-      .vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 7};
+  const Trouble trouble{.vm = vm_id("a"),
+                        .source_uri = "s",
+                        .target_uri = "t",
+                        .source_domain_id = 7,
+                        .target_domain_id = 7};
   const std::string commands = commands_for(ReasonCode::lost, trouble);
   const auto destroys = [&](auto... answers) { return destroyed_by(commands, answers...); };
   CHECK(destroys("running (post-copy failed)").starts_with("destroy t\n"));
@@ -110,8 +115,9 @@ TEST_CASE("commands: what is destroyed is only ever a part that a migration left
 
 // Its other end may be a machine outside of the pool, while a host of the pool lies.
 TEST_CASE("commands: a copy that seems left over is not destroyed while it still works") {
-  const std::string commands = commands_for(ReasonCode::part_left_over,
-                                            {.vm = vm_id("a"), .source_uri = "s", .source_run = 7});
+  const std::string commands =
+      commands_for(ReasonCode::incomplete_copy_left,
+                   {.vm = vm_id("a"), .source_uri = "s", .source_domain_id = 7});
   CHECK(destroyed_by(commands, "running (post-copy)", 7, kReceives) == "");
   CHECK(destroyed_by(commands, "paused (migrating)", 7, kReceives) == "");
   CHECK(destroyed_by(commands, "paused (post-copy)") == "");
@@ -120,9 +126,11 @@ TEST_CASE("commands: a copy that seems left over is not destroyed while it still
 }
 
 TEST_CASE("commands: of two copies, the paused one is destroyed only while the other one runs") {
-  const std::string commands = commands_for(
-      ReasonCode::runs_twice,
-      {.vm = vm_id("a"), .source_uri = "s", .target_uri = "t", .source_run = 7, .target_run = 9});
+  const std::string commands = commands_for(ReasonCode::runs_twice, {.vm = vm_id("a"),
+                                                                     .source_uri = "s",
+                                                                     .target_uri = "t",
+                                                                     .source_domain_id = 7,
+                                                                     .target_domain_id = 9});
   const auto destroys = [&](const std::string& source, const std::string& target) {
     return said_by("virsh() { case $2$3 in sdomstate) echo '" + source + "';; tdomstate) echo '" +
                    target + "';; tdomid) echo 9;; *) echo $3 $2;; esac; }; " + commands + "; true");

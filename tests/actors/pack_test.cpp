@@ -1,7 +1,7 @@
 // The policy alone, on pools made by hand; then whole pools of equal hosts.
 #include "actors/policy/pack.h"
 
-#include "actors/policy/rooms.h"
+#include "actors/policy/cluster_view.h"
 #include "actors/pool/doubt.h"
 #include "tests/actors/bench.h"
 #include "tests/actors/fixture.h"
@@ -24,7 +24,7 @@ Bench full_host() {
 Settings equal_hosts(int count) {
   Settings out;
   out.policy = "pack";
-  out.power.proof = Proof::off;
+  out.power.wake_test = WakeTestMode::off;
   for (int i = 1; i <= count; ++i)
     out.hosts.push_back({.name = {"h" + std::to_string(i)}});
   return out;
@@ -248,14 +248,14 @@ TEST_CASE("pack: a pool of equal hosts: together at night, on more hosts by day"
 
 TEST_CASE("pack: power.failover_hosts keeps room awake for the VMs of failed hosts") {
   Settings settings = equal_hosts(5);
-  settings.power.spare = 1;
+  settings.power.failover_hosts = 1;
   std::string second_host = "h1";
   SUBCASE("all VMs on one host: an empty host stays awake") {}
   SUBCASE("two hosts with room for each other: no VM moves") {
     second_host = "h2";
   }
   SUBCASE("the empty host may fail, too") {
-    settings.power.spare = 2;
+    settings.power.failover_hosts = 2;
   }
   SUBCASE("a host that never sleeps is enough") {
     settings.hosts[4].may_sleep = false;
@@ -267,7 +267,7 @@ TEST_CASE("pack: power.failover_hosts keeps room awake for the VMs of failed hos
   const auto awake = std::ranges::count_if(world.pool().hosts, [](const auto& host) {
     return host.second.actor.state() == HostState::awake;
   });
-  CHECK(awake == 1 + settings.power.spare);
+  CHECK(awake == 1 + settings.power.failover_hosts);
   CHECK(world.place("a") == "h1");
   CHECK(world.place("b") == second_host);
   world.check_replays();
@@ -275,14 +275,14 @@ TEST_CASE("pack: power.failover_hosts keeps room awake for the VMs of failed hos
 
 TEST_CASE("pack: power.failover_hosts does not split a VM over the free memory of two hosts") {
   Bench bench{std::make_unique<Pack>()};
-  bench.pool.settings.power.spare = 1;
+  bench.pool.settings.power.failover_hosts = 1;
   bench.add({"s1"}, HostState::asleep);
   for (const HostId& host : {kFirst, kSecond, kThird}) {
     bench.add(host);
     bench.vm(host.text, host, 50);
     bench.memory(host.text, 9);  // of 16 GiB
   }
-  const auto needed = [&] { return Rooms{bench.pool}.hosts_needed(); };
+  const auto needed = [&] { return ClusterView{bench.pool}.hosts_needed(); };
   CHECK(needed() == 4);
   bench.memory("h3", 6);
   CHECK(needed() == 3);
@@ -329,7 +329,7 @@ TEST_CASE(
   CHECK(move.why.code == ReasonCode::memory_short);
   CHECK(move.to == kSecond);
   CHECK(bench.pool.memory_of(vm_id("a")).count == (5'400 << 10) * 11 / 10);
-  bench.pool.vms.at(vm_id("a")).needs = ports::VmNeeds{.fills_memory = true};
+  bench.pool.vms.at(vm_id("a")).requirements = ports::VmRequirements{.fills_memory = true};
   CHECK(bench.pool.memory_of(vm_id("a")).count == 7 << 20);
 }
 
@@ -342,8 +342,9 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
     bench.vm(name, kFirst, 50);
     bench.memory(name, 7);  // 21 GiB of a host with 16
   }
-  const auto shares = [&](const char* name) -> ports::VmNeeds& {
-    return bench.pool.vms.at(vm_id(name)).needs.emplace(ports::VmNeeds{.fills_memory = true});
+  const auto shares = [&](const char* name) -> ports::VmRequirements& {
+    return bench.pool.vms.at(vm_id(name))
+        .requirements.emplace(ports::VmRequirements{.fills_memory = true});
   };
   shares("a");
   shares("b");

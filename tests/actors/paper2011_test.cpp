@@ -73,7 +73,7 @@ TEST_CASE("paper2011: server nodes: awake before asleep before on its way down, 
 
 TEST_CASE("paper2011: server nodes: silent, faulty, in use, unknown or too small ones are none") {
   Bench bench = overloaded();
-  bench.add({"s1"}, Role::server, HostState::silent);
+  bench.add({"s1"}, Role::server, HostState::unreachable);
   bench.add({"s2"}, Role::server, HostState::faulty);
   bench.add({"s3"}, Role::server);
   bench.vm("x", {"s3"}, 900);
@@ -90,8 +90,8 @@ TEST_CASE("paper2011: the top VM is held: the next one goes if it gives relief")
   bench.add(kServer, Role::server);
   bench.tell("a", Movable{Reason{.code = ReasonCode::unmovable}});
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
-  bench.pool.settings.distribution_min_relief_pct = 36;
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::held_back_top);
+  bench.pool.settings.min_relief_pct = 36;
+  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_vm_may_leave);
 }
 
 TEST_CASE("paper2011: one distribution at a time per warehouse") {
@@ -100,7 +100,7 @@ TEST_CASE("paper2011: one distribution at a time per warehouse") {
   bench.add(kOther, Role::server, HostState::asleep);
   bench.leave("a", kServer);
   CHECK(bench.plan().empty());
-  bench.pool.settings.distribution_parallel = 2;
+  bench.pool.settings.max_outgoing = 2;
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
   CHECK(only<Move>(bench.plan()).to == kOther);
 }
@@ -152,10 +152,10 @@ TEST_CASE("paper2011: asks to go back: an awake one with a ticket before one wit
   bench.add(kSecond, Role::warehouse);
   bench.measure(kSecond);
   asking(bench);
-  first.desk.on(kNow, first.terms.desk, Asked{vm_id("x"), {}});
+  first.admission.on(kNow, first.terms.admission, Asked{vm_id("x"), {}});
   CHECK(only<Move>(bench.plan()).to == kSecond);
   Host& second = bench.pool.hosts.at(kSecond);
-  second.desk.on(kNow, second.terms.desk, Asked{vm_id("y"), {}});
+  second.admission.on(kNow, second.terms.admission, Asked{vm_id("y"), {}});
   CHECK(only<Move>(bench.plan()).to == kWarehouse);
 }
 

@@ -1,8 +1,8 @@
-// The paper's own sentences, each held against the whole director. Source: paper §III-B, §III-C.
+// The paper's own sentences, each held against the whole reconciler. Source: paper §III-B, §III-C.
 // Where design.md differs on purpose, the comment says so.
 #include <doctest/doctest.h>
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;

@@ -11,18 +11,18 @@ namespace people {
 
 using namespace actors;
 
-/// s1 sleeps. If a person uses it, it stays awake for `after_hand`.
-inline World world_of_people(Duration after_hand = 10min) {
+/// s1 sleeps. If a person uses it, it stays awake for `manual_grace`.
+inline World world_of_people(Duration manual_grace = 10min) {
   World world = quiet_world(1);
   Settings settings = world.settings();
-  settings.hold_manual = settings.power.after_hand = after_hand;
+  settings.hold_manual = settings.power.manual_grace = manual_grace;
   world.set(settings);
   return world;
 }
 
 /// `a` runs on s1, and `b` on wh1.
-inline World with_active_vm(Duration after_hand = 10min) {
-  World world = world_of_people(after_hand);
+inline World with_active_vm(Duration manual_grace = 10min) {
+  World world = world_of_people(manual_grace);
   make_active(world);
   return world;
 }
@@ -32,18 +32,18 @@ inline bool asleep(const World& world) {
 }
 
 /// `a` is off, and libvirt on s1 has saved memory of it.
-inline input::LookDone memory_on_s1(ports::Ending ending) {
+inline input::StatusRead memory_on_s1(ports::ShutoffReason ending) {
   return {{"s1"},
           vm_id("a"),
           {{.vm = vm_id("a"),
             .state = ports::DomainState::shut_off,
-            .ending = ending,
+            .shutoff = ending,
             .has_memory = true,
             .name = "a"}}};
 }
 
 inline Json status(const World& world) {
-  return status_of(world.now(), world.director());
+  return status_of(world.now(), world.reconciler());
 }
 
 inline Json waits(const World& world) {

@@ -5,8 +5,8 @@
 
 inline actors::Settings pool_of(int warehouses, int servers) {
   actors::Settings out;
-  out.power.proof = actors::Proof::off;
-  out.hold_manual = out.power.after_hand = {};  // tests are people, too, and don't wait
+  out.power.wake_test = actors::WakeTestMode::off;
+  out.hold_manual = out.power.manual_grace = {};  // tests are people, too, and don't wait
   for (int i = 1; i <= warehouses; ++i)
     out.hosts.push_back({.name = {"wh" + std::to_string(i)}, .role = actors::Role::warehouse});
   for (int i = 1; i <= servers; ++i)

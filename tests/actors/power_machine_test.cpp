@@ -8,13 +8,13 @@
 TEST_CASE("host: heard first: awake only when libvirt answers too") {
   HostLife life;
   CHECK_FALSE(life.on(Sampled{}).change);
-  CHECK(why(life.on(Linked{true})) == ReasonCode::said_hello);
+  CHECK(why(life.on(Connected{true})) == ReasonCode::host_answered);
   CHECK(life.actor.state() == awake);
 }
 
 TEST_CASE("host: silent: its hash says that it went down: asleep") {
   HostLife life;
-  CHECK(why(life.on(SaidDown{})) == ReasonCode::said_down);
+  CHECK(why(life.on(SaidDown{})) == ReasonCode::reported_down);
   CHECK(life.actor.state() == asleep);
 }
 
@@ -31,7 +31,7 @@ TEST_CASE("host: silent: its power says that it sleeps: asleep; its hash may be 
 
 TEST_CASE("host: silent: nobody can tell whether it sleeps: each wake method is tried once") {
   HostLife life;
-  life.plan.wake_ways = {"wol", "ipmi"};
+  life.plan.wake_methods = {"wol", "ipmi"};
   life.after(10s, Tick{});
   const HostOutcome out = life.on(PowerSaid{});
   CHECK(why(out) == ReasonCode::host_unseen);
@@ -52,12 +52,12 @@ TEST_CASE("host: awake: no sample for three seconds, or no libvirt: silent") {
   HostLife deaf = awake_host();
   CHECK_FALSE(deaf.after(2'999ms, Tick{}).change);
   CHECK(why(deaf.after(1ms, Tick{})) == ReasonCode::no_sample);
-  CHECK(deaf.actor.state() == silent);
+  CHECK(deaf.actor.state() == unreachable);
 
-  HostLife unlinked = awake_host();
-  unlinked.on(Linked{false});
-  unlinked.after(2s, Sampled{});
-  CHECK(why(unlinked.after(1s, Sampled{})) == ReasonCode::no_libvirt);
+  HostLife disconnected = awake_host();
+  disconnected.on(Connected{false});
+  disconnected.after(2s, Sampled{});
+  CHECK(why(disconnected.after(1s, Sampled{})) == ReasonCode::no_libvirt);
 }
 
 TEST_CASE("host: awake: its samples are not believed: silent in its time, and why") {
@@ -82,8 +82,8 @@ TEST_CASE("host: awake: empty: told to sleep, with its deadline") {
   HostLife life = awake_host();
   const HostOutcome out = life.on(kNobody);
   CHECK(why(out) == ReasonCode::host_empty);
-  CHECK(out.change->reason.clears_at == life.now + life.settings.suspend_deadline);
-  CHECK(out.effects == std::vector<HostEffect>{TellAgent{OrderKind::suspend}});
+  CHECK(out.change->reason.clears_at == life.now + life.settings.suspend_timeout);
+  CHECK(out.effects == std::vector<HostEffect>{TellAgent{CommandKind::suspend}});
 }
 
 TEST_CASE("host: awake: needed, blind or not allowed to sleep: it is not told to") {
@@ -111,7 +111,7 @@ TEST_CASE("host: awake: empty for long enough: waits for the turn's word on its 
   life.settings.idle_before_sleep = 2s;
   life.on(kNobody);
   CHECK(life.after(2s, Sampled{}).effects.empty());
-  CHECK(life.on(Linked{true}).effects.empty());
+  CHECK(life.on(Connected{true}).effects.empty());
   CHECK(life.on(PowerSaid{}).effects.empty());
   CHECK(life.on(Tick{}).effects.empty());
   CHECK(life.on(kOne).effects.empty());
@@ -120,12 +120,12 @@ TEST_CASE("host: awake: empty for long enough: waits for the turn's word on its 
 TEST_CASE(
     "host: waking: sent again, then the next way, and faulty at its end with what was tried") {
   HostLife life = waking_host();
-  life.plan.wake_ways = {"wol", "ipmi"};
+  life.plan.wake_methods = {"wol", "ipmi"};
   CHECK_FALSE(life.after(9'999ms, Tick{}).change);
   CHECK(life.after(1ms, Tick{}).effects == std::vector<HostEffect>{Wake{0, 1}});
   CHECK(life.after(50s, Tick{}).effects == std::vector<HostEffect>{Wake{1, 2}});
   const HostOutcome late = life.after(120s, Tick{});
-  CHECK(why(late) == ReasonCode::wake_late);
+  CHECK(why(late) == ReasonCode::wake_timed_out);
   CHECK(late.change->reason.detail == "3 requests, the last by ipmi");
   CHECK(life.actor.state() == faulty);
 }
@@ -133,7 +133,7 @@ TEST_CASE(
 TEST_CASE(
     "host: waking: a request that failed: the next way at once; after the last one, in its time") {
   HostLife life = waking_host();
-  life.plan.wake_ways = {"ipmi", "wol"};
+  life.plan.wake_methods = {"ipmi", "wol"};
   CHECK(life.on(WakeFailed{0}).effects == std::vector<HostEffect>{Wake{1, 1}});
   CHECK(life.on(WakeFailed{0}).effects.empty());  // said again
   CHECK(life.on(WakeFailed{1}).effects.empty());
@@ -144,7 +144,7 @@ TEST_CASE("host: waking: a BMC says on, another one off: only its agent's hello 
   HostLife life = waking_host();
   CHECK_FALSE(life.after(5s, PowerSaid{Power::on}).change);
   CHECK_FALSE(life.on(PowerSaid{Power::off}).change);
-  CHECK(why(life.after(175s, PowerSaid{Power::on})) == ReasonCode::wake_late);
+  CHECK(why(life.after(175s, PowerSaid{Power::on})) == ReasonCode::wake_timed_out);
 }
 
 TEST_CASE(
@@ -152,7 +152,7 @@ TEST_CASE(
     "over") {
   HostLife life = waking_host();
   REQUIRE(life.after(180s, Tick{}).change->to == faulty);
-  life.on(Linked{true});
+  life.on(Connected{true});
   for (int i = 1; i < 60; ++i) {
     const HostOutcome out = life.after(1s, Sampled{});
     REQUIRE_FALSE(out.change);
@@ -162,16 +162,16 @@ TEST_CASE(
 }
 
 TEST_CASE("host: drill: empty: sleeps for drill_sleep, is woken, and is awake") {
-  constexpr Needed kDrill{.vms = 0, .may_suspend = true, .drill = true};
+  constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .wake_test = true};
   HostLife life = awake_host();
-  CHECK(why(life.on(kDrill)) == ReasonCode::host_drilled);
+  CHECK(why(life.on(kWakeTest)) == ReasonCode::wake_test_started);
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.actor.due(life.plan, life.settings) == life.now + 10s);
-  CHECK_FALSE(life.after(9'999ms, kDrill).change);
-  CHECK(why(life.after(1ms, kDrill)) == ReasonCode::drill_over);
-  life.on(Linked{true});
+  CHECK_FALSE(life.after(9'999ms, kWakeTest).change);
+  CHECK(why(life.after(1ms, kWakeTest)) == ReasonCode::wake_test_waking);
+  life.on(Connected{true});
   CHECK(life.after(1s, Sampled{}).change->to == awake);
 }
 
@@ -181,14 +181,14 @@ TEST_CASE("host: reserve: it stays awake though it is empty; one that sleeps is 
   CHECK_FALSE(life.on(kReserve).change);
   CHECK(life.on(kNobody).change->to == suspending);
   life.on(kGoodbye);
-  life.on(Linked{false});
+  life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
   CHECK(why(life.on(kReserve)) == ReasonCode::reserve_wanted);
 }
 
 TEST_CASE("host: awake: not put to sleep again before awake_least") {
   HostLife life = awake_host();
-  life.settings.awake_least = 60s;
+  life.settings.min_awake = 60s;
   for (int i = 0; i < 59; ++i) {
     life.after(1s, Sampled{});
     CHECK_FALSE(life.on(kNobody).change);
@@ -201,14 +201,14 @@ TEST_CASE("host: awake: not put to sleep again before awake_least") {
 TEST_CASE("host: waking: not needed any more: it is driven to its end all the same") {
   HostLife life = waking_host();
   CHECK_FALSE(life.on(kNobody).change);
-  life.on(Linked{true});
+  life.on(Connected{true});
   CHECK(life.after(5s, Sampled{}).change->to == awake);
 }
 
 TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") {
   SUBCASE("heard: awake") {
     HostLife life = suspending_host();
-    life.on(OrderAnswered{ReplyKind::refused, RefusalKind::unable, {}});
+    life.on(CommandAnswered{ReplyKind::refused, RefusalKind::unable, {}});
     CHECK_FALSE(life.after(59'999ms, Sampled{}).change);
     CHECK(life.after(1ms, Sampled{}).change->to == awake);
   }
@@ -219,7 +219,7 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
   }
   SUBCASE("it said goodbye and was not proven asleep: a wake tells") {
     HostLife life = suspending_host();
-    life.plan.verify = SuspendProof::command;
+    life.plan.verify = SuspendCheck::command;
     life.on(kGoodbye);
     life.after(30s, Tick{});
     REQUIRE(life.actor.state() == faulty);
@@ -231,13 +231,13 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
     HostLife life = suspending_host();
     life.after(30s, Tick{});
     REQUIRE(life.actor.state() == faulty);
-    CHECK(life.after(60s, Tick{}).change->to == silent);
+    CHECK(life.after(60s, Tick{}).change->to == unreachable);
   }
 }
 
 TEST_CASE("host: faulty: each failure doubles the back-off, up to its limit") {
   HostLife life = waking_host();
-  Duration expected = life.settings.backoff_first;
+  Duration expected = life.settings.min_backoff;
   for (int failure = 1; failure < 20; ++failure) {
     const HostOutcome late = life.after(180s, Tick{});
     REQUIRE(life.actor.state() == faulty);
@@ -245,7 +245,7 @@ TEST_CASE("host: faulty: each failure doubles the back-off, up to its limit") {
     life.after(expected, Tick{});
     REQUIRE(life.actor.state() == asleep);
     life.on(kOne);
-    expected = std::min(expected * 2, life.settings.backoff_longest);
+    expected = std::min(expected * 2, life.settings.max_backoff);
   }
 }
 
@@ -256,17 +256,17 @@ HostEvent any_event(Dice& dice) {
     case 0: return Needed{dice.roll(2), dice.one_in(2), false, dice.one_in(4), dice.one_in(4)};
     case 10: return WakeFailed{dice.roll(3)};
     case 1: return kNobody;
-    case 2: return Linked{dice.one_in(2)};
+    case 2: return Connected{dice.one_in(2)};
     case 3: return Sampled{};
     case 4: return SaidDown{};
     case 5: return kGoodbye;
     case 6:
-      return OrderAnswered{
+      return CommandAnswered{
           static_cast<ReplyKind>(dice.roll(4)), static_cast<RefusalKind>(dice.roll(6)), {}};
-    case 7: return OrderLost{"gone"};
+    case 7: return CommandLost{"gone"};
     case 8: return PowerSaid{static_cast<Power>(dice.roll(3))};
     case 11: return PowerSaid{};
-    case 12: return UsedByHand{"by a test"};
+    case 12: return ManualUse{"by a test"};
     case 9:
       return Doubted{dice.one_in(2) ? std::optional{Reason{.code = ReasonCode::samples_zero}}
                                     : std::nullopt};

@@ -9,9 +9,9 @@
 
 using namespace actors;
 using namespace actors::preflight;
+using ports::BlockerKind;
 using ports::CpuFit;
 using ports::MigrationMode;
-using ports::TieKind;
 using ports::Userfaultfd;
 using reactor::Duration;
 
@@ -21,14 +21,14 @@ constexpr std::int64_t kGib = 1024 * 1024;
 
 /// Two hosts that are alike, and a VM on the first one that may go to the second.
 struct Pair {
-  ports::VmNeeds vm{.vm = vm_id("web1"),
-                    .name = "web1",
-                    .memory = {2 * kGib},
-                    .virt = "kvm",
-                    .arch = "x86_64",
-                    .machine = "pc-q35-7.2"};
-  ports::HostOffers source = offers("uuid-1"), target = offers("uuid-2");
-  ports::HostHello source_hello = hello("h1"), target_hello = hello("h2");
+  ports::VmRequirements vm{.vm = vm_id("web1"),
+                           .name = "web1",
+                           .memory = {2 * kGib},
+                           .virt = "kvm",
+                           .arch = "x86_64",
+                           .machine = "pc-q35-7.2"};
+  ports::HostCapabilities source = capabilities("uuid-1"), target = capabilities("uuid-2");
+  ports::HostInfo source_info = info("h1"), target_info = info("h2");
   ports::ProbeResult at_source, at_target;
   bool target_spoke = true;
   std::vector<ports::DefinedDomain> running;
@@ -38,7 +38,7 @@ struct Pair {
   Duration ahead{0};
   MigrationMode mode = MigrationMode::postcopy;
 
-  static ports::HostOffers offers(const std::string& uuid) {
+  static ports::HostCapabilities capabilities(const std::string& uuid) {
     return {.libvirt_version = 9'000'000,
             .qemu_version = 7'002'022,
             .uuid = uuid,
@@ -47,8 +47,8 @@ struct Pair {
             .guests = {{"kvm", "x86_64", {"pc-i440fx-7.2", "pc-q35-7.2"}}},
             .huge_pages = {{{2'048}, 4'096}}};
   }
-  ports::HostHello hello(const std::string& name) const {
-    ports::HostHello out{.host = {name}, .memory = {16 * kGib}, .migration_address = "10.0.0.2"};
+  ports::HostInfo info(const std::string& name) const {
+    ports::HostInfo out{.host = {name}, .memory = {16 * kGib}, .migration_address = "10.0.0.2"};
     out.facts = ports::HostFacts{.userfaultfd = Userfaultfd::everybody,
                                  .qemu_user = "libvirt-qemu",
                                  .address_here = true,
@@ -58,10 +58,10 @@ struct Pair {
   }
   preflight::Move move() const {
     return {.vm = vm,
-            .source = {{"h1"}, &source, &source_hello, nullptr, {}, Duration{0}, &at_source},
+            .source = {{"h1"}, &source, &source_info, nullptr, {}, Duration{0}, &at_source},
             .target = {{"h2"},
                        &target,
-                       target_spoke ? &target_hello : nullptr,
+                       target_spoke ? &target_info : nullptr,
                        &running,
                        silent_port,
                        ahead,
@@ -80,22 +80,26 @@ struct Case {
   const char* says;
 };
 
-void tie(Pair& p, TieKind kind) {
-  p.vm.ties.push_back({kind, "this"});
+void blocker(Pair& p, BlockerKind kind) {
+  p.vm.blockers.push_back({kind, "this"});
 }
 ports::HostFacts& facts(Pair& p) {
-  return *p.target_hello.facts;
+  return *p.target_info.facts;
 }
 
 const std::vector<Case> kCases{
-    {"device", [](Pair& p) { tie(p, TieKind::host_device); }, Check::device, Severity::no, "this"},
-    {"vhost-user", [](Pair& p) { tie(p, TieKind::vhost_user); }, Check::device, Severity::no, ""},
-    {"block device", [](Pair& p) { tie(p, TieKind::local_disk); }, Check::disk, Severity::no, ""},
-    {"folder", [](Pair& p) { tie(p, TieKind::host_folder); }, Check::device, Severity::no, ""},
-    {"1 GiB pages", [](Pair& p) { tie(p, TieKind::gigantic_pages); }, Check::memory_kind,
-     Severity::precopy, ""},
-    {"SEV", [](Pair& p) { tie(p, TieKind::encrypted_memory); }, Check::memory_kind, Severity::no,
+    {"device", [](Pair& p) { blocker(p, BlockerKind::host_device); }, Check::device, Severity::no,
+     "this"},
+    {"vhost-user", [](Pair& p) { blocker(p, BlockerKind::vhost_user); }, Check::device,
+     Severity::no, ""},
+    {"block device", [](Pair& p) { blocker(p, BlockerKind::local_disk); }, Check::disk,
+     Severity::no, ""},
+    {"folder", [](Pair& p) { blocker(p, BlockerKind::host_folder); }, Check::device, Severity::no,
      ""},
+    {"1 GiB pages", [](Pair& p) { blocker(p, BlockerKind::gigantic_pages); }, Check::memory_kind,
+     Severity::precopy, ""},
+    {"SEV", [](Pair& p) { blocker(p, BlockerKind::encrypted_memory); }, Check::memory_kind,
+     Severity::no, ""},
     {"a new device", [](Pair& p) { p.at_source.unmovable = "a USB stick"; }, Check::device,
      Severity::no, "USB stick"},
     {"the target leaves a disk out", [](Pair& p) { p.at_source.resources = {{{.id = "/srv/a"}}}; },
@@ -151,7 +155,7 @@ const std::vector<Case> kCases{
      Check::memory_kind, Severity::warning, "12 huge pages of 2048 KiB free, the VM needs 1024"},
     {"memory in all", [](Pair& p) { p.target.memory = {kGib}; }, Check::memory, Severity::no,
      "has 1024 MiB in all"},
-    {"memory its agent counts", [](Pair& p) { p.target_hello.memory = {kGib}; }, Check::memory,
+    {"memory its agent counts", [](Pair& p) { p.target_info.memory = {kGib}; }, Check::memory,
      Severity::no, "has 1024 MiB in all"},
     {"memory free", [](Pair& p) { p.target.free = {kGib}; }, Check::memory, Severity::warning,
      "has 1024 MiB free"},
@@ -199,7 +203,7 @@ TEST_CASE("preflight: each thing that is wrong is found, alone, with its mend") 
       CAPTURE(finding.what);
       CHECK(finding.check == one.check);
       CHECK(finding.severity == one.severity);
-      CHECK_FALSE(finding.mend.empty());
+      CHECK_FALSE(finding.fix.empty());
     }
     CAPTURE(found[0].what);
     CHECK(found[0].what.find(one.says) != std::string::npos);
@@ -233,14 +237,14 @@ TEST_CASE("preflight: QEMU runs as root: root's userfaultfd will do") {
 
 TEST_CASE("preflight: the agent names a tie that the definition shows: said once") {
   Pair pair;
-  pair.vm.ties = {{TieKind::host_device, "host device (pci)"}};
+  pair.vm.blockers = {{BlockerKind::host_device, "host device (pci)"}};
   pair.at_source.unmovable = "host device (pci)";
   CHECK(examine(pair.move()).size() == 1);
 }
 
 TEST_CASE("preflight: a NAT network in the hello keeps the VM, unless a rule allows it") {
   Pair pair;
-  pair.source_hello.vms[0].attachments.emplace().blockers = {
+  pair.source_info.vms[0].attachments.emplace().blockers = {
       {{ports::ResourceKind::network, "default"}, ports::Condition::local_network}};
   preflight::Move move = pair.move();
   move.source.probe = move.target.probe = nullptr;

@@ -86,13 +86,13 @@ TEST_CASE("reason: text: a value that is missing shows, and breaks nothing") {
 }
 
 TEST_CASE("reason: text: without a detail nothing is left of its place at the end") {
-  CHECK(to_text({.code = ReasonCode::news_heard, .about = "h1"}) == "h1 reports");
-  CHECK(to_text({.code = ReasonCode::started_anew, .about = "h1"}) ==
+  CHECK(to_text({.code = ReasonCode::event_received, .about = "h1"}) == "h1 reports");
+  CHECK(to_text({.code = ReasonCode::vm_restarted, .about = "h1"}) ==
         "started again on h1; its memory is lost");
 }
 
 TEST_CASE("reason: text: braces of a foreign party stand as they are") {
-  const Reason said{.code = ReasonCode::news_heard, .about = "h1", .detail = "{0m} {about} {"};
+  const Reason said{.code = ReasonCode::event_received, .about = "h1", .detail = "{0m} {about} {"};
   CHECK(to_text(said) == "h1 reports: {0m} {about} {");
 }
 

@@ -21,13 +21,13 @@ constexpr auto kTargetFailed = DomainState::running_postcopy_failed;
 struct Life {
   Recovery recovery{};
   MigrationSettings settings{
-      .resume_tries = 2, .resume_wait = 5s, .resume_limit = 100s, .half_open_after = 20s};
+      .resume_tries = 2, .resume_wait = 5s, .resume_timeout = 100s, .half_open_timeout = 20s};
   Instant now{1h};
   bool target_unsure = false;
 
   RecoveryStep after(Duration time, DomainState source, DomainState target, bool job = false) {
     now += time;
-    return recovery.looked(now, settings, {source, target, job, target_unsure});
+    return recovery.polled(now, settings, {source, target, job, target_unsure});
   }
   void fail() { recovery.failed(now, settings, true); }
 };
@@ -151,7 +151,7 @@ TEST_CASE("recovery: the agent refuses, or its order is lost: a person is told a
     life.after(0s, kSourceFailed, kRuns);
     CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
     if (lost) {
-      life.recovery.order_lost();
+      life.recovery.command_not_sent();
     } else {
       life.recovery.answered(false);
     }
@@ -191,8 +191,8 @@ TEST_CASE("recovery: an order that may still be carried out: not resumed till it
   Life life;
   life.after(0s, kSourceFailed, kRuns);
   CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
-  CHECK(Recovery::order_holds(life.settings) < 20s);
-  life.recovery.order_lost();  // or stands there, in mid-command
+  CHECK(Recovery::command_ttl(life.settings) < 20s);
+  life.recovery.command_not_sent();  // or stands there, in mid-command
   CHECK(life.after(19s, kSourceFailed, kTargetFailed) == wait);
   CHECK(life.after(1s, kSourceFailed, kTargetFailed) == resume);
 }
@@ -285,7 +285,7 @@ TEST_CASE(
   CHECK(life.after(0s, kSourceFailed, kTargetFailed) == resume);
   life.fail();
   CHECK(life.after(1s, kSourceFailed, kTargetFailed) == end_incoming);
-  life.recovery.order_lost();
+  life.recovery.command_not_sent();
   CHECK(life.after(19s, kSourceFailed, kTargetFailed) == wait);
   CHECK(life.after(1s, kSourceFailed, kTargetFailed) == resume);
 }

@@ -15,7 +15,7 @@ std::vector<JournalEntry> journal_of_a_minute() {
   World world{pool_of(1, 1)};
   world.add("a", "wh1", 80);
   world.run(60s);
-  return tests::starts_of(world.models().stream()).front();
+  return tests::starts_of(world.models().store()).front();
 }
 
 Replay replayed(const std::vector<JournalEntry>& entries) {

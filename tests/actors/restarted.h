@@ -3,9 +3,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/director/director.h"
 #include "actors/policy/places.h"
 #include "actors/ports/json.h"
+#include "actors/reconciler/reconciler.h"
 #include "actors/views/status.h"
 #include "tests/actors/witness.h"
 #include "tests/vm_id.h"
@@ -16,7 +16,7 @@ using namespace actors;
 using namespace std::chrono_literals;
 using enum ports::DomainState;
 using ports::DomainState;
-using ports::KeptStage;
+using ports::SavedStage;
 using reactor::Instant;
 
 inline const VmId kVm = vm_id("a");
@@ -24,8 +24,8 @@ inline const HostId kSource{"wh1"}, kTarget{"s1"}, kOther{"s2"};
 
 inline Settings pool() {
   Settings out;
-  out.power.proof = Proof::off;
-  out.start_patience = 30s;
+  out.power.wake_test = WakeTestMode::off;
+  out.startup_timeout = 30s;
   out.migration.on_lost = OnLost::restart;
   out.hosts = {{.name = kSource, .role = Role::warehouse, .libvirt_uri = {}},
                {.name = kTarget, .role = Role::server, .libvirt_uri = {}},
@@ -33,7 +33,7 @@ inline Settings pool() {
   return out;
 }
 
-inline ports::KeptMove move_of(KeptStage stage) {
+inline ports::SavedMigration move_of(SavedStage stage) {
   return {.vm = kVm,
           .name = "a",
           .vcpus = 2,
@@ -43,34 +43,36 @@ inline ports::KeptMove move_of(KeptStage stage) {
           .stage = stage};
 }
 
-/// A director that starts; its hosts, and what is on them, answer by themselves.
+/// A reconciler that starts; its hosts, and what is on them, answer by themselves.
 class Life {
  public:
   explicit Life(Settings settings = pool()) : witness_(settings) { turn({input::Leading{1}}); }
 
-  void read(std::vector<ports::KeptMove> moves) { turn({input::Leading{1, {}, std::move(moves)}}); }
-  void read(KeptStage stage) { read(std::vector{move_of(stage)}); }
+  void read(std::vector<ports::SavedMigration> moves) {
+    turn({input::Leading{1, {}, std::move(moves)}});
+  }
+  void read(SavedStage stage) { read(std::vector{move_of(stage)}); }
 
   void meet(const HostId& host, const std::string& boot = "boot of ") {
-    ports::HostHello hello;
-    hello.host = host;
-    hello.boot = {boot + host.text};
-    hello.address = host.text;
-    hello.capacity = {1'000};
-    hello.memory = {1 << 22};
-    linked_.insert(host);
-    turn({input::Hello{host, hello}});
-    std::vector<ports::DomainLook> domains;
+    ports::HostInfo info;
+    info.host = host;
+    info.boot = {boot + host.text};
+    info.address = host.text;
+    info.capacity = {1'000};
+    info.memory = {1 << 22};
+    connected_.insert(host);
+    turn({input::InfoRead{host, info}});
+    std::vector<ports::DomainStatus> domains;
     if (there.contains(host)) domains.push_back(look(host));
-    turn({input::Linked{host, std::move(domains)}});
+    turn({input::Connected{host, std::move(domains)}});
   }
-  void meet_all(const std::array<HostId, 3>& order = {kSource, kTarget, kOther}) {
-    for (const HostId& host : order)
+  void meet_all(const std::array<HostId, 3>& sequence = {kSource, kTarget, kOther}) {
+    for (const HostId& host : sequence)
       meet(host);
   }
 
   /// The last controller knew that the VM ended on this host before it ran elsewhere.
-  void recall_old_definition(ports::Ending ending = ports::Ending::destroyed,
+  void recall_old_definition(ports::ShutoffReason ending = ports::ShutoffReason::destroyed,
                              const HostId& host = kOther) {
     there[host] = shut_off;
     endings[host] = ending;
@@ -109,18 +111,18 @@ class Life {
   }
   const Pool& seen() const { return witness_.pool(); }
   const Copy& copy(const HostId& host) const { return seen().inventory.at(kVm).on(host); }
-  Json status() const { return status_of(now_, witness_.director()); }
+  Json status() const { return status_of(now_, witness_.reconciler()); }
   const Migration* record() const { return seen().migration_of(kVm); }
   void check_replays() { witness_.check_replays(); }
 
   std::map<HostId, DomainState> there;  ///< the VM, as looks find it
-  std::map<HostId, ports::Ending> endings;
+  std::map<HostId, ports::ShutoffReason> endings;
   HostId slow;  ///< answers searches, but no other looks
   HostId busy;  ///< its complete copy has a job
   ports::Job busy_with = ports::Job::other;
   bool jobs = true;  ///< of incomplete copies
-  std::vector<KeptStage> marks;
-  std::vector<ports::KeptMove> marked;  ///< what the last mark saved
+  std::vector<SavedStage> marks;
+  std::vector<ports::SavedMigration> marked;  ///< what the last mark saved
   std::set<HostId> suspended_on;
   std::map<AlertKind, int> alerts;
   int resumes = 0;
@@ -130,14 +132,14 @@ class Life {
   template <class T>
   void carry(const T&) {}
   void carry(const effect::ResumePostcopy&) { ++resumes; }
-  void carry(const effect::KeepRecord&) { ++records; }
+  void carry(const effect::SaveRecord&) { ++records; }
   void carry(const effect::DropDefinition&) { ++drops; }
-  void carry(const effect::MarkDefinition& effect) {
+  void carry(const effect::UpdateMigration& effect) {
     marks.push_back(effect.move.stage);
     marked = {effect.move};
     answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
   }
-  void carry(const effect::KeepDefinition& effect) {
+  void carry(const effect::SaveDefinition& effect) {
     answers_.emplace_back(input::DefinitionDone{effect.migration, std::nullopt});
   }
   void carry(const effect::Act& effect) {
@@ -149,7 +151,7 @@ class Life {
     there.erase(effect.host);
     answers_.emplace_back(input::ActDone{effect.host, effect.vm, effect.act, std::nullopt});
   }
-  void carry(const effect::StartAnew& effect) {
+  void carry(const effect::RestartVm& effect) {
     ++starts;
     there[effect.host] = running;
   }
@@ -157,9 +159,9 @@ class Life {
     const bool of_vm = effect.alert.actor == ActorKind::vm;  // its hosts send no samples
     if (of_vm && effect.alert.step == AlertStep::raised) ++alerts[effect.alert.kind];
   }
-  void carry(const effect::LookAt& effect) {
+  void carry(const effect::ReadStatus& effect) {
     if (effect.host == slow) return;
-    answers_.emplace_back(input::LookDone{effect.host, effect.vm, answer(effect.host)});
+    answers_.emplace_back(input::StatusRead{effect.host, effect.vm, answer(effect.host)});
   }
   void carry(const effect::Search& effect) {
     input::Searched done{effect.migration, {}};
@@ -168,17 +170,17 @@ class Life {
     answers_.emplace_back(std::move(done));
   }
 
-  std::optional<ports::DomainLook> answer(const HostId& host) const {
-    return linked_.contains(host) ? std::optional{look(host)} : std::nullopt;
+  std::optional<ports::DomainStatus> answer(const HostId& host) const {
+    return connected_.contains(host) ? std::optional{look(host)} : std::nullopt;
   }
 
-  ports::DomainLook look(const HostId& host) const {
+  ports::DomainStatus look(const HostId& host) const {
     const auto found = there.find(host);
     const DomainState state = found == there.end() ? absent : found->second;
     return {.vm = kVm,
-            .run = ports::is_gone(state) ? 0 : 1,
+            .domain_id = ports::is_gone(state) ? 0 : 1,
             .state = state,
-            .ending = endings.contains(host) ? endings.at(host) : ports::Ending::unknown,
+            .shutoff = endings.contains(host) ? endings.at(host) : ports::ShutoffReason::unknown,
             .job = jobs && ports::is_part(state)      ? ports::Job::migration
                    : host == busy && runs_here(state) ? busy_with
                                                       : ports::Job::none,
@@ -189,7 +191,7 @@ class Life {
 
   Witness witness_;
   Instant now_{1h};
-  std::set<HostId> linked_;
+  std::set<HostId> connected_;
   std::vector<Input> answers_;
 };
 

@@ -11,22 +11,22 @@ TEST_CASE("takeover: another leader began a maintenance and a pause: both stay")
   world.fail("", FaultKind::lease_lost);
   HostRecord record;
   record.maintain(true, {});
-  world.models().stream().apply({{ports::Table::hosts, "s1", SavedHost{record}.kept({})}});
-  world.models().stream().apply(tables::save_pause({}, {}));
+  world.models().store().apply({{ports::Table::hosts, "s1", SavedHost{record}.to_text({})}});
+  world.models().store().apply(tables::save_pause({}, {}));
   world.give(input::HostReleased{{"s1"}});  // it has not noticed yet, and tries to save its record
   world.run(5s);
   world.mend("", FaultKind::lease_lost);
   for (int start = 0; start < 2; ++start) {
     world.run(15s);
     CHECK(world.seen("s1").actor.in_maintenance());
-    CHECK(world.director().pool_state() == PoolState::paused);
+    CHECK(world.reconciler().pool_state() == PoolState::paused);
     CHECK(world.parked("a"));
     world.check_replays();
     world.run_without_controller(1s);
   }
 }
 
-TEST_CASE("takeover: the new director adopts a migration, and gets no answer to the old call") {
+TEST_CASE("takeover: the new reconciler adopts a migration, and gets no answer to the old call") {
   World world{pool_of(1, 1), 10s};
   world.add("a", "wh1", 950);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
@@ -36,9 +36,9 @@ TEST_CASE("takeover: the new director adopts a migration, and gets no answer to 
   REQUIRE(world.run_until([&] { return world.out("a"); }, 30s));
   world.check_replays();
   CHECK(world.migrations().size() == 1);
-  CHECK(world.models().stream().moves().empty());
+  CHECK(world.models().store().moves().empty());
   std::string inputs;
-  for (const auto& [id, fields] : world.models().stream().journal())
+  for (const auto& [id, fields] : world.models().store().journal())
     for (const auto& [name, text] : fields)
       if (name == "inputs") inputs += text;
   CHECK(inputs.find(input::DefinitionDone::kKind) != inputs.npos);
@@ -56,9 +56,9 @@ TEST_CASE("takeover: Redis lost its data, and nobody else led: the controller fi
   world.run_without_controller(1s);
   world.run(1s);
   CHECK(world.seen("s1").actor.in_maintenance());
-  CHECK(world.director().pool_state() == PoolState::paused);
+  CHECK(world.reconciler().pool_state() == PoolState::paused);
   world.run(8s);
-  CHECK(world.director().pool_state() == PoolState::leading);
+  CHECK(world.reconciler().pool_state() == PoolState::leading);
 }
 
 TEST_CASE(
@@ -70,8 +70,8 @@ TEST_CASE(
   world.run(5s);
   world.stop("a");
   world.run(1s);
-  REQUIRE(world.models().stream().moves().size() == 1);
+  REQUIRE(world.models().store().moves().size() == 1);
   world.mend("", FaultKind::redis_gone);
   world.run(1s);
-  CHECK(world.models().stream().moves().empty());
+  CHECK(world.models().store().moves().empty());
 }

@@ -9,7 +9,7 @@ using namespace actors;
 namespace {
 
 std::int64_t not_ready_alerts(const World& world) {
-  return std::ranges::count(world.director().alerts().open(), AlertKind::not_ready, &Alert::kind);
+  return std::ranges::count(world.reconciler().alerts().open(), AlertKind::not_ready, &Alert::kind);
 }
 
 /// `a` runs on s1, and `b` on s2, which never sleeps.
@@ -75,7 +75,7 @@ TEST_CASE("target check: an operator's migration is checked anew") {
   world.run(3min);
   CHECK(world.count("a", ReasonCode::target_rejected) == 1);
   CHECK(world.pool().vms.at(vm_id("a")).last_error.has_value());
-  CHECK(destination_of(world.now(), world.director(), "a", {"s2"}).ok());
+  CHECK(destination_of(world.now(), world.reconciler(), "a", {"s2"}).ok());
   world.mend("s2", FaultKind::storage_lost);
   world.give(input::MoveAsked{vm_id("a"), {"s2"}});
   CHECK(world.run_until([&] { return world.migrating("a"); }, 1s));

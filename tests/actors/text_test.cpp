@@ -57,21 +57,23 @@ TEST_CASE("text: a command never has a name that could mean another VM") {
 }
 
 TEST_CASE("text: all texts of what comes in are cleaned, but for XML that goes back to libvirt") {
-  ports::Survey survey;
-  survey.vms.push_back({.name = "a\x1b", .ties = {{.what = "\x07"}}, .labels = {"/srv/\x9b"}});
-  survey.cpus.push_back({.xml = "<cpu>\n</cpu>"});
-  clean_texts(survey);
-  CHECK(survey.vms[0].name == "a\\x1b");
-  CHECK(survey.vms[0].labels[0] == "/srv/\\x9b");
-  CHECK(survey.vms[0].ties[0].what == "\\x07");
-  CHECK(survey.cpus[0].xml == "<cpu>\n</cpu>");
+  ports::Inspection inspection;
+  inspection.vms.push_back(
+      {.name = "a\x1b", .blockers = {{.what = "\x07"}}, .labels = {"/srv/\x9b"}});
+  inspection.cpus.push_back({.xml = "<cpu>\n</cpu>"});
+  clean_texts(inspection);
+  CHECK(inspection.vms[0].name == "a\\x1b");
+  CHECK(inspection.vms[0].labels[0] == "/srv/\\x9b");
+  CHECK(inspection.vms[0].blockers[0].what == "\\x07");
+  CHECK(inspection.cpus[0].xml == "<cpu>\n</cpu>");
 }
 
 TEST_CASE("text: a VM's name is no longer than a file name") {
-  actors::ports::VmNeeds needs{.name = std::string(900, 'a'), .labels = {std::string(900, 'a')}};
-  actors::clean_texts(needs);
-  CHECK(needs.name.size() == 255);
-  CHECK(needs.labels[0].size() == 900);
+  actors::ports::VmRequirements requirements{.name = std::string(900, 'a'),
+                                             .labels = {std::string(900, 'a')}};
+  actors::clean_texts(requirements);
+  CHECK(requirements.name.size() == 255);
+  CHECK(requirements.labels[0].size() == 900);
 }
 
 TEST_CASE("text: a message with a very long quote keeps its closing quote") {

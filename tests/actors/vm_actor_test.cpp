@@ -131,7 +131,7 @@ TEST_CASE("vm: found on its way: moving, and then at rest where its migration en
 
   life.on(Movable{});
   Life back = life;
-  CHECK(back.on(Stayed{})->to == resting);
+  CHECK(back.on(MoveFailed{})->to == resting);
   CHECK(back.actor.target().text.empty());
   CHECK(back.actor.fixed(back.now));  // held, and left alone
   Life broken = life;
@@ -166,12 +166,12 @@ TEST_CASE("vm: stayed: left alone, longer after each failure") {
   for (int failure = 1; failure < 20; ++failure) {
     life.on(Granted{kOther, Motive::overload, kWhy});
     life.on(MigrationBegan{});
-    REQUIRE(to(life.on(Stayed{})) == resting);
+    REQUIRE(to(life.on(MoveFailed{})) == resting);
     life.now += expected - 1ms;
     CHECK(life.actor.fixed(life.now)->code == ReasonCode::cooling_down);
     life.now += 1ms;
     CHECK_FALSE(life.actor.fixed(life.now));
-    expected = std::min(expected * 2, life.settings.migration.cool_down_longest);
+    expected = std::min(expected * 2, life.settings.migration.max_cool_down);
   }
 }
 
@@ -179,7 +179,7 @@ TEST_CASE("vm: broke in postcopy: stranded, till it heals or is found where it w
   Life healed = stranded_vm();
   CHECK_FALSE(healed.on(Granted{kThird, Motive::overload, kWhy}));
   CHECK(to(healed.on(CameTo{kOther, kBusy, {}})) == resting);
-  CHECK(to(stranded_vm().on(Stayed{})) == resting);
+  CHECK(to(stranded_vm().on(MoveFailed{})) == resting);
 }
 
 TEST_CASE("vm: below its host's threshold: asks to leave; at it, or not covered: stays") {
@@ -404,7 +404,7 @@ TEST_CASE("vm: moved to and fro by an operator, or a return that failed: no trip
 namespace {
 
 Reason any_reason() {
-  return {.code = ReasonCode::looked, .about = "s1", .detail = "something"};
+  return {.code = ReasonCode::status_checked, .about = "s1", .detail = "something"};
 }
 
 Motive any_motive(Dice& dice) {
@@ -431,7 +431,7 @@ VmEvent any_event(Dice& dice) {
     case 7: return Granted{kOther, any_motive(dice), any_reason()};
     case 8: return Refused{any_reason()};
     case 9: return MigrationBegan{};
-    case 10: return Stayed{any_reason()};
+    case 10: return MoveFailed{any_reason()};
     case 11: return Broke{any_reason()};
     case 12: return FoundMoving{kHome, kAny, kOther, any_reason()};
     case 13: return dice.one_in(20) ? VmEvent{Vanished{any_reason()}} : VmEvent{kBusy};

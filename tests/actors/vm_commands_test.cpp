@@ -1,4 +1,4 @@
-// nemuri create, start and stop, as the director carries them out.
+// nemuri create, start and stop, as the reconciler carries them out.
 #include <nlohmann/json.hpp>
 
 #include "actors/ports/json.h"
@@ -15,11 +15,11 @@ constexpr Kib kTwoGib{2 * 1024 * 1024};
 /// Each host has room for two VMs. `a` and `b` run on h1, and the other hosts sleep.
 World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
   Settings settings{.policy = "pack", .rules = std::move(rules)};
-  settings.power.proof = Proof::off;
+  settings.power.wake_test = WakeTestMode::off;
   for (int n = 1; n <= hosts; ++n)
-    settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_ways = {"wol"}});
+    settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_methods = {"wol"}});
   World world{settings};
-  for (const HostPlan& host : settings.hosts)
+  for (const HostConfig& host : settings.hosts)
     world.hardware(host.name.text).memory = {5 * 1024 * 1024};
   world.add("a", "h1", 50);
   world.add("b", "h1", 50);
@@ -99,7 +99,7 @@ TEST_CASE("stop: a move that has not begun is called off, and the guest has time
 TEST_CASE("stop: `nemuri migrate` is refused meanwhile, because a loss would start the VM again") {
   World world = small_hosts(2);
   const auto may_move = [&] {
-    return destination_of(world.now(), world.director(), "a", {"h2"}).ok();
+    return destination_of(world.now(), world.reconciler(), "a", {"h2"}).ok();
   };
   CHECK(may_move());
   world.give(input::StopAsked{vm_id("a")});
@@ -127,9 +127,9 @@ TEST_CASE("start: if other programs leave no room for the VM, no VM moves away i
 
 TEST_CASE("start: huge pages do not count as other programs, even after their VM has stopped") {
   World world = small_hosts(2);
-  ports::Survey survey{.offers = *world.seen("h1").capabilities.offers()};
-  survey.vms = {{.vm = vm_id("stopped"), .page_sizes = {Kib{2'048}}}};
-  world.give(input::Surveyed{{"h1"}, survey});
+  ports::Inspection inspection{.capabilities = *world.seen("h1").capabilities.last()};
+  inspection.vms = {{.vm = vm_id("stopped"), .page_sizes = {Kib{2'048}}}};
+  world.give(input::Inspected{{"h1"}, inspection});
   world.host("h1").programs = {4 * 1024 * 1024};
   world.run(5s);
   start_third_on_h1(world);
@@ -160,8 +160,8 @@ TEST_CASE("stop: a VM that migrates is not touched") {
 TEST_CASE("create: a silent host does not prevent it, unless it had such a VM") {
   World world = small_hosts(3);
   world.cut_off("h1");
-  world.give(input::Unlinked{{"h1"}, "gone"});
-  REQUIRE(world.run_until([&] { return world.state("h1") == HostState::silent; }));
+  world.give(input::Disconnected{{"h1"}, "gone"});
+  REQUIRE(world.run_until([&] { return world.state("h1") == HostState::unreachable; }));
   CHECK(create(world, "a") == "a exists already on h1");
   CHECK(create(world, "c") == "h2");
   world.run(20s);
@@ -170,7 +170,7 @@ TEST_CASE("create: a silent host does not prevent it, unless it had such a VM") 
 
 TEST_CASE("stop: another domain with the UUID of a VM does not take its place") {
   World world = small_hosts(2);
-  const input::LookDone junk{
+  const input::StatusRead junk{
       {"h2"},
       vm_id("a"),
       {{.vm = vm_id("a"), .state = ports::DomainState::running, .name = "junk"}}};
@@ -185,9 +185,9 @@ TEST_CASE("stop: a VM that is named like the UUID of another: neither is stopped
   World world = small_hosts(2);
   const std::string word = vm_id("a").text();
   REQUIRE(vm_to_stop(world.pool(), word).ok());
-  const ports::DomainLook junk{
+  const ports::DomainStatus junk{
       .vm = vm_id("junk"), .state = ports::DomainState::running, .name = word};
-  world.give(input::LookDone{{"h2"}, junk.vm, junk});
+  world.give(input::StatusRead{{"h2"}, junk.vm, junk});
   REQUIRE_FALSE(vm_to_stop(world.pool(), word).ok());
   CHECK(vm_to_stop(world.pool(), word).error().detail.ends_with(junk.vm.text()));
 }
@@ -222,7 +222,7 @@ TEST_CASE(
   world.sim().lose(vm);
   world.sim().set_state(host, vm, ports::DomainState::paused_postcopy_failed, true);
   world.run(30s);
-  const Json listed = status_of(world.now(), world.director())["shut_off"];
+  const Json listed = status_of(world.now(), world.reconciler())["shut_off"];
   REQUIRE(listed.size() == 1);
   CHECK(listed[0]["name"] == "a");
   CHECK(listed[0].value("why_not", "").starts_with("h1 has a copy of it"));

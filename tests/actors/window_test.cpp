@@ -19,7 +19,7 @@ const VmId kBusy{0, 2}, kVisitor{0, 1};
 /// A sample in which one VM uses all CPU of its host. Another VM comes and goes.
 void add(HostLoad& load, Duration t, Duration dt, Mcores cpu) {
   Settings settings;
-  settings.power.silent_after = 1h;
+  settings.power.unreachable_after = 1h;
   ports::HostSample sample{.t = t, .dt = dt, .use = {cpu}, .vms = {{kBusy, {cpu}}}};
   if (t / 3s % 2 == 1) sample.vms.push_back({kVisitor});
   REQUIRE(load.take(reactor::Instant{t}, sample, settings));

@@ -1,4 +1,4 @@
-// Checks of a director from outside: the rules of design.md §8 after a turn, and replays.
+// Checks of a reconciler from outside: the rules of design.md §8 after a turn, and replays.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -36,17 +36,17 @@ inline void check_replays(const std::vector<actors::JournalEntry>& entries) {
 
 class TurnRules {
  public:
-  explicit TurnRules(const actors::Director& director) : director_(director) {}
+  explicit TurnRules(const actors::Reconciler& reconciler) : reconciler_(reconciler) {}
 
   void check(const actors::Turn& turn) const {
     REQUIRE(pool().consistent());
     check_effects(turn);
-    check_desks();
+    check_admissions();
     check_texts(turn);
   }
 
  private:
-  const actors::Pool& pool() const { return director_.pool(); }
+  const actors::Pool& pool() const { return reconciler_.pool(); }
 
   /// Whom a host is needed by, counted here anew.
   std::int64_t needed_by(const actors::HostId& host) const {
@@ -62,14 +62,14 @@ class TurnRules {
 
   void check_effects(const actors::Turn& turn) const {
     for (const actors::Effect& effect : turn.effects) {
-      const auto* keep = std::get_if<actors::effect::KeepDefinition>(&effect);
-      if (keep && director_.blind())
-        REQUIRE(pool().migrations.at(keep->migration).phase() == actors::Phase::clearing);
-      const auto* order = std::get_if<actors::effect::GiveOrder>(&effect);
-      if (!order || order->order.kind != actors::ports::OrderKind::suspend) continue;
-      CAPTURE(order->host.text);
-      REQUIRE_FALSE(director_.blind());
-      REQUIRE(needed_by(order->host) == 0);
+      const auto* keep = std::get_if<actors::effect::SaveDefinition>(&effect);
+      if (keep && reconciler_.blind())
+        REQUIRE(pool().migrations.at(keep->migration).phase() == actors::Phase::restarting);
+      const auto* command = std::get_if<actors::effect::SendCommand>(&effect);
+      if (!command || command->command.kind != actors::ports::CommandKind::suspend) continue;
+      CAPTURE(command->host.text);
+      REQUIRE_FALSE(reconciler_.blind());
+      REQUIRE(needed_by(command->host) == 0);
     }
     std::set<actors::VmId> moving;
     for (const auto& [id, migration] : pool().migrations)
@@ -77,18 +77,18 @@ class TurnRules {
   }
 
   // A VM and its desk agree at the end of each turn, so neither waits for the other for ever.
-  void check_desks() const {
+  void check_admissions() const {
     using actors::RequestState;
     for (const auto& [name, host] : pool().hosts) {
       std::int64_t tickets = 0, waiting = 0;
       for (const auto& [id, vm] : pool().vms) {
-        const auto state = host.desk.state_of(id);
+        const auto state = host.admission.state_of(id);
         tickets += state == RequestState::granted || state == RequestState::moving ? 1 : 0;
         waiting += state == RequestState::queued ? 1 : 0;
         check_request(id, vm.actor, name, state);
       }
-      REQUIRE(tickets == host.desk.tickets_out());
-      REQUIRE(waiting == host.desk.waiting());
+      REQUIRE(tickets == host.admission.tickets_out());
+      REQUIRE(waiting == host.admission.waiting());
     }
   }
 
@@ -114,31 +114,31 @@ class TurnRules {
     }
   }
 
-  const actors::Director& director_;
+  const actors::Reconciler& reconciler_;
 };
 
-/// A director that a test feeds by hand. Each turn is checked and journaled.
+/// A reconciler that a test feeds by hand. Each turn is checked and journaled.
 class Witness {
  public:
   explicit Witness(actors::Settings settings)
-      : director_(std::make_unique<actors::Director>(std::move(settings))) {
-    keep(journal_.state(actors::EntryKind::start, {}, {}, *director_));
+      : reconciler_(std::make_unique<actors::Reconciler>(std::move(settings))) {
+    keep(journal_.state(actors::EntryKind::start, {}, {}, *reconciler_));
   }
 
   actors::Turn turn(reactor::Instant now, std::vector<actors::Input> inputs) {
-    actors::Turn out = director_->turn(now, inputs);
-    TurnRules{*director_}.check(out);
+    actors::Turn out = reconciler_->turn(now, inputs);
+    TurnRules{*reconciler_}.check(out);
     changes_.insert(changes_.end(), out.changes.begin(), out.changes.end());
     if (auto entry = journal_.turn(now, {}, std::move(inputs), out)) keep(*entry);
     return out;
   }
 
-  const actors::Director& director() const { return *director_; }
-  const actors::Pool& pool() const { return director_->pool(); }
+  const actors::Reconciler& reconciler() const { return *reconciler_; }
+  const actors::Pool& pool() const { return reconciler_->pool(); }
   const std::vector<actors::Change>& changes() const { return changes_; }
 
   void check_replays() {
-    keep(journal_.state(actors::EntryKind::snapshot, entries_.back().t, {}, *director_));
+    keep(journal_.state(actors::EntryKind::snapshot, entries_.back().t, {}, *reconciler_));
     ::check_replays(entries_);
   }
 
@@ -148,7 +148,7 @@ class Witness {
     entries_.push_back(actors::read_entry(actors::to_fields(entry)).value());
   }
 
-  std::unique_ptr<actors::Director> director_;
+  std::unique_ptr<actors::Reconciler> reconciler_;
   actors::Journal journal_{"run1", "0"};
   std::vector<actors::Change> changes_;
   std::vector<actors::JournalEntry> entries_;

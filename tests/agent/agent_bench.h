@@ -99,8 +99,8 @@ class Controller {
     return answer.ok() ? answer.value() : redis::Value{};
   }
 
-  std::optional<actors::ports::HostHello> hello() {
-    auto read = redis::decode_hello(ask({"HGETALL", kKeys.host(kHost)}));
+  std::optional<actors::ports::HostInfo> info() {
+    auto read = redis::decode_info(ask({"HGETALL", kKeys.host(kHost)}));
     return read.ok() ? std::optional{read.value()} : std::nullopt;
   }
 
@@ -115,12 +115,12 @@ class Controller {
   }
 
   /// "accepted", "refused in_use", ... of one order, in the order they came.
-  std::vector<std::string> replies(const std::string& order) {
+  std::vector<std::string> replies(const std::string& command) {
     std::vector<std::string> texts;
     for (const auto& entry : ask({"XRANGE", kKeys.replies(kHost), "-", "+"}).items) {
       const auto reply = redis::decode_reply(entry.items.at(1));
       REQUIRE(reply.ok());
-      if (reply.value().order.text != order) continue;
+      if (reply.value().command.text != command) continue;
       std::string text{actors::name_of(reply.value().kind)};
       if (reply.value().kind == actors::ports::ReplyKind::refused)
         text += " " + std::string{actors::name_of(reply.value().refusal)};
@@ -130,17 +130,17 @@ class Controller {
   }
 
   /// Its entry id.
-  std::string give(const actors::ports::Order& order, const std::string& id = "*") {
+  std::string give(const actors::ports::AgentCommand& command, const std::string& id = "*") {
     std::vector<std::string> words{"XADD", kKeys.orders(kHost), id};
-    for (const auto& [field, text] : redis::encode_order(order)) {
+    for (const auto& [field, text] : redis::encode_command(command)) {
       words.push_back(field);
       words.push_back(text);
     }
     return ask(words).text;
   }
 
-  bool wait_for_replies(const std::string& order, const std::vector<std::string>& expected) {
-    return wait([&] { return replies(order) == expected; });
+  bool wait_for_replies(const std::string& command, const std::vector<std::string>& expected) {
+    return wait([&] { return replies(command) == expected; });
   }
 
   template <class Met>
@@ -173,13 +173,13 @@ struct Bench {
     return controller.wait([&] { return !controller.samples().empty(); });
   }
 
-  static actors::ports::Order order(actors::ports::OrderKind kind,
-                                    std::optional<actors::OrderId> of = {}) {
+  static actors::ports::AgentCommand command(actors::ports::CommandKind kind,
+                                             std::optional<actors::CommandId> of = {}) {
     return {kind, {"boot-a"}, 1, Duration{10'000}, std::move(of)};
   }
-  std::string suspend() { return controller.give(order(actors::ports::OrderKind::suspend)); }
+  std::string suspend() { return controller.give(command(actors::ports::CommandKind::suspend)); }
   std::string ack(const std::string& of) {
-    return controller.give(order(actors::ports::OrderKind::ack, actors::OrderId{of}));
+    return controller.give(command(actors::ports::CommandKind::ack, actors::CommandId{of}));
   }
 };
 

@@ -128,7 +128,7 @@ TEST_CASE("agent process: 50 VMs: at most 10 MB and 1 % of a core") {
   ProcessBench bench;
   Process process{bench.folder, bench.redis()};
   REQUIRE(bench.controller.wait([&] { return bench.controller.samples().size() >= 3; }));
-  CHECK(bench.controller.hello()->vms.size() == kVms);
+  CHECK(bench.controller.info()->vms.size() == kVms);
   CHECK(bench.controller.samples().back().vms.size() == kVms);
   const auto seconds = 10;
   const auto before = process.cpu_ns();

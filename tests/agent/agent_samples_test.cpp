@@ -20,23 +20,23 @@ TEST_CASE("agent: start: hello with what the host is, then samples without a gap
   Bench bench;
   bench.libvirt.create("web1");
   REQUIRE(bench.start_and_wait());
-  const auto hello = bench.controller.hello();
-  REQUIRE(hello);
-  CHECK(hello->host == kHost);
-  CHECK(hello->boot.text == "boot-a");
-  CHECK(hello->state == AgentState::up);
-  CHECK(hello->capacity.count >= 1'000);
-  CHECK(hello->memory.count > 0);
-  CHECK(hello->address == "10.0.0.1");
-  REQUIRE(hello->vms.size() == 1);
-  CHECK(hello->vms[0].name == "web1");
-  CHECK(hello->vms[0].max_memory.count == 64 * 1024);
-  CHECK(!hello->vms[0].unmovable);
+  const auto info = bench.controller.info();
+  REQUIRE(info);
+  CHECK(info->host == kHost);
+  CHECK(info->boot.text == "boot-a");
+  CHECK(info->state == AgentState::up);
+  CHECK(info->capacity.count >= 1'000);
+  CHECK(info->memory.count > 0);
+  CHECK(info->address == "10.0.0.1");
+  REQUIRE(info->vms.size() == 1);
+  CHECK(info->vms[0].name == "web1");
+  CHECK(info->vms[0].max_memory.count == 64 * 1024);
+  CHECK(!info->vms[0].unmovable);
 
   REQUIRE(bench.controller.wait([&] { return bench.controller.samples().size() >= 10; }));
   const auto samples = bench.controller.samples();
   CHECK(no_gap(samples, 1));
-  CHECK(samples.front().revision == hello->revision);
+  CHECK(samples.front().revision == info->revision);
   std::vector<Duration> times;
   for (const auto& sample : samples)
     times.push_back(sample.dt);
@@ -52,25 +52,25 @@ TEST_CASE("agent: a VM that gets a NAT network at its next start: the hello says
   virDomainFree(domain);
   virDomainFree(bench.libvirt.define("web1", "<interface type='user'/>"));
   REQUIRE(bench.start_and_wait());
-  CHECK(bench.controller.hello()->vms.at(0).attachments.value().blockers.at(0).resource.id ==
+  CHECK(bench.controller.info()->vms.at(0).attachments.value().blockers.at(0).resource.id ==
         "user");
 }
 
 TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revision") {
   Bench bench;
   REQUIRE(bench.start_and_wait());
-  const auto before = bench.controller.hello();
+  const auto before = bench.controller.info();
   REQUIRE(before);
   CHECK(before->vms.empty());
   bench.libvirt.create("web1");
-  CHECK(bench.controller.wait([&] { return bench.controller.hello()->vms.size() == 1; }));
-  const auto with = bench.controller.hello();
+  CHECK(bench.controller.wait([&] { return bench.controller.info()->vms.size() == 1; }));
+  const auto with = bench.controller.info();
   CHECK(with->revision > before->revision);
-  CHECK(with->hello == before->hello);
+  CHECK(with->up_since == before->up_since);
   CHECK(bench.controller.wait(
       [&] { return bench.controller.samples().back().revision == with->revision; }));
   bench.libvirt.destroy("web1");
-  CHECK(bench.controller.wait([&] { return bench.controller.hello()->vms.empty(); }));
+  CHECK(bench.controller.wait([&] { return bench.controller.info()->vms.empty(); }));
 }
 
 TEST_CASE("agent: a fact of the host changes, and no VM does: a new hello reports it") {
@@ -79,7 +79,7 @@ TEST_CASE("agent: a fact of the host changes, and no VM does: a new hello report
   bench.settings.qemu_conf = bench.folder.file("qemu.conf");
   REQUIRE(bench.start_and_wait());
   std::ofstream{bench.settings.qemu_conf} << "user = \"vms\"\n";
-  CHECK(bench.controller.wait([&] { return bench.controller.hello()->facts->qemu_user == "vms"; }));
+  CHECK(bench.controller.wait([&] { return bench.controller.info()->facts->qemu_user == "vms"; }));
 }
 
 TEST_CASE("agent: libvirt not there: no hello, no samples") {
@@ -87,7 +87,7 @@ TEST_CASE("agent: libvirt not there: no hello, no samples") {
   bench.settings.libvirt = "test:///nonexistent.xml";
   bench.start();
   redis_tests::run_for(bench.loop, Duration{500});
-  CHECK(!bench.controller.hello());
+  CHECK(!bench.controller.info());
   CHECK(bench.controller.samples().empty());
 }
 
@@ -104,7 +104,7 @@ TEST_CASE("agent: Redis gone for five seconds: no second is lost, and the hello 
   CHECK(samples.front().seq <=
         last + 2);  // one may have been written between our look and the kill
   CHECK(no_gap(samples, samples.front().seq));
-  CHECK(bench.controller.hello());
+  CHECK(bench.controller.info());
 }
 
 TEST_CASE("outbox: Redis gone for longer than a minute: the newest 60 samples, in order") {
@@ -136,8 +136,8 @@ TEST_CASE("outbox: what waits goes out in its order: hash, replies, samples") {
   }};
   outbox.put_sample({"sample"});
   outbox.put_reply({"reply"});
-  outbox.put_hello({"old hello"});
-  outbox.put_hello({"hello"});
+  outbox.put_info({"old hello"});
+  outbox.put_info({"hello"});
   outbox.up();
   answer(reactor::Error{reactor::Errc::outcome_unknown, ""});  // may stand there: once more
   outbox.up();

@@ -91,14 +91,14 @@ struct WrittenPair {
     const auto here = Inspection{h1.prober, h1.libvirt.get()}.all_of({xml, next_start});
     const actors::ports::ProbeResult there{
         .resources = h2.prober.probe(h2.libvirt.get(), resources_of(here))};
-    const auto needs = drivers::xml::read_domain(xml).value().needs;
+    const auto requirements = drivers::xml::read_domain(xml).value().requirements;
     const auto all =
-        actors::preflight::examine({.vm = needs,
+        actors::preflight::examine({.vm = requirements,
                                     .source = {.host = {"h1"}, .silent_port = {}, .probe = &here},
                                     .target = {.host = {"h2"}, .silent_port = {}, .probe = &there},
                                     .allowed = allowed});
     if (all.empty()) return "yes";
-    CHECK_FALSE(all[0].mend.empty());
+    CHECK_FALSE(all[0].fix.empty());
     return std::string{actors::name_of(all[0].severity)} + ": " + all[0].what + " [" +
            all[0].backend + ']';
   }

@@ -30,7 +30,7 @@ ChaosOutcome run_chaos(ChaosSeed seed) {
   const Scenario scenario = chaos_scenario(seed);
   Simulation run{scenario};
   reactor::Fingerprint hash;
-  run.models().stream().read_by([&](const SimStream::Entry& entry) {
+  run.models().store().read_by([&](const SimStore::Entry& entry) {
     hash.add(entry.first.text);
     for (const auto& [name, value] : entry.second) {
       hash.add(name);
@@ -142,7 +142,7 @@ TEST_CASE("chaos: a replay of the journal agrees, start by start") {
     const Scenario scenario = chaos_scenario(seed);
     Simulation run{scenario};
     run.run_until(Instant{scenario.length});
-    tests::replay_everything(run.models().stream());
+    tests::replay_everything(run.models().store());
   }
 }
 
@@ -170,7 +170,7 @@ TEST_CASE("chaos: on a scenario: its pool and loads, faults until its end, then 
   CHECK(out.seed == 3);
   CHECK(out.hosts.size() == given.hosts.size());
   CHECK(out.loads_end == calm);
-  CHECK(out.length > calm + given.settings.power.backoff_longest);
+  CHECK(out.length > calm + given.settings.power.max_backoff);
   CHECK(out.faults.size() > 20);
   for (const Fault& fault : out.faults) {
     CHECK(fault.at < calm);
@@ -198,16 +198,16 @@ TEST_CASE("chaos: on the paper's simple scenario: nothing broken, all settled") 
 
 TEST_CASE("chaos: every kind of fault is drawn, and all that people do") {
   std::set<FaultKind> drawn;
-  std::set<DeedKind> done;
+  std::set<ManualActionKind> done;
   for (std::int64_t number = 1; number <= 20; ++number) {
     const Scenario scenario = chaos_scenario({number, kRate});
     for (const Fault& fault : scenario.faults)
       drawn.insert(fault.kind);
-    for (const Deed& deed : scenario.deeds)
+    for (const ManualAction& deed : scenario.deeds)
       done.insert(deed.kind);
   }
   CHECK(drawn.size() == names(FaultKind{}).size());
-  CHECK(done.size() == names(DeedKind{}).size());
+  CHECK(done.size() == names(ManualActionKind{}).size());
 }
 
 }  // namespace

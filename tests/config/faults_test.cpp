@@ -269,7 +269,7 @@ TEST_CASE("config: suspend.verify s3: needs something that reads the power state
        {"[{exec: [x]}, " + ipmi + "]}\n", std::string{"[{exec: [x]}], power_command: [y]}\n"}}) {
     const auto result = read(kHosts + host + right);
     REQUIRE(std::holds_alternative<Loaded>(result));
-    CHECK(std::get<Loaded>(result).settings.hosts.back().verify == actors::SuspendProof::s3);
+    CHECK(std::get<Loaded>(result).settings.hosts.back().verify == actors::SuspendCheck::s3);
   }
 }
 

@@ -15,8 +15,8 @@
 #include "actors/messages/host_record.h"
 #include "drivers/config/config.h"
 #include "drivers/local/line_client.h"
-#include "drivers/power/ipmi_way.h"
-#include "drivers/power/ipmitool_way.h"
+#include "drivers/power/ipmi_driver.h"
+#include "drivers/power/ipmitool_driver.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/power/redfish.h"
 #include "drivers/power/wsman.h"
@@ -89,12 +89,12 @@ void redis(Text text) {
   check_again<actors::ports::HostSample>(decode_stats(value), encode_stats, decode_stats);
   for (const auto& item : value.items)
     actors::tables::moves({{"vm", item.text}});
-  check_again(decode_hello(value), encode_hello, decode_hello);
-  check_again(decode_order(value), encode_order, decode_order);
+  check_again(decode_info(value), encode_info, decode_info);
+  check_again(decode_command(value), encode_command, decode_command);
   check_again(decode_reply(value), encode_reply, decode_reply);
 }
 
-// What `nemuri replay --file` reads, up to the state of a director.
+// What `nemuri replay --file` reads, up to the state of a reconciler.
 void journal(Text text) {
   const int file = memfd_create("journal", MFD_CLOEXEC);
   INVARIANT(write(file, text.data(), text.size()) == std::ssize(text));
@@ -190,7 +190,7 @@ void wakes(Text text) {
   const auto record = actors::SavedHost::read(text, ahead);
   if (!record) return;
   record->grade();
-  INVARIANT(actors::SavedHost::read(record->kept(ahead), ahead));
+  INVARIANT(actors::SavedHost::read(record->to_text(ahead), ahead));
 }
 
 void xml(Text text) {

@@ -16,11 +16,11 @@
 using actors::HostId;
 using actors::VmId;
 using actors::ports::Description;
-using actors::ports::DomainLook;
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
+using actors::ports::DomainStatus;
 using actors::ports::MigrateCall;
 using actors::ports::MigrationMode;
-using actors::ports::News;
 using drivers::LibvirtSettings;
 using drivers::libvirt::Hypervisor;
 using reactor::Errc;
@@ -103,14 +103,14 @@ struct Pool {
   Pool() : hypervisor(std::make_unique<Hypervisor>(world.loop, LibvirtSettings{}, heard)) {
     for (const HostId& host : {kH1, kH2})
       hypervisor->open(host, uris[host] = lab.uri(host));
-    REQUIRE(linked());
+    REQUIRE(connected());
   }
 
-  bool linked() {
+  bool connected() {
     return world.until([&] { return heard.up.size() == 2; }, 30s);
   }
-  DomainLook look(const HostId& host, const VmId& vm) {
-    const auto got = world.answer<DomainLook>([&](auto d) { hypervisor->look_up(host, vm, d); });
+  DomainStatus look(const HostId& host, const VmId& vm) {
+    const auto got = world.answer<DomainStatus>([&](auto d) { hypervisor->look_up(host, vm, d); });
     REQUIRE(got);
     REQUIRE_MESSAGE(got->ok(), got->error().detail);
     return got->value();
@@ -128,10 +128,10 @@ struct Pool {
     REQUIRE(got);
     return *got;
   }
-  std::vector<News> news(const HostId& host) const {
-    std::vector<News> out;
+  std::vector<DomainEvent> domain_event(const HostId& host) const {
+    std::vector<DomainEvent> out;
     for (const auto& one : heard.all)
-      if (one.host == host) out.push_back(one.news);
+      if (one.host == host) out.push_back(one.domain_event);
     return out;
   }
 
@@ -143,16 +143,16 @@ struct Pool {
 };
 
 /// In this order, others in between allowed.
-bool in_order(const std::vector<News>& all, std::vector<News> wanted) {
+bool in_order(const std::vector<DomainEvent>& all, std::vector<DomainEvent> wanted) {
   auto next = wanted.begin();
-  for (const News one : all)
+  for (const DomainEvent one : all)
     if (next != wanted.end() && one == *next) ++next;
   return next == wanted.end();
 }
 
-std::string print(const std::vector<News>& all) {
+std::string print(const std::vector<DomainEvent>& all) {
   std::string out;
-  for (const News one : all)
+  for (const DomainEvent one : all)
     out += std::string{actors::name_of(one)} + " ";
   return out;
 }
@@ -162,8 +162,8 @@ std::string print(const std::vector<News>& all) {
 TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both hosts") {
   Pool pool;
   const VmId vm = pool.lab.guest(kH1, "g1");
-  REQUIRE(pool.world.until([&] { return pool.heard.has(kH1, News::started); }));
-  const DomainLook before = pool.look(kH1, vm);
+  REQUIRE(pool.world.until([&] { return pool.heard.has(kH1, DomainEvent::started); }));
+  const DomainStatus before = pool.look(kH1, vm);
   CHECK(before.state == DomainState::running);
   CHECK(before.name == "g1");
   CHECK_FALSE(before.job);
@@ -179,15 +179,16 @@ TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both ho
   REQUIRE_MESSAGE(moved.ok(), moved.error().detail);
   MESSAGE("migrated in ",
           std::chrono::duration_cast<milliseconds>(steady_clock::now() - begin).count(), " ms");
-  CHECK(pool.world.until([&] { return pool.heard.has(kH2, News::resumed_migrated); }));
+  CHECK(pool.world.until([&] { return pool.heard.has(kH2, DomainEvent::resumed_migrated); }));
   CHECK(pool.world.until([&] { return !pool.heard.costs.empty(); }));
-  const auto source = pool.news(kH1);
-  const auto target = pool.news(kH2);
+  const auto source = pool.domain_event(kH1);
+  const auto target = pool.domain_event(kH2);
   MESSAGE("source: ", print(source));
   MESSAGE("target: ", print(target));
-  CHECK(in_order(source,
-                 {News::suspended_migrating, News::suspended_postcopy, News::stopped_migrated}));
-  CHECK(in_order(target, {News::arriving, News::resumed_postcopy, News::resumed_migrated}));
+  CHECK(in_order(source, {DomainEvent::suspended_migrating, DomainEvent::suspended_postcopy,
+                          DomainEvent::stopped_migrated}));
+  CHECK(in_order(target, {DomainEvent::arriving, DomainEvent::resumed_postcopy,
+                          DomainEvent::resumed_migrated}));
   CHECK(pool.look(kH2, vm).state == DomainState::running_migrated);
   CHECK(pool.look(kH1, vm).state == DomainState::absent);
   const auto& cost = pool.heard.costs[0];
@@ -203,7 +204,7 @@ TEST_CASE("hypervisor: postcopy: switched at once, told by the events of both ho
   REQUIRE_MESSAGE(back.ok(), back.error().detail);
   CHECK(pool.world.until([&] { return pool.heard.costs.size() == 2; }));
   CHECK(pool.heard.costs[1].passes >= 2);
-  MESSAGE("after one pass: ", print(pool.news(kH2)), "passes ", pool.heard.costs[1].passes);
+  MESSAGE("after one pass: ", print(pool.domain_event(kH2)), "passes ", pool.heard.costs[1].passes);
   CHECK(pool.look(kH1, vm).state == DomainState::running_migrated);
 }
 
@@ -226,7 +227,7 @@ TEST_CASE("hypervisor: precopy that cannot converge: goes on until it is aborted
   REQUIRE(pool.world.until([&] { return ended.has_value(); }));
   CHECK(ended->error().code == Errc::outcome_unknown);
   MESSAGE(ended->error().detail);
-  CHECK(pool.world.until([&] { return pool.heard.has(kH2, News::stopped_failed); }));
+  CHECK(pool.world.until([&] { return pool.heard.has(kH2, DomainEvent::stopped_failed); }));
   CHECK(pool.look(kH1, vm).state == DomainState::running);
   CHECK_FALSE(pool.look(kH1, vm).job);
   CHECK(pool.look(kH2, vm).state == DomainState::absent);
@@ -257,7 +258,7 @@ TEST_CASE("hypervisor: somebody else's migration came first: it is not aborted")
     return shell("virsh -c " + pool.uris[kH1] + " migrate --live --p2p --bandwidth 1 g1 " +
                  pool.uris[kH2]);
   });
-  REQUIRE(pool.world.until([&] { return pool.heard.has(kH2, News::arriving); }, 30s));
+  REQUIRE(pool.world.until([&] { return pool.heard.has(kH2, DomainEvent::arriving); }, 30s));
   CHECK(pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy)).error().code == Errc::busy);
   const auto aborted = pool.world.answer<Unit>(
       [&](auto done) { pool.hypervisor->act({kH1, vm, actors::ports::DomainAct::abort}, done); });
@@ -348,7 +349,7 @@ TEST_CASE("hypervisor: a guest that is defined: defined at the target, no more a
   });
   pool.world.until([&] { return defined.wait_for(0s) == std::future_status::ready; });
   REQUIRE(defined.get());
-  CHECK(pool.world.until([&] { return pool.heard.has(kH1, News::changed); }));
+  CHECK(pool.world.until([&] { return pool.heard.has(kH1, DomainEvent::changed); }));
   const auto moved = pool.migrate(pool.call(vm, kH1, kH2, MigrationMode::postcopy));
   REQUIRE_MESSAGE(moved.ok(), moved.error().detail);
   CHECK(pool.look(kH1, vm).state == DomainState::absent);
@@ -385,7 +386,7 @@ TEST_CASE("hypervisor: libvirtd killed, host frozen: unlinked in time, linked ag
   REQUIRE(pool.world.until([&] { return pool.heard.lost.contains(kH1); }, 3s));
   MESSAGE("killed: ", pool.heard.lost[kH1]);
   pool.lab.run("start-libvirtd h1");
-  REQUIRE(pool.linked());
+  REQUIRE(pool.connected());
   REQUIRE(pool.heard.up[kH1].size() == 1);
   CHECK(pool.heard.up[kH1][0].vm == vm);
 
@@ -398,11 +399,11 @@ TEST_CASE("hypervisor: libvirtd killed, host frozen: unlinked in time, linked ag
   CHECK(took <= 7s);
   const auto asked = steady_clock::now();
   const auto look =
-      pool.world.answer<DomainLook>([&](auto done) { pool.hypervisor->look_up(kH2, vm, done); });
+      pool.world.answer<DomainStatus>([&](auto done) { pool.hypervisor->look_up(kH2, vm, done); });
   CHECK(look->error().code == Errc::unreachable);
   CHECK(steady_clock::now() - asked < 1s);
   pool.lab.run("heal h2");
-  CHECK(pool.linked());
+  CHECK(pool.connected());
 
   pool.heard.lost.clear();
   pool.hypervisor->close(kH2);
@@ -412,7 +413,7 @@ TEST_CASE("hypervisor: libvirtd killed, host frozen: unlinked in time, linked ag
   pool.lab.run("wake h2");
   const auto woken = steady_clock::now();
   pool.hypervisor->open(kH2, pool.uris[kH2]);
-  CHECK(pool.linked());
+  CHECK(pool.connected());
   MESSAGE("linked ", std::chrono::duration_cast<milliseconds>(steady_clock::now() - woken).count(),
           " ms after the wake");
 

@@ -177,8 +177,8 @@ TEST_CASE("false host: it gives many addresses whose lookups hang: other hosts a
     REQUIRE(world.until([] { return slow_lookups > 0; }));
     CHECK(slow_lookups <= 2);
     hypervisor.open({"named"}, "qemu+tcp://localhost:1/system");
-    REQUIRE(world.until([&] { return !hypervisor.why_unlinked({"named"}).empty(); }));
-    CHECK(hypervisor.why_unlinked({"named"}).find("refused") != std::string::npos);
+    REQUIRE(world.until([&] { return !hypervisor.why_disconnected({"named"}).empty(); }));
+    CHECK(hypervisor.why_disconnected({"named"}).find("refused") != std::string::npos);
   }
 }
 
@@ -188,12 +188,12 @@ TEST_CASE("false host: it sends more counts of free pages than were asked for: n
   drivers::libvirt::Hypervisor hypervisor{world.loop, {}, heard};
   hypervisor.open({"false"}, "test:///default");
   REQUIRE(world.until([&] { return heard.links == 1; }));
-  const auto answer = world.answer<actors::ports::Survey>(
-      [&](auto done) { hypervisor.survey({{"false"}, {}, {}}, std::move(done)); });
+  const auto answer = world.answer<actors::ports::Inspection>(
+      [&](auto done) { hypervisor.inspect({{"false"}, {}, {}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE(answer->ok());
-  REQUIRE_FALSE(answer->value().offers.huge_pages.empty());
-  CHECK(answer->value().offers.huge_pages.front().free == 7);
+  REQUIRE_FALSE(answer->value().capabilities.huge_pages.empty());
+  CHECK(answer->value().capabilities.huge_pages.front().free == 7);
 }
 
 TEST_CASE("false host: it counts more domains than it lists: only the list is read") {
@@ -221,7 +221,7 @@ TEST_CASE("false host: it is asked for one VM, and answers with another: no answ
   REQUIRE(world.until([&] { return heard.links == 1; }));
   const auto answers = [&](const actors::VmId& vm) {
     const auto ask = [&](auto done) { hypervisor.look_up({"false"}, vm, done); };
-    return world.answer<actors::ports::DomainLook>(ask).value().ok();
+    return world.answer<actors::ports::DomainStatus>(ask).value().ok();
   };
   CHECK(answers({1, 2}));
   CHECK_FALSE(answers({1, 3}));
@@ -237,10 +237,10 @@ TEST_CASE("false host: a removed definition exceeds its limit of VMs: a thread c
        {FalseDaemon::kDomainState, {VIR_DOMAIN_SHUTOFF, VIR_DOMAIN_SHUTOFF_MIGRATED}},
        {FalseDaemon::kDomainInfo, {1, 0, 1, 0, 1, 1, 0, 1}},
        {FalseDaemon::kStopHearingClose, {}}}};
-  drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_limit = 4min}, heard};
+  drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_timeout = 4min}, heard};
   hypervisor.open({"false"}, daemon.uri());
   REQUIRE(world.until([&] { return heard.links == 1; }));
-  heard.on_unlinked = [&] { CHECK(daemon.sees_close()); };  // the loop does not run meanwhile
+  heard.on_disconnected = [&] { CHECK(daemon.sees_close()); };  // the loop does not run meanwhile
   hypervisor.look_up({"false"}, {1, 2}, [&](auto) { daemon.remove_vm_after_events(4'096); });
   REQUIRE(world.until([&] { return !heard.lost.empty(); }, 60s));
   CHECK(heard.lost.at({"false"}).find("many new VMs") != std::string::npos);
@@ -260,13 +260,13 @@ TEST_CASE("look: libvirt has been busy with a job for 12 s: that is a migration,
   hypervisor.open({"busy"}, daemon.uri());
   REQUIRE(world.until([&] { return heard.links == 1; }));
   const auto ask = [&](auto done) { hypervisor.look_up({"busy"}, {1, 2}, done); };
-  const auto look = world.answer<actors::ports::DomainLook>(ask).value();
+  const auto look = world.answer<actors::ports::DomainStatus>(ask).value();
   REQUIRE(look.ok());
   CHECK(look.value().job == actors::ports::Job::migration);
 }
 
 TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below 4 MiB") {
-  const auto vms_in_survey = [](char letter) {
+  const auto vms_inspected = [](char letter) {
     const std::string name(250, letter);
     std::string xml = fmt::format(
         "<domain type='{0}'><name>a</name><os><type arch='{0}' "
@@ -289,17 +289,17 @@ TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below
     tests::World world;
     tests::Heard heard;
     // With sanitizers on a busy machine, these 800 calls can take longer than the usual limit.
-    drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_limit = 4min}, heard};
+    drivers::libvirt::Hypervisor hypervisor{world.loop, {.call_timeout = 4min}, heard};
     hypervisor.open({"false"}, daemon.uri());
     REQUIRE(world.until([&] { return heard.links == 1; }));
     const std::vector vms(400, actors::VmId{1, 2});
-    const auto ask = [&](auto done) { hypervisor.survey({{"false"}, vms, {}}, done); };
-    return world.answer<actors::ports::Survey>(ask, 4min).value().value().vms.size();
+    const auto ask = [&](auto done) { hypervisor.inspect({{"false"}, vms, {}}, done); };
+    return world.answer<actors::ports::Inspection>(ask, 4min).value().value().vms.size();
   };
-  const std::size_t count = vms_in_survey('a');  // 15 KB each
+  const std::size_t count = vms_inspected('a');  // 15 KB each
   CHECK(count > 260);
   CHECK(count < 300);
-  CHECK(vms_in_survey('\x01') == 0);  // over 32 KiB each, after they are escaped
+  CHECK(vms_inspected('\x01') == 0);  // over 32 KiB each, after they are escaped
 }
 
 TEST_CASE("false host: it accepts the connection of a migration, and says nothing: the call ends") {
@@ -308,7 +308,7 @@ TEST_CASE("false host: it accepts the connection of a migration, and says nothin
   const FalseDaemon daemon{
       {{FalseDaemon::kListDomains, {0, 0}}, {FalseDaemon::kStopHearingClose, {}}}};
   drivers::LibvirtSettings settings;
-  settings.call_limit = 1s;
+  settings.call_timeout = 1s;
   drivers::libvirt::Hypervisor hypervisor{world.loop, settings, heard};
   hypervisor.open({"false"}, daemon.uri());
   REQUIRE(world.until([&] { return heard.links == 1; }));

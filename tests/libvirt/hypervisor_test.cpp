@@ -18,9 +18,9 @@
 using actors::HostId;
 using actors::VmId;
 using actors::ports::Description;
-using actors::ports::DomainLook;
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
-using actors::ports::News;
+using actors::ports::DomainStatus;
 using actors::ports::VmSnapshots;
 using drivers::LibvirtSettings;
 using drivers::libvirt::Hypervisor;
@@ -77,15 +77,16 @@ class Operator {
   virConnectPtr conn_;
 };
 
-Result<DomainLook> look_up(World& world, Hypervisor& hypervisor, const HostId& at, const VmId& vm) {
-  auto got = world.answer<DomainLook>([&](auto done) { hypervisor.look_up(at, vm, done); });
+Result<DomainStatus> look_up(World& world, Hypervisor& hypervisor, const HostId& at,
+                             const VmId& vm) {
+  auto got = world.answer<DomainStatus>([&](auto done) { hypervisor.look_up(at, vm, done); });
   REQUIRE(got);
   return *got;
 }
 
 /// A host whose link is up.
-struct Linked {
-  Linked() {
+struct Connected {
+  Connected() {
     hypervisor.open(kHost, kTest);
     REQUIRE(world.until([&] { return heard.up.contains(kHost); }));
   }
@@ -95,7 +96,7 @@ struct Linked {
 };
 
 /// A VM with the snapshots z, y (its child) and x (its grandchild).
-struct WithSnapshots : Linked {
+struct WithSnapshots : Connected {
   WithSnapshots() {
     for (const char* name : {"z", "y", "x"})
       take(name);
@@ -201,18 +202,18 @@ TEST_CASE("hypervisor: destroyed while links are being made: nothing is left, no
 }
 
 TEST_CASE_FIXTURE(
-    Linked, "hypervisor: a guest paused and resumed by somebody else: news, and a look agrees") {
+    Connected, "hypervisor: a guest paused and resumed by somebody else: news, and a look agrees") {
   Operator somebody;
   somebody.on_vm(virDomainSuspend);
-  CHECK(world.until([&] { return heard.has(kHost, News::suspended); }));
+  CHECK(world.until([&] { return heard.has(kHost, DomainEvent::suspended); }));
   CHECK(heard.all[0].vm == kTestVm);
   CHECK(look_up(world, hypervisor, kHost, kTestVm).value().state == DomainState::paused);
   somebody.on_vm(virDomainResume);
-  CHECK(world.until([&] { return heard.has(kHost, News::resumed); }));
+  CHECK(world.until([&] { return heard.has(kHost, DomainEvent::resumed); }));
   CHECK(look_up(world, hypervisor, kHost, kTestVm).value().state == DomainState::running);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a host that sends too many events: its link is cut") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: a host that sends too many events: its link is cut") {
   Operator somebody;
   for (int i = 0; i < 5'001; ++i) {
     somebody.on_vm(virDomainSuspend);
@@ -227,7 +228,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a host that sends too many events: its li
   CHECK_FALSE(world.until([&] { return heard.links > links; }, 300ms));
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: after thousands of new VMs, a host is listed again") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: after thousands of new VMs, a host is listed again") {
   Operator somebody;
   const int links = heard.links;
   for (int i = 0; i < 4'097; ++i)
@@ -235,14 +236,14 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: after thousands of new VMs, a host is lis
   CHECK(world.until([&] { return heard.links > links; }));
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a look tells memory that libvirt keeps from a file") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: a look tells memory that libvirt keeps from a file") {
   const TempFolder folder;
   const std::string file = folder.file("saved");
   const auto has_memory = [&] {
-    const auto look = world.answer<actors::ports::DomainLook>(
+    const auto look = world.answer<actors::ports::DomainStatus>(
         [&](auto done) { hypervisor.look_up(kHost, kTestVm, done); });
     REQUIRE(look);
-    CHECK(look->value().ending == actors::ports::Ending::saved);
+    CHECK(look->value().shutoff == actors::ports::ShutoffReason::saved);
     return look->value().has_memory.value();
   };
   Operator somebody;
@@ -270,15 +271,15 @@ TEST_CASE("hypervisor: guests that change while links are made: no news is lost 
         return false;
       }
       return heard.up[kHost].at(0).state == DomainState::paused ||
-             heard.has(kHost, News::suspended);
+             heard.has(kHost, DomainEvent::suspended);
     };
     CHECK(world.until(paused));
     somebody.on_vm(virDomainResume);
-    CHECK(world.until([&] { return heard.has(kHost, News::resumed); }));
+    CHECK(world.until([&] { return heard.has(kHost, DomainEvent::resumed); }));
   }
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: look up: a domain that is not there is absent") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: look up: a domain that is not there is absent") {
   const auto look = look_up(world, hypervisor, kHost, kNobody);
   REQUIRE(look.ok());
   CHECK(look.value().vm == kNobody);
@@ -286,7 +287,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: look up: a domain that is not there is ab
   CHECK(look.value().name.empty());
 }
 
-TEST_CASE_FIXTURE(Linked,
+TEST_CASE_FIXTURE(Connected,
                   "hypervisor: describe: the XML, or refused for a domain that is not there") {
   const auto ask = [&](const VmId& vm) {
     return world.answer<Description>([&](auto done) { hypervisor.describe(kHost, vm, done); });
@@ -301,7 +302,7 @@ TEST_CASE_FIXTURE(Linked,
   CHECK(none->error().detail.find(kNobody.text()) != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a VM is stopped or started only under its present name") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: a VM is stopped or started only under its present name") {
   using actors::ports::DomainAct;
   const auto ask = [&](DomainAct act, const char* name) {
     return *world.answer<Unit>(
@@ -338,7 +339,7 @@ TEST_CASE("hypervisor: any call to a host without a link: unreachable") {
 }
 
 TEST_CASE_FIXTURE(
-    Linked, "hypervisor: migrate where libvirt has no migrations: refused, nothing was begun") {
+    Connected, "hypervisor: migrate where libvirt has no migrations: refused, nothing was begun") {
   const auto migrated = world.answer<Unit>([&](auto done) {
     hypervisor.migrate({.vm = kTestVm,
                         .source = kHost,
@@ -351,7 +352,7 @@ TEST_CASE_FIXTURE(
   CHECK(migrated->error().code == Errc::refused);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a definition of more than 256 KiB is refused") {
+TEST_CASE_FIXTURE(Connected, "hypervisor: a definition of more than 256 KiB is refused") {
   const VmId vm = *VmId::parse("00000000-0000-0000-0000-000000000b16");
   Operator somebody;
   virDomainPtr domain =
@@ -366,7 +367,8 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: a definition of more than 256 KiB is refu
   CHECK(read->error().detail.find("longer than 256 KiB") != std::string::npos);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: a VM with a checkpoint that was not saved is not migrated") {
+TEST_CASE_FIXTURE(Connected,
+                  "hypervisor: a VM with a checkpoint that was not saved is not migrated") {
   const VmId vm = *VmId::parse("00000000-0000-0000-0000-00000000c4ec");
   Operator somebody;
   virDomainPtr domain = somebody.create(
@@ -423,7 +425,8 @@ TEST_CASE_FIXTURE(WithSnapshots, "hypervisor: snapshots of more than 2 MiB are r
   CHECK(describe().error().detail == actors::ports::kTooManySnapshots);
 }
 
-TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can: others migrate") {
+TEST_CASE_FIXTURE(Connected,
+                  "hypervisor: one host takes all migrations that it can: others migrate") {
   const HostId one = host(2), two = host(3);
   for (const HostId& other : {one, two})
     hypervisor.open(other, kTest);
@@ -451,7 +454,7 @@ TEST_CASE_FIXTURE(Linked, "hypervisor: one host takes all migrations that it can
 
 TEST_CASE("hypervisor: libvirtds that hang: others are linked, and it still ends at once") {
   LibvirtSettings settings;
-  settings.call_limit = 300ms;
+  settings.call_timeout = 300ms;
   const Mute mute;
   World world;
   Heard heard;
@@ -471,7 +474,7 @@ TEST_CASE("hypervisor: libvirtds that hang: others are linked, and it still ends
 TEST_CASE(
     "hypervisor: hosts that stall their TLS handshake: others are linked, and it still ends") {
   LibvirtSettings settings;
-  settings.call_limit = 300ms;
+  settings.call_timeout = 300ms;
   const TempFolder folder;
   const std::string keys = folder.path;
   REQUIRE(std::system(("openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=x -keyout " + keys +
@@ -521,35 +524,35 @@ TEST_CASE("hypervisor: open with another URI: linked to that one") {
   CHECK_FALSE(world.until([&] { return heard.links > 1; }, 200ms));
 }
 
-TEST_CASE_FIXTURE(Linked,
+TEST_CASE_FIXTURE(Connected,
                   "survey: the host, the VMs asked for that are there, CPUs it can't compare") {
   const actors::ports::GuestCpu cpu{{"c1"}, "test", "i686", "<cpu/>", false};
-  const auto answer = world.answer<actors::ports::Survey>(
-      [&](auto done) { hypervisor.survey({kHost, {kTestVm, kNobody}, {cpu}}, std::move(done)); });
+  const auto answer = world.answer<actors::ports::Inspection>(
+      [&](auto done) { hypervisor.inspect({kHost, {kTestVm, kNobody}, {cpu}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE(answer->ok());
-  const auto& survey = answer->value();
-  CHECK(survey.offers.libvirt_version >= 9'000'000);
-  CHECK(survey.offers.memory.count > 0);
-  CHECK_FALSE(survey.offers.guests.empty());
-  REQUIRE(survey.vms.size() == 1);
-  CHECK(survey.vms[0].vm == kTestVm);
-  CHECK(survey.vms[0].name == "test");
-  REQUIRE(survey.fits.size() == 1);
-  CHECK(survey.fits[0].fit == actors::ports::CpuFit::unknown);
-  CHECK_FALSE(survey.fits[0].why.empty());
+  const auto& inspection = answer->value();
+  CHECK(inspection.capabilities.libvirt_version >= 9'000'000);
+  CHECK(inspection.capabilities.memory.count > 0);
+  CHECK_FALSE(inspection.capabilities.guests.empty());
+  REQUIRE(inspection.vms.size() == 1);
+  CHECK(inspection.vms[0].vm == kTestVm);
+  CHECK(inspection.vms[0].name == "test");
+  REQUIRE(inspection.fits.size() == 1);
+  CHECK(inspection.fits[0].fit == actors::ports::CpuFit::unknown);
+  CHECK_FALSE(inspection.fits[0].why.empty());
 }
 
 TEST_CASE("survey: no link: unreachable, and the reason why there is none is kept") {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};
-  const auto answer = world.answer<actors::ports::Survey>(
-      [&](auto done) { hypervisor.survey({kHost, {}, {}}, std::move(done)); });
+  const auto answer = world.answer<actors::ports::Inspection>(
+      [&](auto done) { hypervisor.inspect({kHost, {}, {}}, std::move(done)); });
   REQUIRE(answer);
   REQUIRE_FALSE(answer->ok());
   CHECK(answer->error().code == Errc::unreachable);
-  CHECK(hypervisor.why_unlinked(kHost).empty());
+  CHECK(hypervisor.why_disconnected(kHost).empty());
   hypervisor.open(kHost, "nonsense:///x");
-  CHECK(world.until([&] { return !hypervisor.why_unlinked(kHost).empty(); }));
+  CHECK(world.until([&] { return !hypervisor.why_disconnected(kHost).empty(); }));
 }

@@ -9,53 +9,55 @@
 
 #include "tests/vm_id.h"
 
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
-using actors::ports::News;
-using drivers::libvirt::to_news;
+using drivers::libvirt::to_event;
 using drivers::libvirt::to_state;
 
 namespace {
 
 struct EventRow {
   int event, detail;
-  std::optional<News> news;
+  std::optional<DomainEvent> domain_event;
 };
 
 const std::vector<EventRow> kEvents{
-    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_ADDED, News::changed},
-    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED, News::changed},
-    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_RENAMED, News::changed},
-    {VIR_DOMAIN_EVENT_UNDEFINED, VIR_DOMAIN_EVENT_UNDEFINED_REMOVED, News::changed},
-    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_BOOTED, News::started},
-    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_MIGRATED, News::arriving},
-    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_RESTORED, News::started},
-    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_FROM_SNAPSHOT, News::started},
-    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_WAKEUP, News::started},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_PAUSED, News::suspended},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_MIGRATED, News::suspended_migrating},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_IOERROR, News::suspended},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_WATCHDOG, News::suspended},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_API_ERROR, News::suspended},
-    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY, News::suspended_postcopy},
+    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_ADDED, DomainEvent::changed},
+    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_UPDATED, DomainEvent::changed},
+    {VIR_DOMAIN_EVENT_DEFINED, VIR_DOMAIN_EVENT_DEFINED_RENAMED, DomainEvent::changed},
+    {VIR_DOMAIN_EVENT_UNDEFINED, VIR_DOMAIN_EVENT_UNDEFINED_REMOVED, DomainEvent::changed},
+    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_BOOTED, DomainEvent::started},
+    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_MIGRATED, DomainEvent::arriving},
+    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_RESTORED, DomainEvent::started},
+    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_FROM_SNAPSHOT, DomainEvent::started},
+    {VIR_DOMAIN_EVENT_STARTED, VIR_DOMAIN_EVENT_STARTED_WAKEUP, DomainEvent::started},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_PAUSED, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_MIGRATED,
+     DomainEvent::suspended_migrating},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_IOERROR, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_WATCHDOG, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_API_ERROR, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY,
+     DomainEvent::suspended_postcopy},
     {VIR_DOMAIN_EVENT_SUSPENDED, VIR_DOMAIN_EVENT_SUSPENDED_POSTCOPY_FAILED,
-     News::postcopy_failed_source},
-    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_UNPAUSED, News::resumed},
-    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_MIGRATED, News::resumed_migrated},
-    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_FROM_SNAPSHOT, News::resumed},
-    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_POSTCOPY, News::resumed_postcopy},
+     DomainEvent::postcopy_failed_source},
+    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_UNPAUSED, DomainEvent::resumed},
+    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_MIGRATED, DomainEvent::resumed_migrated},
+    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_FROM_SNAPSHOT, DomainEvent::resumed},
+    {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_POSTCOPY, DomainEvent::resumed_postcopy},
     {VIR_DOMAIN_EVENT_RESUMED, VIR_DOMAIN_EVENT_RESUMED_POSTCOPY_FAILED,
-     News::postcopy_failed_target},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_SHUTDOWN, News::shut_down},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FROM_SNAPSHOT, News::shut_down},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_DESTROYED, News::destroyed},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_CRASHED, News::crashed},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_MIGRATED, News::stopped_migrated},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_SAVED, News::saved},
-    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FAILED, News::stopped_failed},
+     DomainEvent::postcopy_failed_target},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_SHUTDOWN, DomainEvent::shut_down},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FROM_SNAPSHOT, DomainEvent::shut_down},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_DESTROYED, DomainEvent::destroyed},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_CRASHED, DomainEvent::crashed},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_MIGRATED, DomainEvent::stopped_migrated},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_SAVED, DomainEvent::saved},
+    {VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FAILED, DomainEvent::stopped_failed},
     {VIR_DOMAIN_EVENT_SHUTDOWN, VIR_DOMAIN_EVENT_SHUTDOWN_FINISHED, std::nullopt},
-    {VIR_DOMAIN_EVENT_PMSUSPENDED, VIR_DOMAIN_EVENT_PMSUSPENDED_MEMORY, News::suspended},
-    {VIR_DOMAIN_EVENT_CRASHED, VIR_DOMAIN_EVENT_CRASHED_PANICKED, News::suspended},
-    {VIR_DOMAIN_EVENT_CRASHED + 100, 0, News::changed},
+    {VIR_DOMAIN_EVENT_PMSUSPENDED, VIR_DOMAIN_EVENT_PMSUSPENDED_MEMORY, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_CRASHED, VIR_DOMAIN_EVENT_CRASHED_PANICKED, DomainEvent::suspended},
+    {VIR_DOMAIN_EVENT_CRASHED + 100, 0, DomainEvent::changed},
 };
 
 struct StateRow {
@@ -94,23 +96,23 @@ TEST_CASE("libvirt: a lifecycle event: news in our words") {
   for (const EventRow& row : kEvents) {
     CAPTURE(row.event);
     CAPTURE(row.detail);
-    CHECK(to_news(row.event, row.detail) == row.news);
+    CHECK(to_event(row.event, row.detail) == row.domain_event);
   }
 }
 
 TEST_CASE("libvirt: a domain that fails after SIGTERM was destroyed") {
-  drivers::libvirt::NewsReader reader;
+  drivers::libvirt::EventReader reader;
   const auto fails = [&](const char* vm) {
     return reader.read(vm_id(vm), VIR_DOMAIN_EVENT_STOPPED, VIR_DOMAIN_EVENT_STOPPED_FAILED);
   };
   for (const char* vm : {"a", "c", "d"})
     CHECK_FALSE(reader.read(vm_id(vm), VIR_DOMAIN_EVENT_SHUTDOWN, VIR_DOMAIN_EVENT_SHUTDOWN_HOST));
-  CHECK(fails("b") == News::stopped_failed);
-  CHECK(fails("a") == News::destroyed);
-  CHECK(fails("a") == News::stopped_failed);
-  CHECK(fails("c") == News::destroyed);
+  CHECK(fails("b") == DomainEvent::stopped_failed);
+  CHECK(fails("a") == DomainEvent::destroyed);
+  CHECK(fails("a") == DomainEvent::stopped_failed);
+  CHECK(fails("c") == DomainEvent::destroyed);
   reader.read(vm_id("d"), VIR_DOMAIN_EVENT_STARTED, 0);  // its STOPPED was missed
-  CHECK(fails("d") == News::stopped_failed);
+  CHECK(fails("d") == DomainEvent::stopped_failed);
 }
 
 TEST_CASE("libvirt: a domain's state and reason: a state in our words") {

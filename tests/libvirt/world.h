@@ -92,29 +92,29 @@ class Mute {
 struct Heard final : actors::ports::HypervisorListener {
   using HostId = actors::HostId;
 
-  void linked(const HostId& host, actors::ports::HostLook look) override {
+  void connected(const HostId& host, actors::ports::HostDomains look) override {
     up[host] = std::move(look.domains);
     ++links;
   }
-  void unlinked(const HostId& host, std::string why) override {
+  void disconnected(const HostId& host, std::string why) override {
     up.erase(host);
     lost[host] = std::move(why);
-    if (on_unlinked) on_unlinked();
+    if (on_disconnected) on_disconnected();
   }
-  void news(actors::ports::DomainNews one) override { all.push_back(std::move(one)); }
+  void domain_event(actors::ports::EventReport one) override { all.push_back(std::move(one)); }
   void stats(actors::ports::MigrationStats one) override { costs.push_back(std::move(one)); }
 
-  bool has(const HostId& host, actors::ports::News news) const {
+  bool has(const HostId& host, actors::ports::DomainEvent domain_event) const {
     return std::ranges::any_of(
-        all, [&](const auto& one) { return one.host == host && one.news == news; });
+        all, [&](const auto& one) { return one.host == host && one.domain_event == domain_event; });
   }
 
-  std::map<HostId, std::vector<actors::ports::DomainLook>> up;
+  std::map<HostId, std::vector<actors::ports::DomainStatus>> up;
   std::map<HostId, std::string> lost;
-  std::vector<actors::ports::DomainNews> all;
+  std::vector<actors::ports::EventReport> all;
   std::vector<actors::ports::MigrationStats> costs;
   int links = 0;
-  std::function<void()> on_unlinked;
+  std::function<void()> on_disconnected;
 };
 
 }  // namespace tests

@@ -3,13 +3,13 @@
 
 #include <memory>
 
-#include "drivers/power/thread_way.h"
+#include "drivers/power/threaded_driver.h"
 #include "tests/power/answers.h"
 #include "tests/power/double.h"
 
 template <class Settings>
 struct HttpFixture {
-  using Way = drivers::power::ThreadWay<Settings>;
+  using PowerDriver = drivers::power::ThreadedDriver<Settings>;
   explicit HttpFixture(const std::string& url, reactor::Duration limit = reactor::Duration{30'000},
                        const char* password = "secret") {
     settings.url = url;
@@ -18,8 +18,8 @@ struct HttpFixture {
     settings.limit = limit;
   }
 
-  Way& way() {
-    if (!way_) way_ = std::make_unique<Way>(running.loop, settings);
+  PowerDriver& way() {
+    if (!way_) way_ = std::make_unique<PowerDriver>(running.loop, settings);
     return *way_;
   }
   reactor::Result<reactor::Unit> wake() {
@@ -37,7 +37,7 @@ struct HttpFixture {
   SecretFile secret;
   Settings settings;
   RunningLoop running;
-  std::unique_ptr<Way> way_;
+  std::unique_ptr<PowerDriver> way_;
 };
 
 struct AmtFixture : HttpFixture<drivers::AmtSettings> {

@@ -14,7 +14,7 @@ namespace {
 
 constexpr Duration kEvery{20};
 
-struct Told final : Way {
+struct Told final : PowerDriver {
   Told(reactor::Loop& on, Result<Milliwatts> says, std::vector<reactor::Instant>& times)
       : loop(on), answer(std::move(says)), asked(times) {}
   void wake(Done<Unit> /*done*/) override { REQUIRE(false); }

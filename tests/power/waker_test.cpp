@@ -4,7 +4,7 @@
 #include <fstream>
 #include <iterator>
 
-#include "drivers/power/way_maker.h"
+#include "drivers/power/power_driver_factory.h"
 #include "tests/power/answers.h"
 
 using namespace drivers::power;
@@ -25,13 +25,13 @@ struct Seen {
   int alive = 0;
 };
 
-class FakeWay final : public Way {
+class FakeDriver final : public PowerDriver {
  public:
-  FakeWay(Seen& seen, std::string name, bool reads)
+  FakeDriver(Seen& seen, std::string name, bool reads)
       : seen_(seen), name_(std::move(name)), reads_(reads) {
     ++seen_.alive;
   }
-  ~FakeWay() override { --seen_.alive; }
+  ~FakeDriver() override { --seen_.alive; }
 
   void wake(Done<Unit> done) override {
     seen_.calls.push_back("wake " + name_);
@@ -55,18 +55,18 @@ using Calls = std::vector<std::string>;
 struct Fixture {
   explicit Fixture(std::int64_t operations = 16) : waker(running.loop, {}, operations) {}
 
-  std::unique_ptr<Way> way(const std::string& name, bool reads = false) {
-    return std::make_unique<FakeWay>(seen, name, reads);
+  std::unique_ptr<PowerDriver> way(const std::string& name, bool reads = false) {
+    return std::make_unique<FakeDriver>(seen, name, reads);
   }
   /// Ways "a", "b", ...; a capital one reads; "/" begins the host's reader.
-  HostWays ways(const std::string& names) {
-    HostWays out;
+  HostDrivers ways(const std::string& names) {
+    HostDrivers out;
     for (const char name : names)
       out.wake.push_back(way({name}, name >= 'A' && name <= 'Z'));
     return out;
   }
-  PoolWays pool(const std::string& names) {
-    PoolWays out;
+  PoolDrivers pool(const std::string& names) {
+    PoolDrivers out;
     out.emplace(kHost, ways(names));
     return out;
   }
@@ -141,7 +141,7 @@ TEST_CASE(
   fixture.waker.configure(fixture.pool("aBC"), 16);
   fixture.waker.read(kHost, [](const Result<Power>&) {});
   REQUIRE(fixture.called(1));
-  PoolWays ways = fixture.pool("aBC");
+  PoolDrivers ways = fixture.pool("aBC");
   ways[kHost].reader = fixture.way("command", true);
   fixture.waker.configure(std::move(ways), 16);
   fixture.waker.read(kHost, [](const Result<Power>&) {});
@@ -166,7 +166,7 @@ TEST_CASE("waker: one call at a time on a way: the next one when that has ended"
 
 TEST_CASE("waker: more than may be in flight: they wait, wakes before reads") {
   Fixture fixture{2};
-  PoolWays ways;
+  PoolDrivers ways;
   for (const char* host : {"h1", "h2", "h3", "h4"}) {
     ways[HostId{host}].wake.push_back(fixture.way(host, true));
   }
@@ -188,7 +188,7 @@ TEST_CASE("waker: more than may be in flight: they wait, wakes before reads") {
 
 TEST_CASE("waker: a dead way holds up nobody who is on another one") {
   Fixture fixture{2};
-  PoolWays ways;
+  PoolDrivers ways;
   ways[kHost].wake.push_back(fixture.way("dead"));
   ways[HostId{"h2"}].wake.push_back(fixture.way("good"));
   fixture.waker.configure(std::move(ways), 2);
@@ -233,7 +233,7 @@ TEST_CASE("waker: from settings: the commands of the file") {
   const TempFolder folder;
   const std::string log = folder.path / "log";
   RunningLoop running;
-  WayMaker maker{running.loop};
+  PowerDriverFactory maker{running.loop};
   drivers::WakeSettings settings;
   settings.hosts[kHost] = {.wake = {drivers::ExecSettings{{"sh", "-c", "echo woken >> " + log}}},
                            .power_command = {"echo", "off"}};

@@ -1,15 +1,15 @@
-#include "tests/redis/stream_bench.h"
+#include "tests/redis/store_bench.h"
 #include "tests/stopwatch.h"
 
 using namespace redis_tests;
 
 TEST_CASE(
     "lease: a second controller: refused, told the holder, takes over when it is given back") {
-  StreamBench bench;
-  Director first, second;
-  RedisStream one{bench.loop, bench.settings("mgmt1:aa 100"), first};
+  StoreBench bench;
+  Reconciler first, second;
+  RedisStore one{bench.loop, bench.settings("mgmt1:aa 100"), first};
   REQUIRE(bench.until([&] { return first.sees; }));
-  RedisStream two{bench.loop, bench.settings("mgmt2:bb 200"), second};
+  RedisStore two{bench.loop, bench.settings("mgmt2:bb 200"), second};
   REQUIRE(bench.until([&] { return second.was_blind_for("mgmt1:aa 100"); }));
   CHECK(bench.renews());
   CHECK(bench.renews());
@@ -25,12 +25,12 @@ TEST_CASE(
 }
 
 TEST_CASE("lease: the same controller restarted: takes over at once, the old process is blind") {
-  StreamBench bench;
-  Director before, after;
-  RedisStream old{bench.loop, bench.settings("mgmt1:aa 100"), before};
+  StoreBench bench;
+  Reconciler before, after;
+  RedisStore old{bench.loop, bench.settings("mgmt1:aa 100"), before};
   REQUIRE(bench.until([&] { return before.sees; }));
   const Stopwatch watch;
-  const RedisStream fresh{bench.loop, bench.settings("mgmt1:aa 101"), after};
+  const RedisStore fresh{bench.loop, bench.settings("mgmt1:aa 101"), after};
   REQUIRE(bench.until([&] { return after.sees; }));
   CHECK(watch.had() < Duration{1'000});
   CHECK(after.epochs == std::vector<std::int64_t>{2});
@@ -39,41 +39,41 @@ TEST_CASE("lease: the same controller restarted: takes over at once, the old pro
 
 TEST_CASE(
     "lease: its holder dies: it runs out, the next one has a higher epoch than any host saw") {
-  StreamBench bench;
+  StoreBench bench;
   REQUIRE(bench.ask({"SET", kKeys.lease(), "dead 1"}).ok());
   REQUIRE(bench.ask({"SET", kKeys.epoch(), "3"}).ok());
   REQUIRE(bench.ask({"HSET", kKeys.host(kHost), "epoch", "41"}).ok());
   REQUIRE(bench.ask({"HSET", kKeys.host(kOther), "epoch", "99999999999999"}).ok());
   bench.start();
-  REQUIRE(bench.until([&] { return bench.director.was_blind_for("dead 1"); }));
+  REQUIRE(bench.until([&] { return bench.reconciler.was_blind_for("dead 1"); }));
   REQUIRE(bench.ask({"PEXPIRE", kKeys.lease(), "100"}).ok());
   bench.lead();
-  CHECK(bench.director.epochs == std::vector<std::int64_t>{42});
+  CHECK(bench.reconciler.epochs == std::vector<std::int64_t>{42});
   CHECK(bench.ask({"GET", kKeys.epoch()}).value().text == "42");
 }
 
 TEST_CASE("lease: a host's epoch is a long text: it is not read") {
-  StreamBench bench;
+  StoreBench bench;
   REQUIRE(bench.ask({"HSET", kKeys.host(kHost), "epoch", std::string(100, '0') + "41"}).ok());
   bench.lead();
-  CHECK(bench.director.epochs == std::vector<std::int64_t>{1});
+  CHECK(bench.reconciler.epochs == std::vector<std::int64_t>{1});
 }
 
 TEST_CASE("lease: taken away: blind, naming who has it") {
-  StreamBench bench;
+  StoreBench bench;
   bench.lead();
   REQUIRE(bench.ask({"SET", kKeys.lease(), "thief 9"}).ok());
-  CHECK(bench.until([&] { return bench.director.was_blind_for("thief 9"); }));
+  CHECK(bench.until([&] { return bench.reconciler.was_blind_for("thief 9"); }));
 }
 
 // With a new epoch, the controller has won the lease back and does not know of the interruption.
 TEST_CASE("lease: lost without noticing: no write of any kind reaches Redis") {
   for (const std::string& changed : {kKeys.lease(), kKeys.epoch()}) {
-    StreamBench bench;
-    StreamSettings settings = bench.settings();
+    StoreBench bench;
+    StoreSettings settings = bench.settings();
     settings.redis.lease = Duration{600'000};
-    bench.stream.emplace(bench.loop, settings, bench.director);
-    RedisStream& stream = bench.lead();
+    bench.stream.emplace(bench.loop, settings, bench.reconciler);
+    RedisStore& stream = bench.lead();
     Writes writes;
     for (const Table table : {Table::hosts, Table::pool, Table::migrations, Table::definitions,
                               Table::snapshot_sources, Table::snapshots})
@@ -81,8 +81,8 @@ TEST_CASE("lease: lost without noticing: no write of any kind reaches Redis") {
     REQUIRE(bench.commit(writes).ok());
     REQUIRE(bench.ask({"SET", changed, "9"}).ok());
     REQUIRE(bench.ask(xadd(kKeys.replies(kHost), 10, Fields(20'000, {"a", "a"}))).ok());
-    REQUIRE(bench.until([&] { return !bench.director.deletions.empty(); }));  // it tried to
-    REQUIRE(bench.director.sees);
+    REQUIRE(bench.until([&] { return !bench.reconciler.deletions.empty(); }));  // it tried to
+    REQUIRE(bench.reconciler.sees);
     std::size_t refused = 0;
     const auto count = [&](const auto& result) {
       if (!result.ok() && result.error().detail.starts_with("LEASE")) ++refused;
@@ -98,12 +98,12 @@ TEST_CASE("lease: lost without noticing: no write of any kind reaches Redis") {
     CHECK(refused == 2 * writes.size() + 2);
     CHECK(bench.ask({"EXISTS", kKeys.journal(), kKeys.orders(kHost)}).value().integer == 0);
     CHECK(bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 1);
-    CHECK_FALSE(bench.director.sees);
+    CHECK_FALSE(bench.reconciler.sees);
   }
 }
 
 TEST_CASE("lease: lost without noticing: nothing is trimmed") {
-  StreamBench bench;
+  StoreBench bench;
   bench.say_at(1, 1);
   REQUIRE(bench.ask(xadd(kKeys.journal(), 10, {{"a", "b"}})).ok());
   Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 1}, {}};
@@ -118,17 +118,17 @@ TEST_CASE("lease: lost without noticing: nothing is trimmed") {
 }
 
 TEST_CASE("lease: back after another leader: told so, with its records and the last samples") {
-  StreamBench bench;
+  StoreBench bench;
   bench.lead();
   bench.say(1);
   REQUIRE(bench.has_samples(1));
-  Director second;
-  RedisStream other{bench.loop, bench.settings("c1 2"), second};
+  Reconciler second;
+  RedisStore other{bench.loop, bench.settings("c1 2"), second};
   REQUIRE(bench.until([&] { return second.sees; }));
   other.commit({{Table::hosts, "h1", "newer"}}, [](const auto&) {});
   other.stop([] {});
-  REQUIRE(bench.until([&] { return bench.director.last.other_led; }));
-  CHECK(bench.director.last.tables[Table::hosts]["h1"] == "newer");
+  REQUIRE(bench.until([&] { return bench.reconciler.last.other_led; }));
+  CHECK(bench.reconciler.last.tables[Table::hosts]["h1"] == "newer");
   CHECK(bench.has_samples(2));
 }
 

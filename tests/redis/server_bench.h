@@ -4,7 +4,7 @@
 #include <fstream>
 
 #include "drivers/redis/server.h"
-#include "tests/redis/stream_bench.h"
+#include "tests/redis/store_bench.h"
 
 namespace redis_tests {
 

@@ -1,10 +1,10 @@
 // What is kept in Redis, and for how long.
-#include "tests/redis/stream_bench.h"
+#include "tests/redis/store_bench.h"
 
 using namespace redis_tests;
 
 TEST_CASE("streams: the last id is found, also if somebody else reads with a group of his own") {
-  StreamBench bench;
+  StoreBench bench;
   for (int i = 1; i <= 3; ++i)
     bench.say_at(i, i);
   REQUIRE(bench.ask({"XGROUP", "CREATE", kKeys.stats(kHost), "another", "1-0"}).ok());
@@ -13,7 +13,7 @@ TEST_CASE("streams: the last id is found, also if somebody else reads with a gro
 }
 
 TEST_CASE("trimming: what is older than the time goes, and what is over the host's share") {
-  StreamBench bench{{"--stream-node-max-entries", "10"}};
+  StoreBench bench{{"--stream-node-max-entries", "10"}};
   const auto left = [&] { return bench.ask({"XLEN", kKeys.stats(kHost)}).value().integer; };
   for (int i = 0; i < 100; ++i)
     bench.say_at(1'000 + i, i + 1);  // of 1970
@@ -38,7 +38,7 @@ TEST_CASE("trimming: what is older than the time goes, and what is over the host
 
 TEST_CASE("trimming: one check removes all that is too old or too much, however many entries") {
   for (const bool is_old : {true, false}) {
-    StreamBench bench{{"--stream-node-max-entries", "1"}};  // `~` would stop after 100 entries
+    StoreBench bench{{"--stream-node-max-entries", "1"}};  // `~` would stop after 100 entries
     const auto left = [&] { return bench.ask({"XLEN", kKeys.stats(kHost)}).value().integer; };
     for (int i = 1; i <= 1'000; ++i)
       is_old ? bench.say_at(i, i) : bench.say(i);
@@ -52,7 +52,7 @@ TEST_CASE("trimming: one check removes all that is too old or too much, however 
 }
 
 TEST_CASE("trimming: the journal: the oldest entries go if all together are too long") {
-  StreamBench bench;
+  StoreBench bench;
   for (int i = 0; i < 40; ++i)
     REQUIRE(bench.ask(xadd(kKeys.journal(), 100'000, {{"x", std::string(100'000, 'x')}})).ok());
   Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 2 << 20}, {}};
@@ -63,7 +63,7 @@ TEST_CASE("trimming: the journal: the oldest entries go if all together are too 
 }
 
 TEST_CASE("trimming: the journal: long entries after many short ones are trimmed at once") {
-  StreamBench bench;
+  StoreBench bench;
   Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, {.journal_bytes = 2 << 20}, {}};
   trimmer.start();
   for (int i = 0; i < 1'000; ++i)
@@ -77,7 +77,7 @@ TEST_CASE("trimming: the journal: long entries after many short ones are trimmed
 TEST_CASE(
     "trimming: a host wrote much while no controller looked: no flood, unless the stop was short") {
   for (const bool is_long : {true, false}) {
-    StreamBench bench;
+    StoreBench bench;
     int deleted = 0;
     const drivers::redis::TrimSettings settings{.longest_stop = Duration{is_long ? 0 : 600'000}};
     Trimmer trimmer{bench.loop, bench.held_lease(), kKeys, settings,

@@ -122,21 +122,21 @@ std::string with_long_value(const std::string& object) {
   return R"({"x":)" + list + "]," + object.substr(1);
 }
 
-HostHello hello_of(int vms) {
-  HostHello hello;
-  hello.host.text = "sv1";
-  hello.boot.text = "6b1ad6a5-3f0c-4b5e-9d3e-0a1b2c3d4e5f";
-  hello.revision = 12'345;
-  hello.hello = Duration{12'000};
-  hello.capacity = Mcores{4'000};
-  hello.memory = Kib{16'777'216};
-  hello.address = "10.77.0.1";
-  hello.version = "0.1.0";
-  hello.epoch = 7;
-  hello.facts.emplace();
+HostInfo info_of(int vms) {
+  HostInfo info;
+  info.host.text = "sv1";
+  info.boot.text = "6b1ad6a5-3f0c-4b5e-9d3e-0a1b2c3d4e5f";
+  info.revision = 12'345;
+  info.up_since = Duration{12'000};
+  info.capacity = Mcores{4'000};
+  info.memory = Kib{16'777'216};
+  info.address = "10.77.0.1";
+  info.version = "0.1.0";
+  info.epoch = 7;
+  info.facts.emplace();
   for (int i = 0; i < vms; ++i)
-    hello.vms.push_back({vm_id(uuid(i)), "web" + std::to_string(i), 2, Kib{1'048'576}, {}});
-  return hello;
+    info.vms.push_back({vm_id(uuid(i)), "web" + std::to_string(i), 2, Kib{1'048'576}, {}});
+  return info;
 }
 
 }  // namespace
@@ -284,42 +284,43 @@ TEST_CASE("stats: 20 000 mutations: malformed or in bounds, never worse") {
 }
 
 TEST_CASE("order: written and read back: the same") {
-  Order order;
-  order.kind = OrderKind::cancel;
-  order.boot.text = "b1";
-  order.epoch = 4;
-  order.ttl = Duration{10'000};
-  order.of = {"1700000000000-3"};
-  const Order read = decode_order(as_value(encode_order(order))).value();
-  CHECK(read.kind == order.kind);
-  CHECK(read.boot == order.boot);
+  AgentCommand command;
+  command.kind = CommandKind::cancel;
+  command.boot.text = "b1";
+  command.epoch = 4;
+  command.ttl = Duration{10'000};
+  command.of = {"1700000000000-3"};
+  const AgentCommand read = decode_command(as_value(encode_command(command))).value();
+  CHECK(read.kind == command.kind);
+  CHECK(read.boot == command.boot);
   CHECK(read.epoch == 4);
-  CHECK(read.ttl == order.ttl);
-  CHECK(read.of == order.of);
-  order.of.reset();
-  const Fields fields = encode_order(order);
+  CHECK(read.ttl == command.ttl);
+  CHECK(read.of == command.of);
+  command.of.reset();
+  const Fields fields = encode_command(command);
   CHECK(fields == Fields{{"order", "cancel"}, {"boot", "b1"}, {"epoch", "4"}, {"ttl_ms", "10000"}});
-  CHECK_FALSE(decode_order(as_value(fields)).value().of);
-  CHECK_FALSE(decode_order(as_value(fields)).value().wake_after);
-  order.wake_after = Duration{43'200'000};
-  CHECK(encode_order(order).back() ==
+  CHECK_FALSE(decode_command(as_value(fields)).value().of);
+  CHECK_FALSE(decode_command(as_value(fields)).value().wake_after);
+  command.wake_after = Duration{43'200'000};
+  CHECK(encode_command(command).back() ==
         std::pair<std::string, std::string>{"wake_after_ms", "43200000"});
-  CHECK(decode_order(as_value(encode_order(order))).value().wake_after == order.wake_after);
+  CHECK(decode_command(as_value(encode_command(command))).value().wake_after == command.wake_after);
 }
 
 TEST_CASE("order, reply: of one VM: named, and written back by its agent") {
-  Order order;
-  order.kind = OrderKind::end_incoming;
-  order.boot.text = "b1";
-  CHECK_FALSE(decode_order(as_value(encode_order(order))).ok());
-  order.vm = vm_id("a");
-  CHECK(encode_order(order).back() == std::pair<std::string, std::string>{"vm", vm_id("a").text()});
-  CHECK(decode_order(as_value(encode_order(order))).value().vm == vm_id("a"));
-  order.kind = OrderKind::cancel;
-  CHECK_FALSE(decode_order(as_value(encode_order(order))).ok());
+  AgentCommand command;
+  command.kind = CommandKind::end_incoming;
+  command.boot.text = "b1";
+  CHECK_FALSE(decode_command(as_value(encode_command(command))).ok());
+  command.vm = vm_id("a");
+  CHECK(encode_command(command).back() ==
+        std::pair<std::string, std::string>{"vm", vm_id("a").text()});
+  CHECK(decode_command(as_value(encode_command(command))).value().vm == vm_id("a"));
+  command.kind = CommandKind::cancel;
+  CHECK_FALSE(decode_command(as_value(encode_command(command))).ok());
   Reply reply;
   reply.host.text = "h";
-  reply.order.text = "1-0";
+  reply.command.text = "1-0";
   CHECK_FALSE(decode_reply(as_value(encode_reply(reply))).value().vm);
   reply.vm = vm_id("a");
   CHECK(decode_reply(as_value(encode_reply(reply))).value().vm == vm_id("a"));
@@ -342,13 +343,14 @@ TEST_CASE("order, reply: garbage: malformed, and the error says where") {
   for (const Spoiled& row : table) {
     Fields spoiled = fields;
     row.spoil(spoiled);
-    const auto order = decode_order(as_value(spoiled));
-    REQUIRE_MESSAGE(!order.ok(), row.what);
-    CHECK_MESSAGE(order.error().detail.find(row.says) != std::string::npos, order.error().detail);
+    const auto command = decode_command(as_value(spoiled));
+    REQUIRE_MESSAGE(!command.ok(), row.what);
+    CHECK_MESSAGE(command.error().detail.find(row.says) != std::string::npos,
+                  command.error().detail);
   }
   Reply reply;
   reply.host.text = "h";
-  reply.order.text = "1-0";
+  reply.command.text = "1-0";
   reply.kind = ReplyKind::refused;
   reply.refusal = RefusalKind::in_use;
   Fields good = encode_reply(reply);
@@ -368,7 +370,7 @@ TEST_CASE("reply: resumed from a sleep nobody ordered: no order in it") {
   reply.kind = ReplyKind::resumed;
   reply.slept = Duration{5'000};
   const Reply read = decode_reply(as_value(encode_reply(reply))).value();
-  CHECK(read.order.text.empty());
+  CHECK(read.command.text.empty());
   CHECK(read.slept == Duration{5'000});
   reply.kind = ReplyKind::accepted;
   CHECK_FALSE(decode_reply(as_value(encode_reply(reply))).ok());
@@ -376,28 +378,28 @@ TEST_CASE("reply: resumed from a sleep nobody ordered: no order in it") {
 
 TEST_CASE("hello: written and read back: the same, with 4096 VMs too") {
   for (const int vms : {0, 1, 4'096}) {
-    HostHello hello = hello_of(vms);
-    if (vms == 1) hello.vms[0].unmovable = "has a PCI device of the host";
-    if (vms == 1) hello.facts = HostFacts{.qemu_user = "root", .address_here = true};
-    const HostHello read = decode_hello(as_value(encode_hello(hello))).value();
-    CHECK(read.host == hello.host);
-    CHECK(read.capacity == hello.capacity);
-    CHECK(read.hello == hello.hello);
-    CHECK(read.address == hello.address);
+    HostInfo info = info_of(vms);
+    if (vms == 1) info.vms[0].unmovable = "has a PCI device of the host";
+    if (vms == 1) info.facts = HostFacts{.qemu_user = "root", .address_here = true};
+    const HostInfo read = decode_info(as_value(encode_info(info))).value();
+    CHECK(read.host == info.host);
+    CHECK(read.capacity == info.capacity);
+    CHECK(read.up_since == info.up_since);
+    CHECK(read.address == info.address);
     CHECK(read.epoch == 7);
-    CHECK(read.vms == hello.vms);
-    CHECK(read.facts == hello.facts);
+    CHECK(read.vms == info.vms);
+    CHECK(read.facts == info.facts);
   }
 }
 
 TEST_CASE("hello: never said: refused; garbage: malformed, and the error says where") {
-  CHECK(decode_hello(as_value({})).error().code == Errc::refused);
-  CHECK(decode_hello(as_value(encode_hello(hello_of(4'097)))).error().code == Errc::malformed);
+  CHECK(decode_info(as_value({})).error().code == Errc::refused);
+  CHECK(decode_info(as_value(encode_info(info_of(4'097)))).error().code == Errc::malformed);
   const std::string vm = R"({"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1})";
   CHECK_NOTHROW([&] {
-    Fields fine = encode_hello(hello_of(0));
+    Fields fine = encode_info(info_of(0));
     set("vms", "[" + vm + "]")(fine);
-    return decode_hello(as_value(fine)).value();
+    return decode_info(as_value(fine)).value();
   }());
   const std::vector<Spoiled> table{
       {"state", set("state", "sideways"), "state"},
@@ -425,12 +427,12 @@ TEST_CASE("hello: never said: refused; garbage: malformed, and the error says wh
        "name"},
   };
   for (const Spoiled& row : table) {
-    Fields fields = encode_hello(hello_of(1));
+    Fields fields = encode_info(info_of(1));
     row.spoil(fields);
-    const auto hello = decode_hello(as_value(fields));
-    REQUIRE_MESSAGE(!hello.ok(), std::string{row.what});
-    CHECK(hello.error().code == Errc::malformed);
-    CHECK_MESSAGE(hello.error().detail.find(row.says) != std::string::npos, hello.error().detail);
+    const auto info = decode_info(as_value(fields));
+    REQUIRE_MESSAGE(!info.ok(), std::string{row.what});
+    CHECK(info.error().code == Errc::malformed);
+    CHECK_MESSAGE(info.error().detail.find(row.says) != std::string::npos, info.error().detail);
   }
 }
 
@@ -444,22 +446,22 @@ TEST_CASE("hello: of another version: fields nobody knows are passed over, facts
         R"("last_port":2,"clock":"unknown"})",
         R"({"v":1,"userfaultfd":"none","qemu_user":"","first_port":1,"last_port":70000,)"
         R"("clock":"unknown"})"}) {
-    Fields fields = encode_hello(hello_of(0));
+    Fields fields = encode_info(info_of(0));
     fields.emplace_back("moon", "full");
     set("vms", vm)(fields);
     set("facts", facts)(fields);
-    const auto hello = decode_hello(as_value(fields));
-    REQUIRE_MESSAGE(hello.ok(), hello.error().detail);
-    CHECK(hello.value().vms.size() == 1);
-    CHECK_FALSE(hello.value().facts);
+    const auto info = decode_info(as_value(fields));
+    REQUIRE_MESSAGE(info.ok(), info.error().detail);
+    CHECK(info.value().vms.size() == 1);
+    CHECK_FALSE(info.value().facts);
   }
-  Fields newer = encode_hello(hello_of(0));
+  Fields newer = encode_info(info_of(0));
   set("facts", R"({"v":2,"userfaultfd":"root","qemu_user":"q","first_port":1,"last_port":2,)"
                R"("clock":"unknown","duties":[],"moon":"full"})")(newer);
-  CHECK(decode_hello(as_value(newer)).value().facts->qemu_user == "q");
+  CHECK(decode_info(as_value(newer)).value().facts->qemu_user == "q");
   Fields more{{"order", "identify"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
   more.emplace_back("moon", "full");
-  CHECK(decode_order(as_value(more)).ok());
+  CHECK(decode_command(as_value(more)).ok());
 }
 
 TEST_CASE("entry ids are compared as a stream does") {

@@ -40,7 +40,7 @@ struct Day {
     if (metered) run.models().meter().watch(books);
     for (Duration at{1'000}; at <= Duration{300'000}; at += Duration{1'000}) {
       run.run_until(Instant{at});
-      books.book(Instant{at}, run.director().pool());
+      books.book(Instant{at}, run.reconciler().pool());
       if (at == Duration{150'000}) sum();
     }
     sum();
@@ -83,14 +83,14 @@ TEST_CASE("energy books: estimated: within 5 %, and nothing counts as measured")
 TEST_CASE("energy books: by VM: together what the hosts spent on VMs, the busiest most") {
   Day day{true};
   std::map<std::string, std::int64_t> vms;
-  for (const auto& hour : day.books.close_vms(Duration{0}, day.run.director().pool()))
+  for (const auto& hour : day.books.close_vms(Duration{0}, day.run.reconciler().pool()))
     vms[hour.name] = hour.joules.total();
   REQUIRE(vms.size() == 3);
   const std::int64_t all = day.joules.used[static_cast<std::size_t>(actors::Cause::vms)];
   CHECK(std::abs(vms["a"] + vms["b"] + vms["c"] - all) <= 6);  // each sum is rounded down
   CHECK(vms["a"] > vms["b"]);
   CHECK(vms["b"] > vms["c"]);
-  CHECK(day.books.close_vms(Duration{0}, day.run.director().pool()).empty());
+  CHECK(day.books.close_vms(Duration{0}, day.run.reconciler().pool()).empty());
 }
 
 TEST_CASE("energy books: nothing is booked for a time in which nobody looked") {
@@ -98,7 +98,7 @@ TEST_CASE("energy books: nothing is booked for a time in which nobody looked") {
   EnergyBooks books{actors::ports::PowerModel{}};
   for (const std::int64_t second : {10, 11, 100, 101}) {
     run.run_until(Instant{Duration{second * 1'000}});
-    books.book(Instant{Duration{second * 1'000}}, run.director().pool());
+    books.book(Instant{Duration{second * 1'000}}, run.reconciler().pool());
   }
   for (const auto& minute : books.close(Duration{0}))
     CHECK(minute.joules.covered_ms == 2'000);
@@ -114,7 +114,7 @@ vms: [{name: "vm{n}", count: 2, on: h, memory: 1GiB, load: [{at: 0s, cpu: 100%}]
   EnergyBooks books{actors::ports::PowerModel{}};
   for (Duration at{40'000}; at <= Duration{50'000}; at += Duration{1'000}) {
     run.run_until(Instant{at});
-    books.book(Instant{at}, run.director().pool());
+    books.book(Instant{at}, run.reconciler().pool());
   }
   CHECK(within(books.sum().waited_ms, 10'000, 2));  // each VM waits half of the time
 }
@@ -134,7 +134,7 @@ TEST_CASE("energy books: random gaps and impossible readings never count as meas
       books.read({{"h0"}, now, {good ? 60'000 : bad}});
       good_until = good ? second + 5 : 0;
     }
-    books.book(now, run.director().pool());
+    books.book(now, run.reconciler().pool());
     REQUIRE(books.is_metered({"h0"}) == (second <= good_until));
     measured += second <= good_until ? 1'000 : 0;
   }
@@ -149,7 +149,7 @@ TEST_CASE("energy books: a switch saves nothing, and a sleeping host saves by it
     const Instant now{Duration{second * 1'000}};
     run.run_until(now);
     books.read({{"lan"}, now, {20'000}, {.source = "http", .of_switch = true}});
-    books.book(now, run.director().pool());
+    books.book(now, run.reconciler().pool());
   }
   CHECK(books.sum().used[static_cast<std::size_t>(actors::Cause::network)] == 200);
   CHECK(books.power().all_awake - books.power().now == 290'000);
@@ -162,7 +162,7 @@ TEST_CASE("energy books: with a model that is far off, the meter still shows wha
   run.models().meter().watch(books);
   for (Instant now{Duration{1'000}}; now <= Instant{Duration{300'000}}; now += Duration{1'000}) {
     run.run_until(now);
-    books.book(now, run.director().pool());
+    books.book(now, run.reconciler().pool());
   }
   CHECK(within(books.power().all_awake - books.power().now, 2 * (53'000 - 7'000), 15));
   CHECK(within(books.power().ideal, books.power().now, 8));  // one host is the least
@@ -177,7 +177,7 @@ TEST_CASE("power fit: finds the power of a host again from what its meter said")
   for (std::int64_t second = 1; second <= 1'800; ++second) {
     const Instant now{Duration{second * 1'000}};
     run.run_until(now);
-    books.book(now, run.director().pool());
+    books.book(now, run.reconciler().pool());
     if (second % 60 == 0)
       for (const auto& minute : books.close(now.time_since_epoch()))
         fits[minute.name].add(minute.joules);

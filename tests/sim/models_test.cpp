@@ -11,7 +11,7 @@
 using namespace drivers::sim;
 namespace {
 
-using actors::ports::News;
+using actors::ports::DomainEvent;
 using tests::faults_of;
 
 constexpr std::int64_t kSecondOfBytes = 100'000;
@@ -33,9 +33,9 @@ Scenario two_hosts() {
 /// Notes what both ends announce: "one stopped_migrated".
 struct Listener final : WorldListener {
   explicit Listener(const World& told_by) : world(told_by) {}
-  void happened(std::size_t host, std::size_t /*vm*/, News news) override {
-    heard +=
-        world.hosts()[host].model.plan.name.text + " " + std::string{actors::name_of(news)} + "\n";
+  void happened(std::size_t host, std::size_t /*vm*/, DomainEvent domain_event) override {
+    heard += world.hosts()[host].model.plan.name.text + " " +
+             std::string{actors::name_of(domain_event)} + "\n";
   }
   void power_changed(std::size_t /*host*/) override {}
 

@@ -8,14 +8,14 @@
 #include <vector>
 
 #include "actors/controller/replay.h"
-#include "drivers/sim/sim_stream.h"
+#include "drivers/sim/sim_store.h"
 
 namespace tests {
 
 /// As a reader of Redis finds them: the entries of each start of a controller, by turn, samples
 /// filled in.
 inline std::vector<std::vector<actors::JournalEntry>> starts_of(
-    const drivers::sim::SimStream& stream) {
+    const drivers::sim::SimStore& stream) {
   std::map<std::string, std::vector<actors::JournalEntry>> by_run;
   for (const auto& [id, fields] : stream.journal()) {
     auto entry = actors::read_entry(fields);
@@ -46,7 +46,7 @@ inline std::int64_t replay(const std::vector<actors::JournalEntry>& entries, std
   return replay.turns();
 }
 
-inline void replay_everything(const drivers::sim::SimStream& stream) {
+inline void replay_everything(const drivers::sim::SimStore& stream) {
   std::int64_t turns = 0;
   int snapshots = 0;
   for (const std::vector<actors::JournalEntry>& entries : starts_of(stream)) {

@@ -79,7 +79,7 @@ void check_no_chatter(const std::vector<std::string>& lines, drivers::sim::Durat
       FAIL_CHECK("said " << limit << " times: " << line);
 }
 
-std::string bytes_of(const drivers::sim::SimStream& stream) {
+std::string bytes_of(const drivers::sim::SimStore& stream) {
   std::string out;
   for (const auto& [id, fields] : stream.journal()) {
     out += id.text;
@@ -100,10 +100,10 @@ TEST_CASE("scenario: each: the expected journal, twice, and its replays agree") 
       CHECK(joined(run.referee().broken()) == "");
       compare_with_expected(folder, lines);
       check_no_chatter(lines, scenario.length);
-      replay_everything(run.models().stream());
+      replay_everything(run.models().store());
       Simulation again{scenario};
       again.run_until(Instant{scenario.length});
-      CHECK(bytes_of(again.models().stream()) == bytes_of(run.models().stream()));
+      CHECK(bytes_of(again.models().store()) == bytes_of(run.models().store()));
     }
   }
 }

@@ -83,7 +83,7 @@ TEST_CASE("simulation: status says which VM waits for CPU, and how much") {
   Simulation run{scenario};
   const auto waits_at = [&](Duration at) {
     run.run_until(Instant{at});
-    const actors::Json status = actors::status_of(Instant{at}, run.director());
+    const actors::Json status = actors::status_of(Instant{at}, run.reconciler());
     std::vector<std::int64_t> waits;
     for (const char* list : {"hosts", "vms"})
       for (const actors::Json& one : status[list])
@@ -128,10 +128,10 @@ TEST_CASE("simulation: without a journal the same happens, and nothing is kept")
   CHECK(lines_without == lines_with);
   CHECK(without.migrations.size() == with.migrations.size());
   CHECK(without.seconds.back().hosts[0].vms == with.seconds.back().hosts[0].vms);
-  CHECK(!run.models().stream().journal().empty());
-  CHECK(bare.models().stream().journal().empty());
+  CHECK(!run.models().store().journal().empty());
+  CHECK(bare.models().store().journal().empty());
   const actors::HostId& host = scenario.hosts[0].plan.name;
-  CHECK(bare.models().stream().samples(host, {"0-0"}, {"9999999999999-0"}).size() <= 2);
+  CHECK(bare.models().store().samples(host, {"0-0"}, {"9999999999999-0"}).size() <= 2);
 }
 
 /// A controller whose turns the test makes.
@@ -141,7 +141,7 @@ struct Bare {
   Models models{loop, scenario};
   actors::Controller controller{
       loop,
-      {models.hypervisor(), models.wake(), models.orders(), models.stream()},
+      {models.hypervisor(), models.wake(), models.orders(), models.store()},
       {.settings = scenario.settings,
        .version = "",
        .wall_clock = [] { return Duration{}; },
@@ -149,10 +149,10 @@ struct Bare {
 };
 
 TEST_CASE_FIXTURE(Bare, "controller: a flood of events about one VM: two looks, not one for each") {
-  models.stream().tell(controller);
+  models.store().tell(controller);
   loop.advance(Duration{100});
   for (int i = 0; i < 100; ++i) {
-    controller.news({{"wh"}, vm_id(0), actors::ports::News::suspended});
+    controller.domain_event({{"wh"}, vm_id(0), actors::ports::DomainEvent::suspended});
     controller.end_turn();
   }
   for (int i = 0; i < 10; ++i) {
@@ -161,9 +161,9 @@ TEST_CASE_FIXTURE(Bare, "controller: a flood of events about one VM: two looks, 
   }
   loop.advance(Duration{100});
   std::int64_t looks = 0;
-  for (const auto& entry : models.stream().journal())
+  for (const auto& entry : models.store().journal())
     looks += std::ranges::count_if(actors::read_entry(entry.second).value().inputs, [](auto& in) {
-      return std::holds_alternative<actors::input::LookDone>(in);
+      return std::holds_alternative<actors::input::StatusRead>(in);
     });
   CHECK(looks == 2);
 }
@@ -182,10 +182,10 @@ TEST_CASE_FIXTURE(
                         .samples = {}});
       controller.end_turn();
     }
-    CHECK(models.stream().journal().empty());
-    models.stream().tell(controller);
+    CHECK(models.store().journal().empty());
+    models.store().tell(controller);
     loop.advance(Duration{100});
-    return models.stream().journal();
+    return models.store().journal();
   };
   SUBCASE("little") {
     CHECK(entries_after(10).size() == 11);  // and the start

@@ -33,7 +33,7 @@ std::vector<Duration> steps_of(const Scenario& scenario) {
   std::pair before{true, false};
   for (Duration now{}; now < scenario.length; ++now) {
     run.run_until(Instant{now});
-    const std::pair copies{!vm.snapshots.empty(), run.models().stream().has_snapshots(vm.id)};
+    const std::pair copies{!vm.snapshots.empty(), run.models().store().has_snapshots(vm.id)};
     if (std::exchange(before, copies) != copies) out.push_back(now);
   }
   return out;
@@ -45,7 +45,7 @@ std::string last_host(const Scenario& scenario) {
   run.run_until(Instant{scenario.length});
   const auto& vm = run.models().world().vms()[0];
   CHECK(vm.snapshots.size() == 1);
-  CHECK_FALSE(run.models().stream().has_snapshots(vm.id));
+  CHECK_FALSE(run.models().store().has_snapshots(vm.id));
   return vm.on.empty() ? "none" : scenario.hosts[vm.on[0]].plan.name.text;
 }
 

@@ -28,16 +28,16 @@ struct Ended {
 };
 
 /// A folder of its own, gone at its end, and the program run in it.
-class Desk {
+class Workspace {
  public:
-  Desk() {
+  Workspace() {
     std::string name = (fs::temp_directory_path() / "nemuri-sim-XXXXXX").string();
     REQUIRE(::mkdtemp(name.data()) != nullptr);
     path_ = name;
   }
-  ~Desk() { fs::remove_all(path_); }
-  Desk(const Desk&) = delete;
-  Desk& operator=(const Desk&) = delete;
+  ~Workspace() { fs::remove_all(path_); }
+  Workspace(const Workspace&) = delete;
+  Workspace& operator=(const Workspace&) = delete;
 
   Ended run(const std::string& words) const {
     const std::string there =
@@ -73,16 +73,16 @@ vms:
 )";
 
 TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a report") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  const Ended ended = desk.run("sim small.yaml --out result");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  const Ended ended = workspace.run("sim small.yaml --out result");
   INFO(ended.errors);
   REQUIRE(ended.code == 0);
   CHECK(ended.errors == "");
   for (const char* word : {"no consolidation", "ideal", "postcopy", "energy (Ws)", "saved (%)",
                            "SLATAH (%)", "PDM (%)"})
     CHECK(ended.out.find(word) != std::string::npos);
-  const Json runs = desk.runs("result");
+  const Json runs = workspace.runs("result");
   REQUIRE(runs.size() == 1);
   const std::vector<std::string> keys{
       "seed",          "policy",          "migration",  "energy_j",
@@ -99,18 +99,18 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
   CHECK(runs[0]["energy_j"].get<double>() > 0);
   CHECK(runs[0]["slatah_pct"].get<double>() > 0);
   CHECK(runs[0]["pdm_pct"].get<double>() > 0);
-  const std::string seconds = desk.read("result/seconds.csv");
+  const std::string seconds = workspace.read("result/seconds.csv");
   CHECK(std::ranges::count(seconds, '\n') == 122);
   CHECK(seconds.substr(0, seconds.find('\n')) ==
         "t_s,hosts_on,watts,load_cores,lost_cpu_s,migrations");
-  CHECK(desk.read("result/report.html").find("</html>") != std::string::npos);
+  CHECK(workspace.read("result/report.html").find("</html>") != std::string::npos);
 }
 
 TEST_CASE("sim: `nemuri replay` agrees with the journal") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
-  const Ended replay = desk.run("replay --file result/journal.ndjson");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
+  const Ended replay = workspace.run("replay --file result/journal.ndjson");
   INFO(replay.errors << replay.out);
   CHECK(replay.code == 0);
   CHECK(replay.out.find("identical") != std::string::npos);
@@ -118,16 +118,16 @@ TEST_CASE("sim: `nemuri replay` agrees with the journal") {
 }
 
 TEST_CASE("sim: a recorded run as a scenario, to try other settings on it") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
-  const Ended replay = desk.run("replay --file result/journal.ndjson --scenario again");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
+  const Ended replay = workspace.run("replay --file result/journal.ndjson --scenario again");
   CHECK(replay.out.find("nemuri sim again") != std::string::npos);
-  CHECK(desk.read("again/scenario.yaml").find("\"overhead\": \"10%\"") != std::string::npos);
-  const Ended again = desk.run("sim again --set conf.window=5s --out second");
+  CHECK(workspace.read("again/scenario.yaml").find("\"overhead\": \"10%\"") != std::string::npos);
+  const Ended again = workspace.run("sim again --set conf.window=5s --out second");
   INFO(again.errors);
   REQUIRE(again.code == 0);
-  const auto then = desk.runs("result")[0], now = desk.runs("second")[0];
+  const auto then = workspace.runs("result")[0], now = workspace.runs("second")[0];
   CHECK(now["policy"] == then["policy"]);
   CHECK(now["migrations"] == then["migrations"]);
   const double ratio = now["hosts_on_mean"].get<double>() / then["hosts_on_mean"].get<double>();
@@ -136,27 +136,27 @@ TEST_CASE("sim: a recorded run as a scenario, to try other settings on it") {
 }
 
 TEST_CASE("sim: a recorded run with other settings") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
   const std::string what_if = "replay --file result/journal.ndjson --what-if";
-  const Ended ended = desk.run(what_if + " --set window=5s --set migration.mode=precopy");
+  const Ended ended = workspace.run(what_if + " --set window=5s --set migration.mode=precopy");
   INFO(ended.out << ended.errors);
   CHECK(ended.code == 0);
   const auto recorded = ended.out.find("the recorded settings"), then = ended.out.find("yours");
   CHECK(ended.out.find("\npostcopy", recorded) < then);
   CHECK(ended.out.find("\nprecopy", then) != std::string::npos);
-  CHECK(desk.run(what_if + " --set windw=5s").code == 2);
+  CHECK(workspace.run(what_if + " --set windw=5s").code == 2);
 }
 
 TEST_CASE("replay: a difference is shown with its surroundings, and without control characters") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --set length=6m --out result").code == 0);
-  std::string journal = desk.read("result/journal.ndjson");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --set length=6m --out result").code == 0);
+  std::string journal = workspace.read("result/journal.ndjson");
   journal.insert(journal.find("calm", journal.find(R"("kind":"snapshot")")), "\u009b2J");
-  desk.write("changed.ndjson", journal);
-  const Ended ended = desk.run("replay --file changed.ndjson");
+  workspace.write("changed.ndjson", journal);
+  const Ended ended = workspace.run("replay --file changed.ndjson");
   CHECK(ended.code == 1);
   CHECK(ended.out.find("state differs") != std::string::npos);
   CHECK(ended.out.find("2Jcalm") != std::string::npos);
@@ -164,69 +164,69 @@ TEST_CASE("replay: a difference is shown with its surroundings, and without cont
 }
 
 TEST_CASE("replay: --tail --vm UUID does not show a VM that has this UUID as its name") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
   const std::string uuid = "6695eb01-f6a4-8304-79aa-97f2502e193f";
-  std::string journal = desk.read("result/journal.ndjson");
+  std::string journal = workspace.read("result/journal.ndjson");
   for (auto at = journal.find("calm"); at != std::string::npos; at = journal.find("calm", at))
     journal.replace(at, 4, uuid);
-  desk.write("changed.ndjson", journal);
+  workspace.write("changed.ndjson", journal);
   const std::string tail = "replay --file changed.ndjson --tail --vm ";
-  CHECK(desk.run(tail + "busy").out.find("found on wh") != std::string::npos);
-  CHECK(desk.run(tail + uuid).out.empty());
+  CHECK(workspace.run(tail + "busy").out.find("found on wh") != std::string::npos);
+  CHECK(workspace.run(tail + uuid).out.empty());
 }
 
 TEST_CASE("replay: a VM without CPUs can be simulated") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --set length=30s --out result").code == 0);
-  std::string journal = desk.read("result/journal.ndjson");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --set length=30s --out result").code == 0);
+  std::string journal = workspace.read("result/journal.ndjson");
   const std::string one = R"(vcpus\":1)";
   REQUIRE(journal.find(one) != std::string::npos);
   for (auto at = journal.find(one); at != std::string::npos; at = journal.find(one, at))
     journal[at + one.size() - 1] = '0';
-  desk.write("changed.ndjson", journal);
-  CHECK(desk.run("replay --file changed.ndjson --what-if").code == 0);
+  workspace.write("changed.ndjson", journal);
+  CHECK(workspace.run("replay --file changed.ndjson --what-if").code == 0);
 }
 
 TEST_CASE("sim: a recorded dry run is simulated with its moves") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --set conf.dry_run=true --out result").code == 0);
-  REQUIRE(desk.run("replay --file result/journal.ndjson --scenario hour").code == 0);
-  CHECK(desk.read("hour/scenario.yaml").find("dry_run") == std::string::npos);
-  desk.write("hour/scenario.yaml", "edited");
-  CHECK(desk.run("replay --file result/journal.ndjson --scenario hour").code == 1);
-  CHECK(desk.read("hour/scenario.yaml") == "edited");
-  desk.write("loads.csv.gz", "mine");
-  CHECK(desk.run("replay --file result/journal.ndjson --scenario .").code == 1);
-  CHECK(desk.read("loads.csv.gz") == "mine");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --set conf.dry_run=true --out result").code == 0);
+  REQUIRE(workspace.run("replay --file result/journal.ndjson --scenario hour").code == 0);
+  CHECK(workspace.read("hour/scenario.yaml").find("dry_run") == std::string::npos);
+  workspace.write("hour/scenario.yaml", "edited");
+  CHECK(workspace.run("replay --file result/journal.ndjson --scenario hour").code == 1);
+  CHECK(workspace.read("hour/scenario.yaml") == "edited");
+  workspace.write("loads.csv.gz", "mine");
+  CHECK(workspace.run("replay --file result/journal.ndjson --scenario .").code == 1);
+  CHECK(workspace.read("loads.csv.gz") == "mine");
 }
 
 TEST_CASE("sim: a folder that cannot be made is named in the error") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  CHECK(desk.run("sim small.yaml --out small.yaml/x").errors.find("small.yaml/x: can't be made") !=
-        std::string::npos);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
-  CHECK(desk.run("replay --file result/journal.ndjson --scenario small.yaml/x")
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  CHECK(workspace.run("sim small.yaml --out small.yaml/x")
+            .errors.find("small.yaml/x: can't be made") != std::string::npos);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
+  CHECK(workspace.run("replay --file result/journal.ndjson --scenario small.yaml/x")
             .errors.find("cannot write scenario.yaml and loads.csv.gz in small.yaml/x") !=
         std::string::npos);
 }
 
 TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
   const std::string words = "sim small.yaml --seeds 1..4 --migration all";
-  const Ended alone = desk.run(words + " --jobs 1 --out alone");
-  const Ended together = desk.run(words + " --jobs 4 --out together");
+  const Ended alone = workspace.run(words + " --jobs 1 --out alone");
+  const Ended together = workspace.run(words + " --jobs 4 --out together");
   INFO(alone.errors << together.errors);
   REQUIRE(alone.code == 0);
   REQUIRE(together.code == 0);
   CHECK(alone.out == together.out);
-  CHECK(desk.read("alone/summary.json") == desk.read("together/summary.json"));
-  const Json runs = desk.runs("alone");
+  CHECK(workspace.read("alone/summary.json") == workspace.read("together/summary.json"));
+  const Json runs = workspace.runs("alone");
   REQUIRE(runs.size() == 16);
   CHECK(runs[0]["migration"] == "none");
   CHECK(runs[0]["saved_pct"].is_null());
@@ -235,58 +235,58 @@ TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
   CHECK(runs[1]["eliminated_pct"] == 100);
   CHECK(runs[3]["migration"] == "postcopy");
   CHECK(runs[4]["seed"] == 2);
-  CHECK(desk.has("alone/runs/4-postcopy/journal.ndjson"));
-  CHECK(desk.has("alone/runs/4-none/seconds.csv"));
+  CHECK(workspace.has("alone/runs/4-postcopy/journal.ndjson"));
+  CHECK(workspace.has("alone/runs/4-none/seconds.csv"));
   CHECK(alone.out.find("10-90 %") != std::string::npos);
 }
 
 TEST_CASE("sim: --no-journal changes nothing but the journal") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out with").code == 0);
-  REQUIRE(desk.run("sim small.yaml --no-journal --out without").code == 0);
-  CHECK(!desk.has("without/journal.ndjson"));
-  CHECK(desk.runs("with") == desk.runs("without"));
-  CHECK(desk.read("with/seconds.csv") == desk.read("without/seconds.csv"));
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out with").code == 0);
+  REQUIRE(workspace.run("sim small.yaml --no-journal --out without").code == 0);
+  CHECK(!workspace.has("without/journal.ndjson"));
+  CHECK(workspace.runs("with") == workspace.runs("without"));
+  CHECK(workspace.read("with/seconds.csv") == workspace.read("without/seconds.csv"));
 }
 
 TEST_CASE("sim: a result is replaced with --force only") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --out result").code == 0);
-  const std::string before = desk.read("result/summary.json");
-  const Ended refused = desk.run("sim small.yaml --seed 9 --out result");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --out result").code == 0);
+  const std::string before = workspace.read("result/summary.json");
+  const Ended refused = workspace.run("sim small.yaml --seed 9 --out result");
   CHECK(refused.code == 2);
   CHECK(refused.errors.find("--force") != std::string::npos);
-  CHECK(desk.read("result/summary.json") == before);
-  REQUIRE(desk.run("sim small.yaml --seed 9 --out result --force").code == 0);
-  CHECK(desk.runs("result")[0]["seed"] == 9);
+  CHECK(workspace.read("result/summary.json") == before);
+  REQUIRE(workspace.run("sim small.yaml --seed 9 --out result --force").code == 0);
+  CHECK(workspace.runs("result")[0]["seed"] == 9);
 }
 
 TEST_CASE("sim: --force removes the earlier runs, but no other files") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --seeds 1..2 --out result").code == 0);
-  desk.write("result/runs/notes.txt", "mine");
-  desk.write("result/runs/1-postcopy/notes.txt", "mine");
-  REQUIRE(desk.has("result/runs/2-postcopy/seconds.csv"));
-  CHECK(desk.run("sim small.yaml --out result --force").code == 0);
-  CHECK(desk.read("result/runs/notes.txt") == "mine");
-  CHECK(desk.read("result/runs/1-postcopy/notes.txt") == "mine");
-  CHECK_FALSE(desk.has("result/runs/1-postcopy/seconds.csv"));
-  CHECK_FALSE(desk.has("result/runs/2-postcopy"));
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(workspace.run("sim small.yaml --seeds 1..2 --out result").code == 0);
+  workspace.write("result/runs/notes.txt", "mine");
+  workspace.write("result/runs/1-postcopy/notes.txt", "mine");
+  REQUIRE(workspace.has("result/runs/2-postcopy/seconds.csv"));
+  CHECK(workspace.run("sim small.yaml --out result --force").code == 0);
+  CHECK(workspace.read("result/runs/notes.txt") == "mine");
+  CHECK(workspace.read("result/runs/1-postcopy/notes.txt") == "mine");
+  CHECK_FALSE(workspace.has("result/runs/1-postcopy/seconds.csv"));
+  CHECK_FALSE(workspace.has("result/runs/2-postcopy"));
 }
 
 TEST_CASE("sim: wrong wishes: said with what would be right, and nothing is run or written") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  desk.write("bad.yaml", "length: 10s\nlenght: 20s\n");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  workspace.write("bad.yaml", "length: 10s\nlenght: 20s\n");
   const auto refused = [&](const std::string& words, const std::string& said) {
-    const Ended ended = desk.run("sim " + words + " --out result");
+    const Ended ended = workspace.run("sim " + words + " --out result");
     INFO(words << ": " << ended.errors);
     CHECK(ended.code == 2);
     CHECK((ended.errors + ended.out).find(said) != std::string::npos);
-    CHECK(!desk.has("result"));
+    CHECK(!workspace.has("result"));
   };
   refused("missing.yaml", "cannot be read");
   refused("bad.yaml", "bad.yaml:2");
@@ -300,70 +300,72 @@ TEST_CASE("sim: wrong wishes: said with what would be right, and nothing is run 
 }
 
 TEST_CASE("sim: --set changes a value of the scenario; a wrong one is a fault") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  REQUIRE(desk.run("sim small.yaml --set link.downtime=150ms --set length=100s --out r").code == 0);
-  CHECK(desk.runs("r")[0]["downtime_ms_p99"] == 150);
-  CHECK(desk.run("sim small.yaml --set link.downtime").errors.find("KEY=VALUE") !=
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  REQUIRE(
+      workspace.run("sim small.yaml --set link.downtime=150ms --set length=100s --out r").code ==
+      0);
+  CHECK(workspace.runs("r")[0]["downtime_ms_p99"] == 150);
+  CHECK(workspace.run("sim small.yaml --set link.downtime").errors.find("KEY=VALUE") !=
         std::string::npos);
-  const Ended unknown = desk.run("sim small.yaml --set link.colour=red");
+  const Ended unknown = workspace.run("sim small.yaml --set link.colour=red");
   CHECK(unknown.code == 2);
   CHECK(unknown.errors.find("link.colour") != std::string::npos);
 }
 
 TEST_CASE("sim: --chaos needs no scenario, and repeats itself") {
-  const Desk desk;
-  const Ended once = desk.run("sim --chaos 0 --seeds 1..3 --jobs 3");
+  const Workspace workspace;
+  const Ended once = workspace.run("sim --chaos 0 --seeds 1..3 --jobs 3");
   INFO(once.errors);
   CHECK(once.code == 0);
-  CHECK(once.out == desk.run("sim --chaos 0 --seeds 1..3 --jobs 1").out);
-  const Ended refused = desk.run("sim --chaos 0 --set length=10s");
+  CHECK(once.out == workspace.run("sim --chaos 0 --seeds 1..3 --jobs 1").out);
+  const Ended refused = workspace.run("sim --chaos 0 --set length=10s");
   CHECK(refused.code == 2);
   CHECK(refused.errors.find("--set is for scenarios") != std::string::npos);
 }
 
 TEST_CASE("sim: --chaos on a scenario: its pool and load, faults by seed, and calm after them") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
   const std::string words = "sim small.yaml --chaos 30 --set length=90s --seeds 1..2 ";
-  const Ended ended = desk.run(words + "--out once");
+  const Ended ended = workspace.run(words + "--out once");
   INFO(ended.errors);
   CHECK(ended.code == 0);
   CHECK(ended.out.find("small, 30 faults a minute, ") == 0);
-  desk.run(words + "--jobs 1 --out again");
-  CHECK(desk.read("once/summary.json") == desk.read("again/summary.json"));
-  const Json runs = desk.runs("once");
+  workspace.run(words + "--jobs 1 --out again");
+  CHECK(workspace.read("once/summary.json") == workspace.read("again/summary.json"));
+  const Json runs = workspace.runs("once");
   REQUIRE(runs.size() == 2);
-  CHECK(desk.read("once/runs/1-postcopy/journal.ndjson") !=
-        desk.read("once/runs/2-postcopy/journal.ndjson"));
-  const std::string seconds = desk.read("once/runs/1-postcopy/seconds.csv");
+  CHECK(workspace.read("once/runs/1-postcopy/journal.ndjson") !=
+        workspace.read("once/runs/2-postcopy/journal.ndjson"));
+  const std::string seconds = workspace.read("once/runs/1-postcopy/seconds.csv");
   CHECK(std::ranges::count(seconds, '\n') > 90 + 1'800);  // the longest back-off has time to end
-  REQUIRE(desk.run("sim small.yaml --set length=90s --out without").code == 0);
-  const std::string calm = desk.read("without/seconds.csv");
+  REQUIRE(workspace.run("sim small.yaml --set length=90s --out without").code == 0);
+  const std::string calm = workspace.read("without/seconds.csv");
   CHECK(seconds.substr(0, calm.size()) != calm);
 }
 
 // At the end s1 is still on its way to sleep.
 TEST_CASE("sim: --chaos: what does not settle is said, with the command that repeats it") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  const Ended ended = desk.run("sim small.yaml --chaos 0 --set hosts.s1.suspend_takes=3h");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  const Ended ended = workspace.run("sim small.yaml --chaos 0 --set hosts.s1.suspend_takes=3h");
   CHECK(ended.code == 1);
   CHECK(ended.errors.find("again: nemuri sim small.yaml --chaos 0 --seed 5") != std::string::npos);
 }
 
 TEST_CASE("sim: --out that can't be a folder is refused before anything runs") {
-  const Desk desk;
-  desk.write("small.yaml", kSmall);
-  desk.write("file", "");
-  const Ended ended = desk.run("sim small.yaml --out file");
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  workspace.write("file", "");
+  const Ended ended = workspace.run("sim small.yaml --out file");
   CHECK(ended.code == 2);
   CHECK(ended.errors.find("is not a folder") != std::string::npos);
 }
 
 TEST_CASE("sim: a folder stands for the scenario.yaml in it") {
-  const Desk desk;
-  const Ended ended = desk.run("sim " + kScenarios + "paper_simple --no-journal");
+  const Workspace workspace;
+  const Ended ended = workspace.run("sim " + kScenarios + "paper_simple --no-journal");
   INFO(ended.errors);
   CHECK(ended.code == 0);
   CHECK(ended.out.find("paper_simple, 300 s, seed 1") == 0);

@@ -5,8 +5,8 @@
 #include <algorithm>
 
 using namespace drivers::xml;
-using actors::ports::TieKind;
-using actors::ports::VmNeeds;
+using actors::ports::BlockerKind;
+using actors::ports::VmRequirements;
 
 namespace {
 
@@ -17,55 +17,55 @@ std::string domain(const std::string& inside) {
          inside + "</domain>";
 }
 
-VmNeeds needs_of(const std::string& inside) {
+VmRequirements requirements_of(const std::string& inside) {
   const auto read = read_domain(domain(inside));
   REQUIRE(read);
-  return read->needs;
+  return read->requirements;
 }
 
 }  // namespace
 
 TEST_CASE("domain XML: what a VM needs of any host") {
-  const VmNeeds needs = needs_of("");
-  CHECK(needs.name == "web1");
-  CHECK(needs.memory.count == 128 * 1024);
-  CHECK(needs.virt == "kvm");
-  CHECK(needs.arch == "x86_64");
-  CHECK(needs.machine == "pc-q35-7.2");
-  CHECK(needs.ties.empty());
-  CHECK_FALSE(needs.cpu);
+  const VmRequirements requirements = requirements_of("");
+  CHECK(requirements.name == "web1");
+  CHECK(requirements.memory.count == 128 * 1024);
+  CHECK(requirements.virt == "kvm");
+  CHECK(requirements.arch == "x86_64");
+  CHECK(requirements.machine == "pc-q35-7.2");
+  CHECK(requirements.blockers.empty());
+  CHECK_FALSE(requirements.cpu);
 }
 
 TEST_CASE("domain XML: a UUID in capitals, as people write it") {
   const auto read = read_domain(
       "<domain><name>a</name><uuid>6695EB01-F6A4-8304-79AA-97F2502E193F</uuid></domain>");
   REQUIRE(read);
-  CHECK(read->needs.vm == needs_of("").vm);
+  CHECK(read->requirements.vm == requirements_of("").vm);
 }
 
 TEST_CASE("domain XML: labels that a tool gave it") {
-  const VmNeeds needs = needs_of(
+  const VmRequirements requirements = requirements_of(
       "<metadata><nemuri:labels xmlns:nemuri='urn:nemuri'>db\n rack1 </nemuri:labels></metadata>");
-  CHECK(needs.labels == std::vector<std::string>{"db", "rack1"});
+  CHECK(requirements.labels == std::vector<std::string>{"db", "rack1"});
 }
 
 TEST_CASE("domain XML: labels after a comment count, too") {
-  const VmNeeds needs =
-      needs_of("<metadata><nemuri:labels>db <!-- ask Ana --> manage=no</nemuri:labels></metadata>");
-  CHECK(needs.labels == std::vector<std::string>{"db", "manage=no"});
+  const VmRequirements requirements = requirements_of(
+      "<metadata><nemuri:labels>db <!-- ask Ana --> manage=no</nemuri:labels></metadata>");
+  CHECK(requirements.labels == std::vector<std::string>{"db", "manage=no"});
 }
 
 TEST_CASE("domain XML: labels count with any prefix, but not in the namespace of another tool") {
-  const VmNeeds needs = needs_of(
+  const VmRequirements requirements = requirements_of(
       "<metadata><o:labels xmlns:o='urn:other'>web</o:labels>"
       "<n:labels xmlns:n='urn:nemuri'>manage=no</n:labels></metadata>");
-  CHECK(needs.labels == std::vector<std::string>{"manage=no"});
+  CHECK(requirements.labels == std::vector<std::string>{"manage=no"});
 }
 
 TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
   const auto size_of_page = [](const std::string& size) {
-    return needs_of("<memoryBacking><hugepages><page size='" + size +
-                    "' unit='GiB'/></hugepages></memoryBacking>")
+    return requirements_of("<memoryBacking><hugepages><page size='" + size +
+                           "' unit='GiB'/></hugepages></memoryBacking>")
         .page_sizes.at(0)
         .count;
   };
@@ -78,9 +78,9 @@ TEST_CASE("domain XML: impossible amounts of memory: within bounds") {
 
 TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know, ties the VM") {
   const auto nbd = [](const std::string& server, const std::string& more = "") {
-    return needs_of("<devices><disk type='network'><source protocol='nbd'><host " + server +
-                    "/></source>" + more + "</disk></devices>")
-        .ties.size();
+    return requirements_of("<devices><disk type='network'><source protocol='nbd'><host " + server +
+                           "/></source>" + more + "</disk></devices>")
+        .blockers.size();
   };
   CHECK(nbd("transport='unix' socket='/run/n.sock'") == 1);
   CHECK(nbd("name='127.0.0.1'") == 1);
@@ -88,8 +88,8 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
   CHECK(nbd("name='0.0.0.0'") == 1);
   CHECK(nbd("name='storage'") == 0);
   const auto option = [](const std::string& word) {
-    return needs_of("<qemu:commandline><qemu:arg value='" + word + "'/></qemu:commandline>")
-        .ties.size();
+    return requirements_of("<qemu:commandline><qemu:arg value='" + word + "'/></qemu:commandline>")
+        .blockers.size();
   };
   CHECK(option("-drive") == 1);
   CHECK(option("--blockdev") == 1);
@@ -97,21 +97,23 @@ TEST_CASE("domain XML: a local NBD server, or a disk that libvirt does not know,
 }
 
 TEST_CASE("domain XML: a port or a SCSI reservation of the host ties the VM") {
-  const auto ties = [](const std::string& device) {
-    return needs_of("<devices>" + device + "</devices>").ties.size();
+  const auto blockers = [](const std::string& device) {
+    return requirements_of("<devices>" + device + "</devices>").blockers.size();
   };
-  CHECK(ties("<serial type='dev'><source path='/dev/ttyS0'/></serial>") == 1);
-  CHECK(ties("<serial type='pty'/><input type='tablet'/>") == 0);
-  CHECK(ties("<input type='evdev'/>") == 1);
-  CHECK(ties("<smartcard mode='host'/>") == 1);
-  CHECK(ties("<disk type='block'><source dev='/a'><reservations/></source><shareable/></disk>") ==
-        1);
-  CHECK(ties("<smartcard mode='passthrough' type='spicevmc'/>") == 0);
+  CHECK(blockers("<serial type='dev'><source path='/dev/ttyS0'/></serial>") == 1);
+  CHECK(blockers("<serial type='pty'/><input type='tablet'/>") == 0);
+  CHECK(blockers("<input type='evdev'/>") == 1);
+  CHECK(blockers("<smartcard mode='host'/>") == 1);
+  CHECK(
+      blockers("<disk type='block'><source dev='/a'><reservations/></source><shareable/></disk>") ==
+      1);
+  CHECK(blockers("<smartcard mode='passthrough' type='spicevmc'/>") == 0);
 }
 
 TEST_CASE("domain XML: shared, locked or preallocated memory is filled completely") {
   const auto fills = [](const std::string& backing) {
-    return needs_of("<memoryBacking>" + backing + "</memoryBacking>").fills_memory.has_value();
+    return requirements_of("<memoryBacking>" + backing + "</memoryBacking>")
+        .fills_memory.has_value();
   };
   for (const char* backing : {"<source type='memfd'/>", "<access mode='shared'/>",
                               "<allocation mode='immediate'/>", "<locked/>"})
@@ -122,8 +124,10 @@ TEST_CASE("domain XML: shared, locked or preallocated memory is filled completel
 TEST_CASE(
     "domain XML: memory with an access mode is in a file, unless it is a memfd or huge pages") {
   const auto in_file = [](const std::string& backing, const std::string& rest = "") {
-    const VmNeeds needs = needs_of("<memoryBacking>" + backing + "</memoryBacking>" + rest);
-    return std::ranges::count(needs.ties, TieKind::file_memory, &actors::ports::Tie::kind) == 1;
+    const VmRequirements requirements =
+        requirements_of("<memoryBacking>" + backing + "</memoryBacking>" + rest);
+    return std::ranges::count(requirements.blockers, BlockerKind::file_memory,
+                              &actors::ports::Blocker::kind) == 1;
   };
   const std::string cell = "<cpu><numa><cell id='0'/><cell memAccess='shared'/></numa></cpu>";
   CHECK(in_file("<access mode='private'/>"));
@@ -138,28 +142,29 @@ TEST_CASE(
 
 TEST_CASE("domain XML: Hyper-V reenlightenment ties the VM, unless its TSC frequency is fixed") {
   const std::string on = "<features><hyperv><reenlightenment state='on'/></hyperv></features>";
-  CHECK(needs_of(on).ties.size() == 1);
-  CHECK(needs_of(on + "<clock><timer name='tsc' frequency='2000000000'/></clock>").ties.empty());
+  CHECK(requirements_of(on).blockers.size() == 1);
+  CHECK(requirements_of(on + "<clock><timer name='tsc' frequency='2000000000'/></clock>")
+            .blockers.empty());
 }
 
 TEST_CASE("domain XML: all of its ties, in order") {
-  const VmNeeds needs = needs_of(
+  const VmRequirements requirements = requirements_of(
       "<memoryBacking><hugepages><page size='1' unit='G'/></hugepages><source type='file'/>"
       "</memoryBacking><devices><disk type='file'><source file='/srv/a'/></disk>"
       "<disk type='nvme'/><hostdev type='pci'/></devices>");
-  const std::vector<TieKind> wanted{TieKind::gigantic_pages, TieKind::file_memory,
-                                    TieKind::local_disk, TieKind::host_device};
-  std::vector<TieKind> kinds;
-  for (const auto& tie : needs.ties)
-    kinds.push_back(tie.kind);
+  const std::vector<BlockerKind> wanted{BlockerKind::gigantic_pages, BlockerKind::file_memory,
+                                        BlockerKind::local_disk, BlockerKind::host_device};
+  std::vector<BlockerKind> kinds;
+  for (const auto& blocker : requirements.blockers)
+    kinds.push_back(blocker.kind);
   CHECK(kinds == wanted);
 }
 
 TEST_CASE("domain XML: huge pages: of a size, or the host's usual one") {
-  CHECK(needs_of("<memoryBacking><hugepages><page size='2' unit='MiB'/></hugepages>"
-                 "</memoryBacking>")
+  CHECK(requirements_of("<memoryBacking><hugepages><page size='2' unit='MiB'/></hugepages>"
+                        "</memoryBacking>")
             .page_sizes == std::vector<actors::Kib>{{2048}});
-  CHECK(needs_of("<memoryBacking><hugepages/></memoryBacking>").page_sizes ==
+  CHECK(requirements_of("<memoryBacking><hugepages/></memoryBacking>").page_sizes ==
         std::vector<actors::Kib>{{0}});
 }
 
@@ -170,7 +175,7 @@ TEST_CASE("domain XML: CPUs: equal ones have one id, others another") {
   REQUIRE(one->cpu);
   CHECK(one->cpu->xml.find("EPYC-Milan") != std::string::npos);
   CHECK_FALSE(one->cpu->of_host);
-  CHECK(one->needs.cpu == one->cpu->id);
+  CHECK(one->requirements.cpu == one->cpu->id);
   CHECK(one->cpu->id == same->cpu->id);
   CHECK(one->cpu->id != other->cpu->id);
 }
@@ -206,8 +211,10 @@ TEST_CASE("domain XML: thousands of devices: the lists stay short, and each kind
   std::string devices;
   for (int n = 0; n < 3'000; ++n)
     devices += "<shmem/><disk type='nvme'/>";
-  const VmNeeds needs = needs_of("<devices>" + devices + "<filesystem/></devices>");
-  CHECK(needs.ties.capacity() < 10);
-  for (const TieKind kind : {TieKind::shared_memory, TieKind::host_folder, TieKind::local_disk})
-    CHECK(std::ranges::count(needs.ties, kind, &actors::ports::Tie::kind) > 0);
+  const VmRequirements requirements =
+      requirements_of("<devices>" + devices + "<filesystem/></devices>");
+  CHECK(requirements.blockers.capacity() < 10);
+  for (const BlockerKind kind :
+       {BlockerKind::shared_memory, BlockerKind::host_folder, BlockerKind::local_disk})
+    CHECK(std::ranges::count(requirements.blockers, kind, &actors::ports::Blocker::kind) > 0);
 }

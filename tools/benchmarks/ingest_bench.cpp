@@ -1,4 +1,5 @@
-// What one VM sample costs on its way in: RESP through hiredis' reader, the decoder, the director.
+// What one VM sample costs on its way in: RESP through hiredis' reader, the decoder, the
+// reconciler.
 //
 // Process CPU per VM sample (items); a batch is 100 hosts of 20 VMs, as one XREAD gives them.
 // All are on warehouse nodes, as nearly all are in a pool that is consolidated: what an idle
@@ -10,7 +11,7 @@
 #include <algorithm>
 #include <memory>
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 #include "drivers/redis/wire.h"
 
 namespace {
@@ -80,42 +81,42 @@ std::unique_ptr<redisReply, FreeReply> parse(const std::string& bytes) {
   return std::unique_ptr<redisReply, FreeReply>{static_cast<redisReply*>(reply)};
 }
 
-std::unique_ptr<Director> director_of_all() {
+std::unique_ptr<Reconciler> reconciler_of_all() {
   Settings settings;
   for (int host = 0; host < kHosts; ++host) {
-    HostPlan& plan = settings.hosts.emplace_back();
+    HostConfig& plan = settings.hosts.emplace_back();
     plan.name = host_id(host);
     plan.role = Role::warehouse;
   }
-  auto director = std::make_unique<Director>(settings);
+  auto reconciler = std::make_unique<Reconciler>(settings);
   std::vector<Input> inputs{input::Leading{1}};
   for (int host = 0; host < kHosts; ++host) {
-    ports::HostHello hello;
-    hello.host = host_id(host);
-    hello.boot = boot_of(host);
-    hello.revision = 1;
-    hello.capacity = {32'000};
-    hello.cores = 32;
-    hello.memory = {256LL << 20};
-    std::vector<ports::DomainLook> domains;
-    ports::Survey survey;
-    survey.offers.memory = hello.memory;
-    survey.offers.guests.emplace_back();
+    ports::HostInfo info;
+    info.host = host_id(host);
+    info.boot = boot_of(host);
+    info.revision = 1;
+    info.capacity = {32'000};
+    info.cores = 32;
+    info.memory = {256LL << 20};
+    std::vector<ports::DomainStatus> domains;
+    ports::Inspection inspection;
+    inspection.capabilities.memory = info.memory;
+    inspection.capabilities.guests.emplace_back();
     for (int vm = 0; vm < kVms; ++vm) {
-      hello.vms.push_back({vm_id(host, vm), "vm", 1, {1 << 20}, {}});
-      survey.vms.emplace_back().vm = vm_id(host, vm);
+      info.vms.push_back({vm_id(host, vm), "vm", 1, {1 << 20}, {}});
+      inspection.vms.emplace_back().vm = vm_id(host, vm);
       domains.push_back({.vm = vm_id(host, vm),
                          .state = ports::DomainState::running,
                          .name = "vm",
                          .vcpus = 1,
                          .max_memory = {1 << 20}});
     }
-    inputs.emplace_back(input::Hello{host_id(host), hello});
-    inputs.emplace_back(input::Linked{host_id(host), std::move(domains)});
-    inputs.emplace_back(input::Surveyed{host_id(host), std::move(survey)});
+    inputs.emplace_back(input::InfoRead{host_id(host), info});
+    inputs.emplace_back(input::Connected{host_id(host), std::move(domains)});
+    inputs.emplace_back(input::Inspected{host_id(host), std::move(inspection)});
   }
-  director->turn(reactor::Instant{reactor::Duration{1}}, inputs);
-  return director;
+  reconciler->turn(reactor::Instant{reactor::Duration{1}}, inputs);
+  return reconciler;
 }
 
 std::vector<Input> read_all(const std::string& bytes) {
@@ -139,34 +140,34 @@ void decode(benchmark::State& state) {
 }
 BENCHMARK(decode);
 
-void take(Director& director, const std::string& bytes, std::int64_t seq) {
+void take(Reconciler& reconciler, const std::string& bytes, std::int64_t seq) {
   std::vector<Input> inputs = read_all(bytes);
   inputs.emplace_back(input::Ticked{});
   const reactor::Instant now{reactor::Duration{1'000 * seq + 5}};
-  benchmark::DoNotOptimize(director.turn(now, inputs));
+  benchmark::DoNotOptimize(reconciler.turn(now, inputs));
 }
 
-bool at_work(const Director& director) {
+bool at_work(const Reconciler& reconciler) {
   constexpr std::ptrdiff_t kAll = std::ptrdiff_t{kHosts} * kVms;
-  return std::ssize(director.pool().in_state(VmState::resting)) == kAll &&
-         std::ranges::all_of(director.pool().hosts, [](const auto& host) {
+  return std::ssize(reconciler.pool().in_state(VmState::resting)) == kAll &&
+         std::ranges::all_of(reconciler.pool().hosts, [](const auto& host) {
            return host.second.actor.state() == HostState::awake;
          });
 }
 
 void decode_and_decide(benchmark::State& state) {
-  const std::unique_ptr<Director> all = director_of_all();
-  Director& director = *all;
+  const std::unique_ptr<Reconciler> all = reconciler_of_all();
+  Reconciler& reconciler = *all;
   std::int64_t seq = 0;
   for (; seq < kWarm; ++seq)
-    take(director, resp_of(seq + 1), seq + 1);
+    take(reconciler, resp_of(seq + 1), seq + 1);
   for ([[maybe_unused]] auto _ : state) {
     state.PauseTiming();
     const std::string bytes = resp_of(++seq);
     state.ResumeTiming();
-    take(director, bytes, seq);
+    take(reconciler, bytes, seq);
   }
-  if (!at_work(director)) return state.SkipWithError("not all hosts are awake, all VMs at rest");
+  if (!at_work(reconciler)) return state.SkipWithError("not all hosts are awake, all VMs at rest");
   state.SetItemsProcessed(state.iterations() * kHosts * kVms);
 }
 BENCHMARK(decode_and_decide);

@@ -42,14 +42,14 @@ drivers::sim::Scenario equal_hosts() {
   }
   // nemuri waits for this host, and plans nothing itself meanwhile.
   out.settings.hosts.emplace_back().name = {"missing"};
-  out.settings.start_patience = out.length * 2;
+  out.settings.startup_timeout = out.length * 2;
   return out;
 }
 
-const actors::Director& warm() {
+const actors::Reconciler& warm() {
   static experiments::Simulation simulation{equal_hosts(), {.journal = false}};
   simulation.run_until(kWarm);
-  return simulation.director();
+  return simulation.reconciler();
 }
 
 void plan(benchmark::State& state, bool empties) {
@@ -58,7 +58,7 @@ void plan(benchmark::State& state, bool empties) {
   actors::Scope scope;
   scope.drains = empties;
   for (const actors::Host* host : pool.in_order())
-    if (!empties && *host->order % kFullOneIn == 0) scope.hosts.push_back(host);
+    if (!empties && *host->position % kFullOneIn == 0) scope.hosts.push_back(host);
   std::size_t proposals = 0;
   for ([[maybe_unused]] auto _ : state)
     proposals = policy->plan(kWarm, pool, scope).size();
@@ -69,9 +69,10 @@ BENCHMARK_CAPTURE(plan, relieve, false)->Unit(benchmark::kMillisecond);
 BENCHMARK_CAPTURE(plan, empty, true)->Unit(benchmark::kMillisecond);
 
 void explain(benchmark::State& state) {
-  const actors::Director& director = warm();
+  const actors::Reconciler& reconciler = warm();
   for ([[maybe_unused]] auto _ : state)
-    if (!actors::explanation_of(kWarm, director, "vm77").ok()) return state.SkipWithError("no VM");
+    if (!actors::explanation_of(kWarm, reconciler, "vm77").ok())
+      return state.SkipWithError("no VM");
   state.SetItemsProcessed(state.iterations());
 }
 BENCHMARK(explain)->Unit(benchmark::kMillisecond);

@@ -21,14 +21,14 @@ constexpr reactor::Duration kLength{300'000};
 std::vector<actors::ports::JournalFields> journal_of(Simulation& simulation) {
   simulation.run_until(reactor::Instant{kLength});
   std::vector<actors::ports::JournalFields> out;
-  for (const auto& [id, fields] : simulation.models().stream().journal())
+  for (const auto& [id, fields] : simulation.models().store().journal())
     out.push_back(fields);
   std::ranges::stable_sort(
       out, {}, [](const auto& fields) { return actors::read_entry(fields).value().turn; });
   return out;
 }
 
-void fill(actors::JournalEntry& entry, const drivers::sim::SimStream& stream) {
+void fill(actors::JournalEntry& entry, const drivers::sim::SimStore& stream) {
   for (actors::Input& input : entry.inputs)
     if (auto* stats = std::get_if<actors::input::Stats>(&input))
       stats->samples = stream.samples(stats->host, stats->first, stats->last);
@@ -41,7 +41,7 @@ void replay(benchmark::State& state) {
     actors::Replay again;
     for (const auto& fields : journal) {
       auto entry = actors::read_entry(fields).value();
-      fill(entry, simulation.models().stream());
+      fill(entry, simulation.models().store());
       if (again.feed(entry).value()) return state.SkipWithError("the replay differs");
     }
   }

@@ -15,7 +15,7 @@ namespace {
 
 using namespace std::chrono_literals;
 using drivers::sim::Scenario;
-using drivers::sim::SimStream;
+using drivers::sim::SimStore;
 
 void reset_peak_memory() {
   malloc_trim(0);
@@ -85,7 +85,7 @@ void snapshots(benchmark::State& state) {
   Scenario scenario = fleet::scenario("pack", static_cast<int>(state.range(0)), 21s);
   scenario.settings.snapshot_every = 10s;
   std::vector<Written> journal;
-  const auto keep = [&](const SimStream& stream, const SimStream::Entry& stored) {
+  const auto keep = [&](const SimStore& stream, const SimStore::Entry& stored) {
     const auto is = [&](const char* kind) {
       return std::ranges::count(stored.second, std::pair<std::string, std::string>{"kind", kind}) >
              0;

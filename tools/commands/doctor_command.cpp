@@ -38,7 +38,7 @@ reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& 
       return reactor::Error{
           reactor::Errc::malformed,
           word + " is no <domain> with a <name>; check it with virt-xml-validate"};
-    out.new_vms.push_back({std::move(facts->needs), std::move(facts->cpu),
+    out.new_vms.push_back({std::move(facts->requirements), std::move(facts->cpu),
                            drivers::xml::read_resources(xml.value())});
   }
   return out;

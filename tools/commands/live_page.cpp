@@ -22,7 +22,7 @@ constexpr reactor::Duration kBetweenViews{1'000};
 }  // namespace
 
 LivePage::LivePage(reactor::Loop& loop, const std::string& listen,
-                   const actors::Controller& controller, const EnergyKeeper& energy)
+                   const actors::Controller& controller, const EnergyRecorder& energy)
     : loop_(loop),
       listen_(listen),
       controller_(controller),
@@ -59,7 +59,7 @@ std::optional<Page> LivePage::answer(const std::string& path) {
 }
 
 std::optional<Page> LivePage::explain(const std::string& name) const {
-  const auto found = actors::explanation_of(loop_.now(), controller_.director(), name);
+  const auto found = actors::explanation_of(loop_.now(), controller_.reconciler(), name);
   if (!found.ok()) return std::nullopt;
   return Page{"application/json", actors::print_json(found.value())};
 }
@@ -69,7 +69,7 @@ const std::string& LivePage::history() {
   if (!history_.empty() && loop_.now() - history_at_ < kBetweenViews) return history_;
   history_at_ = loop_.now();
   std::string& out = history_ = "{\"pool\":" + view() + ",\"points\":[";
-  for (const EnergyKeeper::Point& point : energy_.points())
+  for (const EnergyRecorder::Point& point : energy_.points())
     out += actors::print_json({point.at.count(), point.power.now, point.power.all_awake}) + ',';
   if (out.ends_with(',')) out.pop_back();
   out += "],\"lines\":[";
@@ -81,7 +81,7 @@ const std::string& LivePage::history() {
 
 std::string LivePage::view() const {
   return actors::print_json(
-      actors::live_view(loop_.now(), controller_.director(), energy_.books(), energy_.today()));
+      actors::live_view(loop_.now(), controller_.reconciler(), energy_.books(), energy_.today()));
 }
 
 }  // namespace commands

@@ -6,14 +6,14 @@
 
 #include "actors/views/metrics.h"
 #include "drivers/web/http_server.h"
-#include "tools/commands/energy_keeper.h"
+#include "tools/commands/energy_recorder.h"
 
 namespace commands {
 
 class LivePage {
  public:
   LivePage(reactor::Loop& loop, const std::string& listen, const actors::Controller& controller,
-           const EnergyKeeper& energy);
+           const EnergyRecorder& energy);
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
@@ -33,7 +33,7 @@ class LivePage {
   reactor::Loop& loop_;
   const std::string listen_;
   const actors::Controller& controller_;
-  const EnergyKeeper& energy_;
+  const EnergyRecorder& energy_;
   actors::TurnTimes turns_;
   std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later
   std::string history_;            ///< built at most once a second, however many ask for it

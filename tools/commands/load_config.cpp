@@ -52,7 +52,7 @@ std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
 
 std::vector<std::string> keep_unwakeable_awake(Loaded& config) {
   std::vector<std::string> out;
-  for (actors::HostPlan& plan : config.settings.hosts) {
+  for (actors::HostConfig& plan : config.settings.hosts) {
     const auto power = config.drivers.wake.hosts.find(plan.name);
     if (power == config.drivers.wake.hosts.end()) continue;
     for (const std::string& fault : drivers::power::faults_of_secrets(power->second)) {

@@ -75,7 +75,7 @@ Left awake_of(const Json& status, const std::vector<std::string>& hosts) {
       return Error{Errc::refused, fmt::format("{0} is faulty; see nemuri explain {0}", name)};
     if (host.value("needed_by", 0) > 0)
       return Error{Errc::refused, name + " is needed again, so it does not sleep"};
-    if (const std::string why = reason_if(host, "used_by_hand"); !why.empty())
+    if (const std::string why = reason_if(host, "manual_use"); !why.empty())
       return Error{Errc::refused, fmt::format("{} {}", name, why)};
     out.push_back(fmt::format("{} is {}", name, state));
   }

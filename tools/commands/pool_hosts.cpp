@@ -2,7 +2,7 @@
 
 #include "drivers/libvirt/hypervisor.h"
 #include "drivers/power/meters.h"
-#include "drivers/power/way_maker.h"
+#include "drivers/power/power_driver_factory.h"
 #include "drivers/sim/models.h"
 #include "drivers/sim_live/redis_agents.h"
 #include "drivers/sim_live/since_start.h"
@@ -33,17 +33,17 @@ class RealHosts final : public PoolHosts {
   }
 
  private:
-  drivers::power::PoolWays make_ways(const Loaded& config) {
+  drivers::power::PoolDrivers make_ways(const Loaded& config) {
     const drivers::WakeSettings& wake = config.drivers.wake;
-    drivers::power::PoolWays out = ways_.make(wake);
-    for (const actors::HostPlan& host : config.settings.hosts)
-      if (host.verify == actors::SuspendProof::watts)
+    drivers::power::PoolDrivers out = ways_.make(wake);
+    for (const actors::HostConfig& host : config.settings.hosts)
+      if (host.verify == actors::SuspendCheck::watts)
         out.at(host.name).reader =
             meters_.state_reader(host.name, {wake.hosts.at(host.name).asleep_below_mw});
     return out;
   }
 
-  drivers::power::WayMaker ways_;
+  drivers::power::PowerDriverFactory ways_;
   drivers::power::Meters meters_;
   drivers::power::Waker wake_;
   drivers::libvirt::Hypervisor hypervisor_;
@@ -60,8 +60,8 @@ class SimulatedHosts final : public PoolHosts {
                  .secrets = config.drivers.state_dir + "/secrets",
                  .pool = config.settings.pool},
                 host_names(config),
-                [this](std::size_t host, const drivers::agent::HeardOrder& heard) {
-                  models_.agents().hear(host, heard.id, heard.order);
+                [this](std::size_t host, const drivers::agent::ReceivedCommand& heard) {
+                  models_.agents().hear(host, heard.id, heard.command);
                 }),
         models_(clock_, scenario, wall_clock(), &agents_) {
     models_.start(domains);

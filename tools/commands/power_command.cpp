@@ -17,7 +17,7 @@ namespace {
 
 /// Asks the controller for drills (sleep and wake tests). Returns the hosts that it will test.
 /// Errors: unreachable, refused.
-reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options) {
+reactor::Result<std::set<std::string>> ask_for_wake_tests(const TestOptions& options) {
   const auto answer =
       ask(command_socket(options.socket),
           {{"op", "drill"}, {"hosts", options.hosts}, {"all_empty", options.all_empty}});
@@ -29,8 +29,9 @@ reactor::Result<std::set<std::string>> ask_for_drills(const TestOptions& options
 /// None: the line has no result.
 std::optional<bool> outcome(const Json& line) {
   const std::string code = line["reason"].value("code", ""), to = line.value("to", "");
-  if (code == "drill_passed") return true;
-  if (code == "drill_impossible" || code == "drill_failed" || to == "faulty" || to == "unreachable")
+  if (code == "wake_test_passed") return true;
+  if (code == "wake_test_impossible" || code == "wake_test_failed" || to == "faulty" ||
+      to == "unreachable")
     return false;
   const bool gave_up = line.value("from", "") == "suspending" && to == "awake";
   return gave_up ? std::optional{false} : std::nullopt;
@@ -67,7 +68,7 @@ int test_power(const TestOptions& options) {
   auto client = open_tail(command_socket(options.socket));
   if (!client.ok()) return fail("power test", client.error().detail);
   SocketClient tail = std::move(client).value();
-  const auto asked = ask_for_drills(options);
+  const auto asked = ask_for_wake_tests(options);
   if (!asked.ok()) return fail("power test", asked.error().detail);
   if (asked.value().empty())
     return fail("power test", "no host can be tested now: none is empty and allowed to sleep");

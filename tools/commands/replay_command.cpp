@@ -145,8 +145,8 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
     const auto different = replay.feed(entry);
     if (!different.ok()) return fail("replay", different.error().detail);
     if (different.value()) return report(*different.value());
-    if (!compares || !replay.director()) continue;
-    loads.look(entry.t, replay.director()->pool());
+    if (!compares || !replay.reconciler()) continue;
+    loads.look(entry.t, replay.reconciler()->pool());
     migrations += std::ranges::count_if(entry.changes, [](const actors::Change& change) {
       return change.kind == actors::ActorKind::migration && change.to == "complete";
     });

@@ -79,44 +79,44 @@ std::string Requests::answer(const std::string& text, bool may_act) {
 // Ends the turn first, because pending events of libvirt may change the answer to a command.
 Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (may_act) controller_.end_turn();
-  const actors::Director& director = controller_.director();
+  const actors::Reconciler& reconciler = controller_.reconciler();
   if (request.op == "status" && request.hosts)
-    return actors::status_of(loop_.now(), director, *request.hosts,
+    return actors::status_of(loop_.now(), reconciler, *request.hosts,
                              request.vms.value_or(std::set<actors::VmId>{}));
-  if (request.op == "status") return actors::status_of(loop_.now(), director);
+  if (request.op == "status") return actors::status_of(loop_.now(), reconciler);
   if (request.op == "meters") return actors::meters_view(loop_.now(), books_);
   if (request.op == "explain")
-    return actors::explanation_of(loop_.now(), director, request.name.value_or(""));
+    return actors::explanation_of(loop_.now(), reconciler, request.name.value_or(""));
   if (!may_act)
     return Error{Errc::refused,
                  "op must be tail, status, meters or explain; commands have a socket of their own"};
   if (request.op == "pause") return pause(request);
   if (request.op == "want") return want(request);
   const auto acts = {
-      std::pair{"maintenance", &Requests::maintain}, std::pair{"drill", &Requests::drill},
+      std::pair{"maintenance", &Requests::maintain}, std::pair{"drill", &Requests::wake_test},
       std::pair{"migrate", &Requests::migrate},      std::pair{"sleep", &Requests::let_sleep},
       std::pair{"start", &Requests::start},          std::pair{"stop", &Requests::stop},
       std::pair{"place", &Requests::place},          std::pair{"create", &Requests::place}};
   for (const auto& [op, act] : acts) {
     if (request.op != op) continue;
-    if (director.blind())
-      return Error{Errc::refused, "nemuri cannot act now: " + *director.why_blind()};
+    if (reconciler.blind())
+      return Error{Errc::refused, "nemuri cannot act now: " + *reconciler.why_blind()};
     return (this->*act)(request);
   }
   return Error{Errc::refused, "there is no op " + actors::in_quotes(request.op)};
 }
 
 Requests::Answer Requests::maintain(const Request& request) {
-  const actors::Director& director = controller_.director();
+  const actors::Reconciler& reconciler = controller_.reconciler();
   const auto hosts = request.hosts.value_or(std::vector<HostId>{});
   for (const HostId& host : hosts)
-    if (!director.pool().hosts.contains(host)) return no_host(host);
+    if (!reconciler.pool().hosts.contains(host)) return no_host(host);
   const bool on = request.on.value_or(true);
   const auto until = request.time ? std::optional{loop_.now() + *request.time} : std::nullopt;
   Json out{{"type", "maintenance"}, {"longer", Json::array()}};
   std::vector<actors::Input> all;  // in one turn, so that no VM moves from one of them to the next
   for (const HostId& host : hosts)
-    if (on && lasts_longer(director.pool().hosts.at(host).actor.record(), until))
+    if (on && lasts_longer(reconciler.pool().hosts.at(host).actor.record(), until))
       out["longer"].push_back(host.text);
     else
       all.emplace_back(input::MaintenanceAsked{host, on, until});
@@ -125,8 +125,8 @@ Requests::Answer Requests::maintain(const Request& request) {
 }
 
 // Starts sleep and wake tests. The results appear in the tail, not in the answer.
-Requests::Answer Requests::drill(const Request& request) {
-  const actors::Pool& pool = controller_.director().pool();
+Requests::Answer Requests::wake_test(const Request& request) {
+  const actors::Pool& pool = controller_.reconciler().pool();
   const auto named = request.hosts.value_or(std::vector<HostId>{});
   std::set<HostId> hosts{named.begin(), named.end()};
   if (request.all_empty.value_or(false))
@@ -137,7 +137,7 @@ Requests::Answer Requests::drill(const Request& request) {
     if (!pool.hosts.contains(host)) return no_host(host);
     out["hosts"].push_back(host.text);
   }
-  controller_.command(input::DrillAsked{{hosts.begin(), hosts.end()}});
+  controller_.command(input::WakeTestAsked{{hosts.begin(), hosts.end()}});
   return out;
 }
 
@@ -149,12 +149,12 @@ Requests::Answer Requests::want(const Request& request) {
 
 // Lets hosts sleep even if a person has just used them. Refuses if anything else keeps one awake.
 Requests::Answer Requests::let_sleep(const Request& request) {
-  const actors::Director& director = controller_.director();
+  const actors::Reconciler& reconciler = controller_.reconciler();
   const auto hosts = request.hosts.value_or(std::vector<HostId>{});
   for (const HostId& id : hosts) {
-    const auto host = director.pool().hosts.find(id);
-    if (host == director.pool().hosts.end()) return no_host(id);
-    std::string why = actors::why_awake(director.pool(), director.pool_state(), host->second);
+    const auto host = reconciler.pool().hosts.find(id);
+    if (host == reconciler.pool().hosts.end()) return no_host(id);
+    std::string why = actors::why_awake(reconciler.pool(), reconciler.pool_state(), host->second);
     if (why.empty() && host->second.reserve)
       why = "it is a reserve (power.reserve_hosts, power.failover_hosts)";
     if (!why.empty()) return Error{Errc::refused, id.text + " stays awake: " + why};
@@ -166,7 +166,7 @@ Requests::Answer Requests::let_sleep(const Request& request) {
 
 Requests::Answer Requests::migrate(const Request& request) {
   const auto found =
-      actors::destination_of(loop_.now(), controller_.director(), request.name.value_or(""),
+      actors::destination_of(loop_.now(), controller_.reconciler(), request.name.value_or(""),
                              request.to.value_or(HostId{}));
   if (!found.ok()) return found.error();
   const actors::Destination& there = found.value();
@@ -177,11 +177,11 @@ Requests::Answer Requests::migrate(const Request& request) {
 // For `place` and `create`.
 Requests::Answer Requests::place(const Request& request) {
   const auto facts = drivers::xml::read_domain(request.xml.value_or(""));
-  if (!facts || facts->needs.vm == actors::VmId{})
+  if (!facts || facts->requirements.vm == actors::VmId{})
     return Error{Errc::refused, "xml must be the definition of a VM, with a name and a UUID"};
-  const actors::ports::VmNeeds& vm = facts->needs;
+  const actors::ports::VmRequirements& vm = facts->requirements;
   const auto host =
-      actors::host_for(controller_.director().pool(), vm, request.to.value_or(HostId{}));
+      actors::host_for(controller_.reconciler().pool(), vm, request.to.value_or(HostId{}));
   if (!host.ok()) return host.error();
   if (request.op == "create")
     controller_.create({vm.vm, host.value(), vm.name, vm.memory}, *request.xml);
@@ -189,7 +189,7 @@ Requests::Answer Requests::place(const Request& request) {
 }
 
 Requests::Answer Requests::stop(const Request& request) {
-  const actors::Pool& pool = controller_.director().pool();
+  const actors::Pool& pool = controller_.reconciler().pool();
   const auto vm = actors::vm_to_stop(pool, request.name.value_or(""));
   if (!vm.ok()) return vm.error();
   Json out{{"type", "stop"}, {"id", vm.value().text()}};
@@ -200,7 +200,7 @@ Requests::Answer Requests::stop(const Request& request) {
 
 // A UUID never matches a name. Otherwise a VM named after another VM's UUID could take its place.
 Requests::Answer Requests::start(const Request& request) {
-  const actors::Pool& pool = controller_.director().pool();
+  const actors::Pool& pool = controller_.reconciler().pool();
   const std::string name = request.name.value_or("");
   const auto uuid = actors::VmId::parse(name);
   for (const auto& [id, vm] : pool.vms)
@@ -223,7 +223,7 @@ Requests::Answer Requests::start(const Request& request) {
 }
 
 Requests::Answer Requests::pause(const Request& request) {
-  if (const auto& why = controller_.director().why_blind())
+  if (const auto& why = controller_.reconciler().why_blind())
     return Error{Errc::refused,
                  "nemuri cannot save this now: " + *why +
                      ". Try again when this controller leads, or ask the one that does"};

@@ -24,7 +24,7 @@ class Requests {
   Answer answer(const Request& request, bool may_act);
   Answer place(const Request& request);
   Answer maintain(const Request& request);
-  Answer drill(const Request& request);
+  Answer wake_test(const Request& request);
   Answer want(const Request& request);
   Answer let_sleep(const Request& request);
   Answer migrate(const Request& request);

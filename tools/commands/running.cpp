@@ -36,17 +36,17 @@ drivers::local::LineServer::Options command_options(const drivers::DriverSetting
 
 bool changes_policy(const actors::Settings& before, const actors::Settings& after) {
   std::map<actors::HostId, actors::Role> roles;
-  for (const actors::HostPlan& host : before.hosts)
+  for (const actors::HostConfig& host : before.hosts)
     roles.emplace(host.name, host.role);
-  const auto has_other_role = [&](const actors::HostPlan& host) {
+  const auto has_other_role = [&](const actors::HostConfig& host) {
     return roles.contains(host.name) && roles.at(host.name) != host.role;
   };
   return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
 
-drivers::redis::StreamSettings stream_settings(const Loaded& config,
-                                               const drivers::redis::Holder& holder,
-                                               drivers::redis::Endpoint redis) {
+drivers::redis::StoreSettings store_settings(const Loaded& config,
+                                             const drivers::redis::Holder& holder,
+                                             drivers::redis::Endpoint redis) {
   return {.endpoint = std::move(redis),
           .keys = drivers::redis::Keys{config.settings.pool},
           .lease_value = holder.lease_value(),
@@ -70,11 +70,11 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
                 [this](const auto& request) { return requests_.answer(request, true); }),
       hosts_(hosts),
       relay_(relay),
-      stream_(loop, stream_settings(config_, holder, std::move(redis)), relay_),
+      stream_(loop, store_settings(config_, holder, std::move(redis)), relay_),
       alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
       energy_(loop, config_.drivers, hosts_.meter(),
-              [this]() -> const actors::Pool& { return controller_.director().pool(); }),
+              [this]() -> const actors::Pool& { return controller_.reconciler().pool(); }),
       page_(loop, config_.drivers.web_listen, controller_, energy_),
       requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
@@ -110,7 +110,7 @@ actors::ControllerSetup Running::setup() {
 // If the sockets are in the state folder, the groups in `socket` need the right to enter it. All
 // other files there are private.
 reactor::Result<reactor::Unit> Running::open() {
-  const drivers::TailSettings& tail = config_.drivers.tail;
+  const drivers::SocketSettings& tail = config_.drivers.tail;
   const bool shared = tail.socket.empty() && !(tail.group.empty() && tail.operators.empty());
   chmod(config_.drivers.state_dir.c_str(), shared ? 0711 : 0700);
   page_.open();

@@ -10,7 +10,7 @@
 #include "drivers/local/exec_alert.h"
 #include "drivers/local/line_server.h"
 #include "drivers/redis/lease.h"
-#include "drivers/redis/redis_stream.h"
+#include "drivers/redis/redis_store.h"
 #include "drivers/redis/server.h"
 #include "reactor/loop.h"
 #include "tools/commands/commands.h"
@@ -53,10 +53,10 @@ class Running {
   drivers::local::LineServer tail_, commands_;
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
-  drivers::redis::RedisStream stream_;
+  drivers::redis::RedisStore stream_;
   drivers::local::ExecAlert alert_;
   actors::Controller controller_;
-  EnergyKeeper energy_;
+  EnergyRecorder energy_;
   LivePage page_;
   Requests requests_;
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested

@@ -70,16 +70,16 @@ void print_hosts(const Json& status) {
   for (const Json& host : hosts) {
     const std::string load =
         host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
-    std::string desk;
+    std::string admission;
     if (host.contains("admission"))
-      desk = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
-                         host["admission"]["tickets"].get<int>(),
-                         host["admission"]["waiting"].get<int>());
+      admission = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
+                              host["admission"]["tickets"].get<int>(),
+                              host["admission"]["waiting"].get<int>());
     fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
-               cores(host, "capacity_mcores"), load, host.value("vms", 0), io_columns(host), desk,
-               waits(host));
+               cores(host, "capacity_mcores"), load, host.value("vms", 0), io_columns(host),
+               admission, waits(host));
   }
 }
 

@@ -66,7 +66,7 @@ std::optional<int> has_started(const Json& line, const Json& /*answer*/) {
 
 // A VM that somebody migrates is also gone from its host, but it still runs.
 std::optional<int> has_stopped(const Json& line, const Json& answer) {
-  const bool left = line["reason"]["detail"] == words_of(actors::ports::Ending::migrated);
+  const bool left = line["reason"]["detail"] == words_of(actors::ports::ShutoffReason::migrated);
   if (line["reason"]["code"] == "not_stopped" || left) return kFailed;
   if (line["reason"]["code"] == "runs_on_both")
     return fail("stop", "the VM now runs twice, and only one copy was told to stop");

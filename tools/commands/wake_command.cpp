@@ -8,7 +8,7 @@
 
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
-#include "drivers/power/way_maker.h"
+#include "drivers/power/power_driver_factory.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/socket_client.h"
@@ -132,7 +132,7 @@ std::string unknown_host(const WakeOptions& options, const Loaded& config) {
 std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId>& hosts,
                  reactor::Duration watch) {
   reactor::Loop loop;
-  drivers::power::WayMaker ways{loop};
+  drivers::power::PowerDriverFactory ways{loop};
   drivers::power::Waker waker{loop, ways.make(settings), settings.operations};
   std::list<Waking> wakings;
   std::size_t left = hosts.size(), failed = 0;

@@ -10,12 +10,12 @@ namespace doctor {
 
 using actors::clean_texts;
 using actors::ports::AgentState;
-using actors::ports::DomainLook;
+using actors::ports::DomainStatus;
 using actors::ports::GuestCpu;
+using actors::ports::InspectCall;
+using actors::ports::Inspection;
 using actors::ports::Probe;
 using actors::ports::Resource;
-using actors::ports::Survey;
-using actors::ports::SurveyCall;
 using drivers::config::Loaded;
 using reactor::Duration;
 using reactor::Result;
@@ -24,7 +24,7 @@ namespace {
 
 // Shortens the time limit of libvirt calls, because a person waits for the result.
 drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration limit) {
-  settings.call_limit = std::min(settings.call_limit, limit);
+  settings.call_timeout = std::min(settings.call_timeout, limit);
   return settings;
 }
 
@@ -33,9 +33,9 @@ constexpr const char* kNoUri =
 
 // Makes the texts from a host and its libvirt safe to print on a terminal.
 void clean(HostSeen& host) {
-  clean_texts(host.survey);
+  clean_texts(host.inspection);
   clean_texts(host.running);
-  clean_texts(host.hello);
+  clean_texts(host.info);
   clean_texts(host.why_unseen);
   for (auto& [cpu, verdict] : host.fits)
     clean_texts(verdict);
@@ -68,7 +68,7 @@ Examination::Examination(reactor::Loop& loop, const Loaded& config,
       limit_(limit),
       reach_(loop),
       hypervisor_(loop, with_limit(config.drivers.libvirt, limit), *this) {
-  for (const actors::HostPlan& plan : config.settings.hosts) {
+  for (const actors::HostConfig& plan : config.settings.hosts) {
     pool_.hosts.emplace_back().host = plan.name;
     uris_[plan.name] = plan.libvirt_uri;
   }
@@ -92,13 +92,14 @@ void Examination::begin(Subjects subjects, std::function<void(PoolSeen)> done) {
 void Examination::agents_said(AgentsSaid said) {
   pool_.why_no_redis = said.why_not;
   for (HostSeen& host : pool_.hosts) {
-    const auto hello = said.hellos.find(host.host);
+    const auto info = said.infos.find(host.host);
     const auto clock = said.clocks.find(host.host);
     if (clock != said.clocks.end()) host.clock_ahead = clock->second;
-    if (hello == said.hellos.end()) continue;
-    host.hello = std::move(hello->second);
-    const auto plan = std::ranges::find(config_.settings.hosts, host.host, &actors::HostPlan::name);
-    uris_[host.host] = libvirt_uri(config_.settings, *plan, host.hello->address);
+    if (info == said.infos.end()) continue;
+    host.info = std::move(info->second);
+    const auto plan =
+        std::ranges::find(config_.settings.hosts, host.host, &actors::HostConfig::name);
+    uris_[host.host] = libvirt_uri(config_.settings, *plan, host.info->address);
   }
   open_links();
 }
@@ -106,7 +107,7 @@ void Examination::agents_said(AgentsSaid said) {
 // True if we can connect to the host. Otherwise sets `why_unseen`. Skips a host whose agent
 // reported that it sleeps, because the connection would only time out.
 bool Examination::has_uri(HostSeen& host) const {
-  if (host.hello && host.hello->state == AgentState::down)
+  if (host.info && host.info->state == AgentState::down)
     host.why_unseen = "it sleeps, by its agent's word";
   else if (uris_.at(host.host).empty())
     host.why_unseen = kNoUri;
@@ -128,7 +129,7 @@ void Examination::open_links() {
 
 void Examination::give_up_links() {
   for (const HostId& host : std::exchange(linking_, {})) {
-    const std::string why = hypervisor_.why_unlinked(host);
+    const std::string why = hypervisor_.why_disconnected(host);
     seen(host).why_unseen =
         why.empty() ? "its libvirt has not answered in " + std::to_string(limit_.count()) + " ms"
                     : why;
@@ -137,32 +138,32 @@ void Examination::give_up_links() {
   }
 }
 
-void Examination::linked(const HostId& name, actors::ports::HostLook look) {
+void Examination::connected(const HostId& name, actors::ports::HostDomains look) {
   if (linking_.erase(name) == 0) return;
   HostSeen& host = seen(name);
-  if (host.hello && is_other_machine(*host.hello, look.machine)) {
+  if (host.info && is_other_machine(*host.info, look.machine)) {
     host.why_unseen =
         actors::to_text({.code = actors::ReasonCode::other_machine, .detail = uris_.at(name)});
     return answered();
   }
-  for (const DomainLook& domain : look.domains)
+  for (const DomainStatus& domain : look.domains)
     if (!is_gone(domain.state)) host.running.push_back({domain.vm, domain.name});
   knock(host);
-  survey(host);
+  inspect(host);
 }
 
 // Nothing to do: if the link breaks, the calls to this host report the error.
-void Examination::unlinked(const HostId& /*host*/, std::string /*why*/) {}
+void Examination::disconnected(const HostId& /*host*/, std::string /*why*/) {}
 
 // Tests the first and the last migration port. Nothing listens there before a migration, so a
 // refused connection is good. No answer means that a firewall drops the packets.
 void Examination::knock(HostSeen& host) {
   const auto libvirt = drivers::libvirt::endpoint_of(uris_.at(host.host));
-  std::string address = host.hello ? host.hello->migration_address : std::string{};
+  std::string address = host.info ? host.info->migration_address : std::string{};
   if (address.empty() && libvirt) address = libvirt->host;
   if (address.empty()) return;
-  const bool told = host.hello && host.hello->facts;
-  const auto facts = told ? *host.hello->facts : actors::ports::HostFacts{};
+  const bool told = host.info && host.info->facts;
+  const auto facts = told ? *host.info->facts : actors::ports::HostFacts{};
   for (const std::int64_t port : std::set{facts.first_port, facts.last_port}) {
     ++waiting_;
     const drivers::libvirt::Endpoint to{address, std::to_string(port)};
@@ -173,18 +174,18 @@ void Examination::knock(HostSeen& host) {
   }
 }
 
-void Examination::survey(HostSeen& host) {
-  SurveyCall call{host.host, {}, {}};
+void Examination::inspect(HostSeen& host) {
+  InspectCall call{host.host, {}, {}};
   for (const auto& domain : host.running)
     if (is_subject(subjects_, domain)) call.vms.push_back(domain.vm);
-  hypervisor_.survey(call, [this, &host](const auto& survey) { surveyed(host, survey); });
+  hypervisor_.inspect(call, [this, &host](const auto& inspection) { synced(host, inspection); });
 }
 
-void Examination::surveyed(HostSeen& host, const Result<Survey>& survey) {
-  if (survey.ok())
-    host.survey = survey.value();
+void Examination::synced(HostSeen& host, const Result<Inspection>& inspection) {
+  if (inspection.ok())
+    host.inspection = inspection.value();
   else
-    host.why_unseen = survey.error().detail;
+    host.why_unseen = inspection.error().detail;
   answered();
 }
 
@@ -193,23 +194,24 @@ void Examination::compare_cpus() {
   waiting_ = 1;
   for (HostSeen& host : pool_.hosts) {
     if (!host.seen()) continue;
-    SurveyCall call{host.host, {}, {}};
+    InspectCall call{host.host, {}, {}};
     for (const HostSeen& other : pool_.hosts)
-      for (const GuestCpu& cpu : other.survey.cpus)
+      for (const GuestCpu& cpu : other.inspection.cpus)
         if (&other != &host && std::ranges::count(call.cpus, cpu.id, &GuestCpu::id) == 0)
           call.cpus.push_back(cpu);
     for (const NewVm& vm : subjects_.new_vms)
       if (vm.cpu) call.cpus.push_back(*vm.cpu);
     if (call.cpus.empty()) continue;
     ++waiting_;
-    hypervisor_.survey(call, [this, &host](const auto& survey) { compared(host, survey); });
+    hypervisor_.inspect(call,
+                        [this, &host](const auto& inspection) { compared(host, inspection); });
   }
   answered();
 }
 
-void Examination::compared(HostSeen& host, const Result<Survey>& survey) {
-  if (survey.ok())
-    for (const actors::ports::CpuVerdict& verdict : survey.value().fits)
+void Examination::compared(HostSeen& host, const Result<Inspection>& inspection) {
+  if (inspection.ok())
+    for (const actors::ports::CpuVerdict& verdict : inspection.value().fits)
       host.fits.emplace(verdict.cpu, verdict);
   answered();
 }
@@ -219,9 +221,9 @@ void Examination::probe_sources() {
   waiting_ = 1 + pool_.hosts.size();
   retry_until_ = loop_.now() + limit_;
   for (HostSeen& host : pool_.hosts) {
-    if (host.seen() && host.hello) host.probed.emplace();
+    if (host.seen() && host.info) host.probed.emplace();
     std::vector<Probe> probes;
-    for (const actors::ports::VmNeeds& vm : host.survey.vms)
+    for (const actors::ports::VmRequirements& vm : host.inspection.vms)
       probes.push_back({.id = {}, .vm = vm.vm});
     send_probes(host, std::move(probes));
   }
@@ -251,7 +253,7 @@ void Examination::send_probes(HostSeen& host, std::vector<Probe> probes) {
   if (loop_.now() > retry_until_ + std::chrono::minutes{1}) host.probed.reset();
   if (probes.empty() || !host.probed) return answered();
   const Probe next = probes.back();
-  redis_->probe(*host.hello, next, [this, &host, vm = next.vm, probes](auto result) mutable {
+  redis_->probe(*host.info, next, [this, &host, vm = next.vm, probes](auto result) mutable {
     if (result && has_timeout(*result) && loop_.now() < retry_until_)
       return loop_.after(Duration{500}, [this, &host, probes] { send_probes(host, probes); });
     probes.pop_back();

@@ -14,7 +14,7 @@
 #include "drivers/libvirt/hypervisor.h"
 #include "drivers/libvirt/reach.h"
 #include "tools/doctor/pool_seen.h"
-#include "tools/doctor/redis_look.h"
+#include "tools/doctor/redis_probe.h"
 
 namespace doctor {
 
@@ -30,20 +30,20 @@ class Examination final : private actors::ports::HypervisorListener {
   void begin(Subjects subjects, std::function<void(PoolSeen)> done);
 
  private:
-  void linked(const actors::HostId& name, actors::ports::HostLook look) override;
-  void unlinked(const actors::HostId& host, std::string why) override;
-  void news(actors::ports::DomainNews /*news*/) override {}
+  void connected(const actors::HostId& name, actors::ports::HostDomains look) override;
+  void disconnected(const actors::HostId& host, std::string why) override;
+  void domain_event(actors::ports::EventReport /*news*/) override {}
   void stats(actors::ports::MigrationStats /*stats*/) override {}
 
   void agents_said(AgentsSaid said);
   void open_links();
   bool has_uri(HostSeen& host) const;
   void knock(HostSeen& host);
-  void survey(HostSeen& host);
-  void surveyed(HostSeen& host, const reactor::Result<actors::ports::Survey>& survey);
+  void inspect(HostSeen& host);
+  void synced(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void give_up_links();
   void compare_cpus();
-  void compared(HostSeen& host, const reactor::Result<actors::ports::Survey>& survey);
+  void compared(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void probe_sources();
   void probe_targets();
   void send_probes(HostSeen& host, std::vector<actors::ports::Probe> probes);
@@ -65,7 +65,7 @@ class Examination final : private actors::ports::HypervisorListener {
   std::set<actors::HostId> linking_;  ///< hosts that have not answered yet
   drivers::libvirt::Reach reach_;
   drivers::libvirt::Hypervisor hypervisor_;
-  std::optional<RedisLook> redis_;
+  std::optional<RedisProbe> redis_;
 };
 
 }  // namespace doctor

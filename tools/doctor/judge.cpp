@@ -6,7 +6,7 @@
 namespace doctor {
 
 using actors::ports::GuestCpu;
-using actors::ports::VmNeeds;
+using actors::ports::VmRequirements;
 using actors::preflight::HostSide;
 using actors::preflight::Move;
 using actors::preflight::Severity;
@@ -15,16 +15,16 @@ namespace {
 
 HostSide side_of(const HostSeen& host) {
   return {.host = host.host,
-          .offers = host.seen() ? &host.survey.offers : nullptr,
-          .hello = host.hello ? &*host.hello : nullptr,
+          .capabilities = host.seen() ? &host.inspection.capabilities : nullptr,
+          .info = host.info ? &*host.info : nullptr,
           .running = &host.running,
           .silent_port = host.silent_port,
           .clock_ahead = host.clock_ahead,
           .probe = host.probed ? &*host.probed : nullptr};
 }
 
-const GuestCpu* cpu_of(const HostSeen& host, const VmNeeds& vm) {
-  const auto& cpus = host.survey.cpus;
+const GuestCpu* cpu_of(const HostSeen& host, const VmRequirements& vm) {
+  const auto& cpus = host.inspection.cpus;
   const auto found = vm.cpu ? std::ranges::find(cpus, *vm.cpu, &GuestCpu::id) : cpus.end();
   return found == cpus.end() ? nullptr : &*found;
 }
@@ -48,7 +48,7 @@ Cell cell_of(Move move, const HostSeen& target) {
 }
 
 Row row_of(const PoolSeen& pool, const actors::Settings& settings, const HostSeen& source,
-           const VmNeeds& vm) {
+           const VmRequirements& vm) {
   actors::RuleGroups rules;
   rules.use(settings.rules);
   rules.set(vm.vm, vm.name, vm.labels);
@@ -78,7 +78,7 @@ actors::ports::ProbeResult probed_for(const NewVm& vm, const HostSeen& host) {
 // The VM may exist already, so its name and UUID do not count as taken.
 std::optional<Row> judge(PoolSeen pool, const actors::Settings& settings, const NewVm& vm) {
   for (HostSeen& host : pool.hosts)
-    host.running = host.survey.offers.defined = {};
+    host.running = host.inspection.capabilities.defined = {};
   const auto home = std::ranges::max_element(pool.hosts, {}, [&](const HostSeen& host) {
     const auto works =
         std::ranges::count(probed_for(vm, host).resources, actors::ports::Condition::ok,
@@ -86,16 +86,16 @@ std::optional<Row> judge(PoolSeen pool, const actors::Settings& settings, const 
     return std::pair{host.probed.has_value(), works};
   });
   if (home == pool.hosts.end() || !home->probed) return std::nullopt;
-  home->probed_vms[vm.needs.vm] = probed_for(vm, *home);
-  if (vm.cpu) home->survey.cpus.push_back(*vm.cpu);
-  return row_of(pool, settings, *home, vm.needs);
+  home->probed_vms[vm.requirements.vm] = probed_for(vm, *home);
+  if (vm.cpu) home->inspection.cpus.push_back(*vm.cpu);
+  return row_of(pool, settings, *home, vm.requirements);
 }
 
 std::vector<Row> judge(const PoolSeen& pool, const actors::Settings& settings) {
   std::vector<Row> rows;
   for (const HostSeen& source : pool.hosts) {
     const std::size_t first = rows.size();
-    for (const VmNeeds& vm : source.survey.vms)
+    for (const VmRequirements& vm : source.inspection.vms)
       rows.push_back(row_of(pool, settings, source, vm));
     std::sort(rows.begin() + static_cast<std::ptrdiff_t>(first), rows.end(),
               [](const Row& a, const Row& b) { return a.name < b.name; });

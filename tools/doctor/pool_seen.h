@@ -15,10 +15,10 @@ using actors::HostId;
 struct HostSeen {
   HostId host;
   std::string why_unseen;  ///< why its libvirt did not answer; empty: it answered
-  actors::ports::Survey survey;
+  actors::ports::Inspection inspection;
   std::vector<actors::ports::DefinedDomain> running;
   std::map<actors::CpuId, actors::ports::CpuVerdict> fits;
-  std::optional<actors::ports::HostHello> hello;
+  std::optional<actors::ports::HostInfo> info;
   /// A migration port that did not answer. Only the first and the last port are tried.
   std::optional<std::int64_t> silent_port;
   std::optional<reactor::Duration> clock_ahead;                   ///< compared with Redis' clock
@@ -36,7 +36,7 @@ struct PoolSeen {
 
 /// A definition from a file.
 struct NewVm {
-  actors::ports::VmNeeds needs;
+  actors::ports::VmRequirements requirements;
   std::optional<actors::ports::GuestCpu> cpu;
   std::vector<actors::ports::Resource> resources;
 };

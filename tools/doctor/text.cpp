@@ -91,7 +91,7 @@ std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
   for (const Said& said : gathered(rows))
     out += fmt::format("\n{} ({}): {}\n  {}\n  fix: {}\n", name_of(said.finding.severity),
                        name_of(said.finding.check), moves_of(said), said.finding.what,
-                       said.finding.mend);
+                       said.finding.fix);
   for (const Row& row : rows)
     if (row.last_error)
       out += fmt::format("\nlast migration of {}:\n  {}\n", as_name(row.name), *row.last_error);

@@ -25,7 +25,7 @@ Duration longest_precopy(const Scenario& scenario) {
   actors::Kib most{};
   for (const VmModel& vm : scenario.vms)
     most = std::max(most, vm.memory);
-  return scenario.settings.migration.precopy_limit_per_gib * most.count / kKibPerGib;
+  return scenario.settings.migration.precopy_timeout_per_gib * most.count / kKibPerGib;
 }
 
 bool copies_first(const Scenario& scenario) {
@@ -39,7 +39,7 @@ Duration looks_of(const Scenario& scenario) {
 
 // Time for resuming a broken postcopy: one attempt that hangs, and all pauses between attempts.
 Duration resumes_take(const actors::MigrationSettings& migration) {
-  return migration.half_open_after + migration.resume_limit +
+  return migration.half_open_timeout + migration.resume_timeout +
          migration.resume_wait * actors::Recovery::kLongestWaits * migration.resume_tries;
 }
 
@@ -48,11 +48,10 @@ Duration settles_within(const Scenario& scenario) {
   const actors::Settings& settings = scenario.settings;
   const actors::PowerSettings& power = settings.power;
   const actors::MigrationSettings& migration = settings.migration;
-  return power.suspend_deadline + power.backoff_longest + power.wake_deadline +
-         power.idle_before_sleep + migration.doubt_limit +
-         std::max(migration.cool_down_longest, migration.quarantine) + resumes_take(migration) +
-         settings.ticket_expiry + settings.hold_server + settings.hold_warehouse + settings.window +
-         kSpare + looks_of(scenario);
+  return power.suspend_timeout + power.max_backoff + power.wake_timeout + power.idle_before_sleep +
+         migration.status_timeout + std::max(migration.max_cool_down, migration.quarantine) +
+         resumes_take(migration) + settings.ticket_timeout + settings.hold_default +
+         settings.hold_warehouse + settings.window + kSpare + looks_of(scenario);
 }
 
 std::vector<std::string> in_both(const std::vector<std::string>& a,
@@ -84,7 +83,7 @@ std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario)
   std::vector<std::string> stays;
   for (Duration at = first; at <= end; at += kBetweenLooks) {
     run.run_until(Instant{at});
-    std::vector<std::string> wrong = unsettled(run.models(), run.director(), Instant{at});
+    std::vector<std::string> wrong = unsettled(run.models(), run.reconciler(), Instant{at});
     std::ranges::sort(wrong);
     stays = at == first ? wrong : in_both(stays, wrong);
     if (stays.empty()) break;

@@ -46,12 +46,13 @@ std::size_t place(Random& random, std::size_t count) {
   return static_cast<std::size_t>(random.between(0, static_cast<std::int64_t>(count) - 1));
 }
 
-Deed deed(Random random, Duration at, const Scenario& scenario) {
-  Deed out{.kind = static_cast<DeedKind>(random.between(0, static_cast<int>(DeedKind::job))),
-           .vm = place(random, scenario.vms.size()),
-           .to = place(random, scenario.hosts.size()),
-           .at = at};
-  const bool ends = out.kind == DeedKind::undefine || out.kind == DeedKind::job;
+ManualAction deed(Random random, Duration at, const Scenario& scenario) {
+  ManualAction out{.kind = static_cast<ManualActionKind>(
+                       random.between(0, static_cast<int>(ManualActionKind::job))),
+                   .vm = place(random, scenario.vms.size()),
+                   .to = place(random, scenario.hosts.size()),
+                   .at = at};
+  const bool ends = out.kind == ManualActionKind::undefine || out.kind == ManualActionKind::job;
   const bool stays = random.chance(250) && !ends;
   if (!stays) out.until = at + Duration{500} + random.waiting(Duration{20'000});
   return out;
@@ -60,10 +61,11 @@ Deed deed(Random random, Duration at, const Scenario& scenario) {
 // Somebody migrates a VM and then stops it, at about the time when a fault hides this from the
 // controller.
 void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
-                      std::vector<Deed>& deeds) {
+                      std::vector<ManualAction>& deeds) {
   constexpr std::array kHiding{FaultKind::controller_killed, FaultKind::libvirtd_killed,
                                FaultKind::link_lost};
-  constexpr std::array kStops{DeedKind::destroy, DeedKind::shut_down, DeedKind::save};
+  constexpr std::array kStops{ManualActionKind::destroy, ManualActionKind::shut_down,
+                              ManualActionKind::save};
   const auto fault =
       std::ranges::find(scenario.faults, kHiding.at(place(random, kHiding.size())), &Fault::kind);
   if (fault == scenario.faults.end()) return;
@@ -71,14 +73,16 @@ void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
   const Duration stop = at + ms(random, 0, 8'000);
   if (stop > calm - kShortest) return;
   const std::size_t vm = place(random, scenario.vms.size());
-  std::erase_if(deeds, [&](const Deed& other) { return other.vm == vm && other.until > at; });
-  deeds.push_back({DeedKind::migrate, vm, place(random, scenario.hosts.size()), at});
+  std::erase_if(deeds,
+                [&](const ManualAction& other) { return other.vm == vm && other.until > at; });
+  deeds.push_back({ManualActionKind::migrate, vm, place(random, scenario.hosts.size()), at});
   deeds.push_back({kStops.at(place(random, kStops.size())), vm, 0, stop});
 }
 
 // These deeds need a postcopy, so they seldom happen. They do not keep other deeds away from the
 // VM.
-Deed late_destroy(DeedKind kind, Random random, const Scenario& scenario, Duration calm) {
+ManualAction late_destroy(ManualActionKind kind, Random random, const Scenario& scenario,
+                          Duration calm) {
   return {.kind = kind,
           .vm = place(random, scenario.vms.size()),
           .at = ms(random, 0, (calm / 2).count())};
@@ -86,20 +90,23 @@ Deed late_destroy(DeedKind kind, Random random, const Scenario& scenario, Durati
 
 }  // namespace
 
-std::vector<Deed> draw_deeds(Random random, std::int64_t rate, const Scenario& scenario,
-                             Duration calm) {
-  std::vector<Deed> out;
+std::vector<ManualAction> draw_deeds(Random random, std::int64_t rate, const Scenario& scenario,
+                                     Duration calm) {
+  std::vector<ManualAction> out;
   if (rate <= 0 || scenario.vms.empty()) return out;
   const Duration mean = kMinute / rate;
   std::uint64_t number = 0;
   for (Duration at = random.waiting(mean); at < calm - kShortest; at += random.waiting(mean)) {
-    Deed next = deed(random.branch(number++), at, scenario);
+    ManualAction next = deed(random.branch(number++), at, scenario);
     if (next.until < Duration::max()) next.until = std::min(next.until, calm);
-    const auto busy = [&](const Deed& other) { return other.vm == next.vm && other.until > at; };
+    const auto busy = [&](const ManualAction& other) {
+      return other.vm == next.vm && other.until > at;
+    };
     if (std::ranges::none_of(out, busy)) out.push_back(next);
   }
   add_unseen_deeds(random.branch(number), scenario, calm, out);
-  for (const DeedKind kind : {DeedKind::destroy_source, DeedKind::destroy_remains})
+  for (const ManualActionKind kind :
+       {ManualActionKind::destroy_source, ManualActionKind::destroy_remains})
     out.push_back(late_destroy(kind, random.branch(++number), scenario, calm));
   return out;
 }

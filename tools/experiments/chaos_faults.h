@@ -23,7 +23,7 @@ std::vector<sim::Fault> draw_faults(reactor::Random random, std::int64_t rate,
 
 /// Creates what people and tools do to the VMs: `rate` deeds per minute on average, one at a time
 /// for each VM. Most are undone before `calm`.
-std::vector<sim::Deed> draw_deeds(reactor::Random random, std::int64_t rate,
-                                  const sim::Scenario& scenario, reactor::Duration calm);
+std::vector<sim::ManualAction> draw_deeds(reactor::Random random, std::int64_t rate,
+                                          const sim::Scenario& scenario, reactor::Duration calm);
 
 }  // namespace experiments

@@ -12,7 +12,7 @@ namespace experiments {
 using namespace drivers::sim;
 
 using actors::Role;
-using actors::SuspendProof;
+using actors::SuspendCheck;
 using actors::ports::MigrationMode;
 using reactor::Random;
 
@@ -27,47 +27,47 @@ constexpr std::int64_t kMostDirty = kLeastBytes / 8;   // low enough for every p
 
 // Some pools test that hosts wake (power.wake_test.mode), and some have a reserve of awake hosts.
 void draw_power(Random& random, actors::PowerSettings& out) {
-  if (random.chance(250)) out.proof = actors::Proof::required;
-  out.drill_sleep = ms(random, 1'000, 3'000);
+  if (random.chance(250)) out.wake_test = actors::WakeTestMode::required;
+  out.wake_test_sleep = ms(random, 1'000, 3'000);
   out.reserve = random.chance(800) ? 0 : random.between(1, 2);
   if (random.chance(50)) out.reserve.reset();
-  out.awake_least = random.chance(800) ? Duration{0} : ms(random, 0, 5'000);
+  out.min_awake = random.chance(800) ? Duration{0} : ms(random, 0, 5'000);
   out.rotate = random.chance(300);
-  out.after_hand = Duration{5'000};
-  out.spare = random.chance(50) ? 1 : 0;
+  out.manual_grace = Duration{5'000};
+  out.failover_hosts = random.chance(50) ? 1 : 0;
 }
 
 actors::Settings settings(Random random) {
   actors::Settings out = default_settings();
   out.window = ms(random, 5, 10) * 1'000;
-  out.hold_server = ms(random, 5'000, 15'000);
+  out.hold_default = ms(random, 5'000, 15'000);
   out.hold_warehouse = ms(random, 5'000, 15'000);
   out.tickets = random.between(1, 2);
-  out.distribution_parallel = random.between(1, 2);
-  out.ticket_expiry = ms(random, 10'000, 20'000);
+  out.max_outgoing = random.between(1, 2);
+  out.ticket_timeout = ms(random, 10'000, 20'000);
   out.snapshot_every = ms(random, 30'000, 120'000);
   const std::int64_t way = random.between(0, 9);
   out.migration.mode = way < 6   ? MigrationMode::postcopy
                        : way < 7 ? MigrationMode::precopy
                        : way < 8 ? MigrationMode::precopy_then_postcopy
                                  : MigrationMode::postcopy_after_precopy;
-  out.migration.precopy_limit_per_gib = ms(random, 5'000, 15'000);
-  out.migration.doubt_limit = ms(random, 5'000, 20'000);
-  out.migration.resume_limit = Duration{20'000};
+  out.migration.precopy_timeout_per_gib = ms(random, 5'000, 15'000);
+  out.migration.status_timeout = ms(random, 5'000, 20'000);
+  out.migration.resume_timeout = Duration{20'000};
   out.migration.resume_wait = ms(random, 500, 2'000);
   out.migration.resume_tries = 100;  // enough until the faults are over
-  out.migration.half_open_after = ms(random, 5'000, 15'000);
+  out.migration.half_open_timeout = ms(random, 5'000, 15'000);
   out.migration.cool_down = ms(random, 2'000, 5'000);
-  out.migration.quarantine = out.migration.cool_down_longest = Duration{10'000};
+  out.migration.quarantine = out.migration.max_cool_down = Duration{10'000};
   out.power.idle_before_sleep = random.chance(500) ? Duration{0} : ms(random, 0, 10'000);
-  out.power.suspend_deadline = ms(random, 12'000, 20'000);
-  out.power.wake_each = ms(random, 4'000, 15'000);
-  out.power.wake_deadline = ms(random, 20'000, 25'000);  // a missed request, and the slowest resume
-  out.power.backoff_first = ms(random, 2'000, 5'000);
-  out.power.backoff_longest = Duration{10'000};
+  out.power.suspend_timeout = ms(random, 12'000, 20'000);
+  out.power.wake_method_timeout = ms(random, 4'000, 15'000);
+  out.power.wake_timeout = ms(random, 20'000, 25'000);  // a missed request, and the slowest resume
+  out.power.min_backoff = ms(random, 2'000, 5'000);
+  out.power.max_backoff = Duration{10'000};
   out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
   draw_power(random, out.power);
-  out.hold_manual = out.power.after_hand;
+  out.hold_manual = out.power.manual_grace;
   if (random.chance(700)) out.policy = "pack";
   if (random.chance(200)) out.memory_overcommit_pct = 150;
   if (random.chance(250)) out.migration.max_parallel = random.between(1, 2);
@@ -108,7 +108,7 @@ HostModel host(Random random, std::int64_t place, bool warehouse) {
   out.plan.name.text = (warehouse ? "wh" : "srv") + std::to_string(place);
   out.plan.role = warehouse ? Role::warehouse : Role::server;
   out.plan.may_sleep = random.chance(900);
-  out.plan.verify = random.chance(500) ? SuspendProof::command : SuspendProof::none;
+  out.plan.verify = random.chance(500) ? SuspendCheck::command : SuspendCheck::none;
   out.cores = warehouse ? random.between(1, 4) : random.between(2, 4);
   out.capacity.count = out.cores * 1'000;
   out.memory.count =

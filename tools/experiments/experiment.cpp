@@ -49,9 +49,9 @@ MigrationMode mode_of(RunKind kind) {
 std::vector<std::string> run_controller(const Scenario& scenario, const RunWishes& wishes,
                                         Audience& audience) {
   Simulation simulation{scenario, {.journal = wishes.on_entry != nullptr, .audience = &audience}};
-  SimStream& stream = simulation.models().stream();
+  SimStore& stream = simulation.models().store();
   if (wishes.on_entry)
-    stream.read_by([&](const SimStream::Entry& entry) { wishes.on_entry(stream, entry); });
+    stream.read_by([&](const SimStore::Entry& entry) { wishes.on_entry(stream, entry); });
   // Only a fault delays an entry, or makes a controller read samples again.
   if (wishes.on_entry && scenario.faults.empty()) stream.keep_stats(Duration{1'000});
   std::vector<std::string> restless;

@@ -1,7 +1,7 @@
 // Runs a scenario once, with one migration mode or as a baseline without a controller.
 #pragma once
 
-#include "drivers/sim/sim_stream.h"
+#include "drivers/sim/sim_store.h"
 #include "tools/experiments/books.h"
 
 namespace experiments {
@@ -12,7 +12,7 @@ namespace sim = drivers::sim;
 struct RunWishes {
   /// Gets each journal entry when it is written. The stream still has its samples then. Empty:
   /// no journal. Baselines never have one.
-  std::function<void(const sim::SimStream&, const sim::SimStream::Entry&)> on_entry;
+  std::function<void(const sim::SimStore&, const sim::SimStore::Entry&)> on_entry;
   std::vector<Audience*> audiences{};
   bool must_settle = false;  ///< if the pool has not settled at the end, add this to `broken`
 };

@@ -12,8 +12,8 @@ namespace experiments {
 
 class PortsOfOneStart : public actors::ports::Hypervisor,
                         public actors::ports::HostWake,
-                        public actors::ports::Orders,
-                        public actors::ports::Stream {
+                        public actors::ports::AgentCommands,
+                        public actors::ports::Store {
  public:
   PortsOfOneStart(actors::Ports to, Referee& referee) : to_(to), referee_(referee) {}
 
@@ -24,7 +24,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   }
   void close(const actors::HostId& host) override { to_.hypervisor.close(host); }
   void look_up(const actors::HostId& host, const actors::VmId& vm,
-               actors::ports::Done<actors::ports::DomainLook> done) override {
+               actors::ports::Done<actors::ports::DomainStatus> done) override {
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
   }
   void describe(const actors::HostId& host, const actors::VmId& vm,
@@ -41,9 +41,9 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
                          actors::ports::Done<reactor::Unit> done) override {
     to_.hypervisor.restore_snapshots(host, vm, saved, guard(std::move(done)));
   }
-  void survey(const actors::ports::SurveyCall& call,
-              actors::ports::Done<actors::ports::Survey> done) override {
-    to_.hypervisor.survey(call, guard(std::move(done)));
+  void inspect(const actors::ports::InspectCall& call,
+               actors::ports::Done<actors::ports::Inspection> done) override {
+    to_.hypervisor.inspect(call, guard(std::move(done)));
   }
   void migrate(const actors::ports::MigrateCall& call,
                actors::ports::Done<reactor::Unit> done) override {
@@ -69,26 +69,26 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   void read(const actors::HostId& host, actors::ports::Done<actors::ports::Power> done) override {
     to_.wake.read(host, guard(std::move(done)));
   }
-  void give(const actors::HostId& host, const actors::ports::Order& order,
-            actors::ports::Done<actors::OrderId> done) override {
-    referee_.check_order(host, order);
-    to_.orders.give(host, order, guard(std::move(done)));
+  void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
+            actors::ports::Done<actors::CommandId> done) override {
+    referee_.check_agent_command(host, command);
+    to_.orders.give(host, command, guard(std::move(done)));
   }
   void append(const actors::ports::JournalFields& entry,
               actors::ports::Done<actors::StreamId> done) override {
-    to_.stream.append(entry, guard(std::move(done)));
+    to_.store.append(entry, guard(std::move(done)));
   }
   void commit(const actors::ports::Writes& writes,
               actors::ports::Done<reactor::Unit> done) override {
-    to_.stream.commit(writes, guard(std::move(done)));
+    to_.store.commit(writes, guard(std::move(done)));
   }
   void read(actors::ports::Table table, const std::string& key,
             actors::ports::Done<std::optional<std::string>> done) override {
-    to_.stream.read(table, key, guard(std::move(done)));
+    to_.store.read(table, key, guard(std::move(done)));
   }
-  void read_hello(const actors::HostId& host,
-                  actors::ports::Done<actors::ports::HostHello> done) override {
-    to_.stream.read_hello(host, guard(std::move(done)));
+  void read_info(const actors::HostId& host,
+                 actors::ports::Done<actors::ports::HostInfo> done) override {
+    to_.store.read_info(host, guard(std::move(done)));
   }
 
  private:

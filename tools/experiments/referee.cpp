@@ -12,13 +12,13 @@ using namespace drivers::sim;
 using actors::Motive;
 using actors::VmState;
 using actors::ports::DomainAct;
+using actors::ports::DomainEvent;
 using actors::ports::DomainState;
 using actors::ports::MigrateCall;
-using actors::ports::News;
 
 namespace {
 
-constexpr Duration kNewsTakes{20};
+constexpr Duration kEventTakes{20};
 
 /// True if the other hosts have a complete copy of the VM, or both parts of a migration.
 bool lives_without(const World& world, std::size_t vm, std::size_t host) {
@@ -63,20 +63,21 @@ bool Referee::just_begun(std::size_t host) const {
   return models_.hands().moves_to(host) ||
          models_.faults().now(FaultKind::link_lost, there.model.plan.name) ||
          std::ranges::all_of(there.domains, [&](const Domain& domain) {
-           return loop_.now() - domain.since < kNewsTakes;
+           return loop_.now() - domain.since < kEventTakes;
          });
 }
 
-void Referee::happened(std::size_t host, std::size_t vm, News news) {
+void Referee::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
   hosts_changed_.insert(host);
   vms_changed_.insert(vm);
-  if (news == News::started && models_.world().vms()[vm].wish == Wish::off)
+  if (domain_event == DomainEvent::started && models_.world().vms()[vm].wish == Wish::off)
     broke("started, though its owner ended it", models_.world().vms()[vm].model.name);
-  if (news == News::started) ended_.erase(vm);  // a VM that was started has no hold
+  if (domain_event == DomainEvent::started) ended_.erase(vm);  // a VM that was started has no hold
   if (models_.world().vms()[vm].wish == Wish::off) note_stop(host, vm);
-  if (news == News::suspended_postcopy) switched_[vm] = loop_.now();
+  if (domain_event == DomainEvent::suspended_postcopy) switched_[vm] = loop_.now();
   if (models_.hands().moves(vm) || !followed_.contains(vm)) return;
-  if (news == News::stopped_migrated || news == News::stopped_failed) ended_[vm] = loop_.now();
+  if (domain_event == DomainEvent::stopped_migrated || domain_event == DomainEvent::stopped_failed)
+    ended_[vm] = loop_.now();
 }
 
 void Referee::note_stop(std::size_t host, std::size_t vm) {
@@ -122,7 +123,7 @@ void Referee::power_changed(std::size_t host) {
   if (models_.world().hosts()[host].power != HostPower::off) return;
   for (const auto& [vm, at] : stopped_) {
     const auto& known = models_.world().vms()[vm];
-    const bool unheard = unheard_.contains(vm) || loop_.now() - at < kNewsTakes;
+    const bool unheard = unheard_.contains(vm) || loop_.now() - at < kEventTakes;
     if (unheard && known.wish == Wish::off && known.left.host == host) forget_end(vm);
   }
 }
@@ -133,9 +134,9 @@ void Referee::check_migrate(const MigrateCall& call) {
   const std::size_t vm = *models_.world().find(call.vm);
   const bool others = models_.hands().moves(vm);
   if (models_.migrator().migrating(vm) && !others) broke("a VM in two migrations", call.vm.text());
-  if (models_.stream().gone()) broke("a migration while blind", call.vm.text());
+  if (models_.store().gone()) broke("a migration while blind", call.vm.text());
   const auto ended = ended_.find(vm);
-  const auto hold = std::min(settings_.hold_server, settings_.hold_warehouse);
+  const auto hold = std::min(settings_.hold_default, settings_.hold_warehouse);
   if (ended != ended_.end() && loop_.now() - ended->second < hold)
     broke("moved within its hold", call.vm.text());
 }
@@ -169,7 +170,7 @@ void Referee::check_advice(const actors::Change& line) {
     for (const Domain& domain : world.hosts()[host].domains) {
       const Vm& vm = world.vms()[domain.vm];
       const auto named = [&](char end) {
-        return commands.find(fmt::format(" destroy {}{}", domain.run, end)) != commands.npos;
+        return commands.find(fmt::format(" destroy {}{}", domain.domain_id, end)) != commands.npos;
       };
       if ((named(';') || named(' ')) && !vm.runs_nowhere() &&
           !lives_without(world, domain.vm, host))
@@ -184,27 +185,27 @@ void Referee::check_abort(const HostId& source, const VmId& vm) {
   const Domain* domain = models_.world().domain(*here, *models_.world().find(vm));
   const bool answers = models_.hypervisor().is_heard(*here);
   const auto switched = switched_.find(*models_.world().find(vm));
-  const bool unheard = switched != switched_.end() && loop_.now() - switched->second < kNewsTakes;
+  const bool unheard = switched != switched_.end() && loop_.now() - switched->second < kEventTakes;
   if (answers && !unheard && domain && domain->state == DomainState::paused_postcopy)
     broke("abort of a migration that has switched", vm.text());
 }
 
 // Rules 1 and 5 of design.md §8.
-void Referee::check_order(const HostId& host, const actors::ports::Order& order) {
-  if (order.kind != actors::ports::OrderKind::suspend) return;
+void Referee::check_agent_command(const HostId& host, const actors::ports::AgentCommand& command) {
+  if (command.kind != actors::ports::CommandKind::suspend) return;
   ++suspends_;
   const std::size_t here = *models_.world().find(host);
   if (in_use(here) && !just_begun(here)) broke("told to sleep while in use", host.text);
-  if (models_.stream().gone()) broke("told to sleep while blind", host.text);
+  if (models_.store().gone()) broke("told to sleep while blind", host.text);
 }
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
-void Referee::check(const actors::Director& director) {
-  const std::int64_t takeovers = models_.stream().takeovers();
+void Referee::check(const actors::Reconciler& reconciler) {
+  const std::int64_t takeovers = models_.store().takeovers();
   if (std::exchange(takeovers_, takeovers) != takeovers) controller_starts();
   for (const VmId& vm : std::exchange(leaving_, {})) {
-    if (director.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
-    check_ticket(director.pool(), vm);
+    if (reconciler.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
+    check_ticket(reconciler.pool(), vm);
   }
   for (const std::size_t host : hosts_changed_)
     check_host(host);
@@ -221,7 +222,7 @@ void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
   std::set<VmId>& holders = tickets_[*host];
   std::erase_if(holders, [&](const VmId& other) { return ticket_of(pool, other) != host; });
   holders.insert(vm);
-  if (std::ssize(holders) > pool.hosts.at(*host).terms.desk.tickets)
+  if (std::ssize(holders) > pool.hosts.at(*host).terms.admission.tickets)
     broke("too many tickets out", host->text);
   const auto limit = settings_.migration.max_parallel;
   const auto is_ours = [&](const VmId& other) { return ticket_of(pool, other).has_value(); };

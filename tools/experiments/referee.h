@@ -1,7 +1,7 @@
 // Checks the rules of design.md §8 during a simulation.
 //
 // The referee checks the requests of the controller. After each turn it also checks the simulated
-// world itself, not what the director knows about it. It checks only what has changed since the
+// world itself, not what the reconciler knows about it. It checks only what has changed since the
 // last turn, and collects all violations.
 #pragma once
 
@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
 
 namespace experiments {
@@ -24,7 +24,7 @@ class Referee final : private sim::WorldListener {
   // Call these before the controller's request reaches the models.
   void check_migrate(const actors::ports::MigrateCall& call);
   void check_act(const actors::HostId& host, const actors::VmId& vm, actors::ports::DomainAct act);
-  void check_order(const actors::HostId& host, const actors::ports::Order& order);
+  void check_agent_command(const actors::HostId& host, const actors::ports::AgentCommand& command);
 
   /// Call this with each line of the tail.
   void read(const actors::Change& line);
@@ -34,14 +34,14 @@ class Referee final : private sim::WorldListener {
   void controller_starts();
 
   /// Call this after each turn.
-  void check(const actors::Director& director);
+  void check(const actors::Reconciler& reconciler);
 
   const std::vector<std::string>& broken() const { return broken_; }
   std::int64_t migrations() const { return migrations_; }
   std::int64_t suspends() const { return suspends_; }
 
  private:
-  void happened(std::size_t host, std::size_t vm, actors::ports::News news) override;
+  void happened(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event) override;
   void power_changed(std::size_t host) override;
   void note_stop(std::size_t host, std::size_t vm);
   void hear_of_stops();

@@ -19,21 +19,21 @@ namespace {
 /// Collects what is wrong.
 class Look {
  public:
-  Look(const Models& models, const actors::Director& director, reactor::Instant now)
-      : world_(models.world()), models_(models), director_(director), now_(now) {}
+  Look(const Models& models, const actors::Reconciler& reconciler, reactor::Instant now)
+      : world_(models.world()), models_(models), reconciler_(reconciler), now_(now) {}
 
   std::vector<std::string> run() {
-    if (director_.blind()) wrong("blind", *director_.why_blind());
-    if (director_.why_held()) wrong("held", to_text(*director_.why_held()));
-    for (const auto& [id, migration] : director_.pool().migrations)
+    if (reconciler_.blind()) wrong("blind", *reconciler_.why_blind());
+    if (reconciler_.why_held()) wrong("held", to_text(*reconciler_.why_held()));
+    for (const auto& [id, migration] : reconciler_.pool().migrations)
       wrong("a migration " + std::string{name_of(migration.phase())}, migration.plan().vm.text());
     for (std::size_t vm = 0; vm < world_.vms().size(); ++vm)
       look_at_vm(vm);
     for (std::size_t host = 0; host < world_.hosts().size(); ++host)
       look_at_host(host);
-    for (const auto& [vm, move] : models_.stream().moves())
-      look_at_kept(move);
-    for (const auto& [vm, defined] : actors::shut_off(director_.pool()))
+    for (const auto& [vm, move] : models_.store().moves())
+      look_at_saved(move);
+    for (const auto& [vm, defined] : actors::shut_off(reconciler_.pool()))
       look_at_start(vm, defined);
     return std::move(wrong_);
   }
@@ -45,7 +45,7 @@ class Look {
 
   void look_at_vm(std::size_t vm) {
     const Vm& physical = world_.vms()[vm];
-    const auto& known = director_.pool().vms;
+    const auto& known = reconciler_.pool().vms;
     const auto found = known.find(physical.id);
     const std::string& name = physical.model.name;
     if (models_.migrator().migrating(vm)) wrong("under way", name);
@@ -66,9 +66,9 @@ class Look {
   }
 
   void look_at_snapshots(const Vm& vm) {
-    const bool saved = models_.stream().has_snapshots(vm.id);
+    const bool saved = models_.store().has_snapshots(vm.id);
     if (saved && !vm.runs_nowhere()) wrong("its snapshots are still in Redis", vm.model.name);
-    if (!saved && vm.snapshots.empty() && !models_.stream().lost_snapshots(vm.id))
+    if (!saved && vm.snapshots.empty() && !models_.store().lost_snapshots(vm.id))
       wrong("its snapshots are lost", vm.model.name);
   }
 
@@ -81,14 +81,14 @@ class Look {
   // libvirt forgets how a VM ended when the VM is undefined or the host crashes. A new controller
   // then cannot tell the owner's `virsh destroy` from a crash, so it reports the incomplete copy
   // and leaves it alone.
-  bool source_shows_its_end(const actors::ports::KeptMove& move) const {
+  bool source_shows_its_end(const actors::ports::SavedMigration& move) const {
     const std::size_t vm = *world_.find(move.vm);
     return world_.hosts()[*world_.find(move.source)].defined.contains(vm) &&
            !world_.vms()[vm].end_forgotten;
   }
 
   bool can_be_started(std::size_t vm) const {
-    return models_.stream().moves().contains(world_.vms()[vm].id) ||
+    return models_.store().moves().contains(world_.vms()[vm].id) ||
            std::ranges::any_of(world_.hosts(),
                                [&](const Host& host) { return host.defined.contains(vm); });
   }
@@ -103,22 +103,22 @@ class Look {
     const Host& host = world_.hosts()[*world_.find(chosen.last->name())];
     if (host.defined.contains(vm) && !has_newest(host) &&
         std::ranges::any_of(world_.hosts(), has_newest) &&
-        actors::why_not_start(director_.pool(), id, chosen).empty())
+        actors::why_not_start(reconciler_.pool(), id, chosen).empty())
       wrong("would start from an outdated definition", world_.vms()[vm].model.name);
   }
 
   // The saved definition of a VM may remain only if the VM is lost and this was reported. With
   // `on_lost: restart`, the VM must have been started again, unless its owner may not want that.
-  void look_at_kept(const actors::ports::KeptMove& move) {
-    const actors::Pool& pool = director_.pool();
+  void look_at_saved(const actors::ports::SavedMigration& move) {
+    const actors::Pool& pool = reconciler_.pool();
     if (pool.migration_of(move.vm)) return;
     const Vm& physical = world_.vms()[*world_.find(move.vm)];
     if (!physical.runs_nowhere()) return wrong("kept, though it is whole", move.name);
     if (!is_over(move.stage)) return wrong("lost, and nobody was told", move.name);
-    if (!physical.lost && move.stage == actors::ports::KeptStage::vanished &&
+    if (!physical.lost && move.stage == actors::ports::SavedStage::vanished &&
         runs_in_part(physical) && source_shows_its_end(move))
       wrong("runs in part, though its owner ended it", move.name);
-    const bool left = move.stage == actors::ports::KeptStage::lost;
+    const bool left = move.stage == actors::ports::SavedStage::lost;
     if (left && physical.lost && pool.settings.migration.on_lost == actors::OnLost::restart)
       wrong("lost, and not started anew", move.name);
   }
@@ -150,7 +150,7 @@ class Look {
 
   void look_at_host(std::size_t host) {
     const Host& physical = world_.hosts()[host];
-    const auto& known = director_.pool().hosts.at(physical.model.plan.name);
+    const auto& known = reconciler_.pool().hosts.at(physical.model.plan.name);
     const std::string& name = physical.model.plan.name.text;
     const HostState state = known.actor.state();
     const bool used = !physical.domains.empty();
@@ -158,19 +158,19 @@ class Look {
     if (!awake && physical.power != HostPower::asleep) wrong("neither awake nor asleep", name);
     if (state != (awake ? HostState::awake : HostState::asleep))
       wrong("thought to be " + std::string{name_of(state)}, name);
-    const auto& power = director_.pool().settings.power;
-    const bool to_prove = power.proof == actors::Proof::required &&
+    const auto& power = reconciler_.pool().settings.power;
+    const bool to_prove = power.wake_test == actors::WakeTestMode::required &&
                           !known.actor.record().woke_at();  // still waits for its test
     if (awake && !used && known.actor.may_sleep() && !known.reserve && !to_prove &&
         !is_tried_again(known))
       wrong("awake for nothing", name);
-    look_at_desk(known);
+    look_at_admission(known);
   }
 
   // A precopy of a busy VM may never end. With the short cool-downs of a chaos run, the next
   // attempt can come before its target has been empty for long enough.
   bool is_tried_again(const actors::Host& host) const {
-    const actors::Pool& pool = director_.pool();
+    const actors::Pool& pool = reconciler_.pool();
     const auto cools = [&](const auto& vm) { return vm.second.actor.free_at() > now_; };
     const reactor::Instant sleeps =
         host.actor.power().idle_at(host.actor.config(), pool.settings.power);
@@ -179,33 +179,33 @@ class Look {
   }
 
   // Reports admission tickets and requests of this host that belong to no VM, and a stuck queue.
-  void look_at_desk(const actors::Host& host) {
+  void look_at_admission(const actors::Host& host) {
     const std::string& name = host.name().text;
-    const std::int64_t out = host.desk.tickets_out(), waiting = host.desk.waiting();
+    const std::int64_t out = host.admission.tickets_out(), waiting = host.admission.waiting();
     if (out > coming(host, VmState::waiting) + coming(host, VmState::moving))
       wrong("a ticket nobody holds", name);
     if (waiting > coming(host, VmState::asking)) wrong("a request of nobody", name);
     if (waiting > 0 && out == 0) wrong("a queue behind nobody", name);
   }
 
-  std::int64_t coming(const actors::Host& desk, VmState state) const {
-    return std::ranges::count_if(director_.pool().in_state(state), [&](const VmId& vm) {
-      return director_.pool().vms.at(vm).actor.target() == desk.name();
+  std::int64_t coming(const actors::Host& admission, VmState state) const {
+    return std::ranges::count_if(reconciler_.pool().in_state(state), [&](const VmId& vm) {
+      return reconciler_.pool().vms.at(vm).actor.target() == admission.name();
     });
   }
 
   const World& world_;
   const Models& models_;
-  const actors::Director& director_;
+  const actors::Reconciler& reconciler_;
   reactor::Instant now_;
   std::vector<std::string> wrong_;
 };
 
 }  // namespace
 
-std::vector<std::string> unsettled(const Models& models, const actors::Director& director,
+std::vector<std::string> unsettled(const Models& models, const actors::Reconciler& reconciler,
                                    reactor::Instant now) {
-  return Look{models, director, now}.run();
+  return Look{models, reconciler, now}.run();
 }
 
 }  // namespace experiments

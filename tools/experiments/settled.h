@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/director/director.h"
+#include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
 
 namespace experiments {
@@ -12,14 +12,14 @@ namespace experiments {
 namespace sim = drivers::sim;
 
 /// Returns what is wrong, each as "what: who". In a normal state
-/// - every VM runs on one host, and the director knows which; or the VM is lost, and the
-///   director has reported that,
+/// - every VM runs on one host, and the reconciler knows which; or the VM is lost, and the
+///   reconciler has reported that,
 /// - no VM has a ticket or waits in a queue,
 /// - no definition of a complete VM is still saved,
 /// - every VM that runs has its snapshots,
 /// - every host is awake or asleep, and hosts without VMs are asleep if they may sleep and are
 ///   not needed as a reserve or for a test.
-std::vector<std::string> unsettled(const sim::Models& models, const actors::Director& director,
+std::vector<std::string> unsettled(const sim::Models& models, const actors::Reconciler& reconciler,
                                    reactor::Instant now);
 
 }  // namespace experiments

@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kStatsKept{3'600'000};  // conf.yaml: redis.keep
 constexpr Duration kRecordEvery{1'000};
 
-/// True if a new director starts in this scenario. It then reads the last samples again.
+/// True if a new reconciler starts in this scenario. It then reads the last samples again.
 bool started_again(const Scenario& scenario) {
   return std::ranges::any_of(scenario.faults, [](const Fault& fault) {
     return (fault.kind == FaultKind::controller_killed || fault.kind == FaultKind::lease_lost) &&
@@ -29,7 +29,7 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
       options_(std::move(options)),
       models_(loop_, scenario),
       referee_(loop_, models_, scenario.settings) {
-  if (options_.journal || started_again(scenario)) models_.stream().keep_stats(kStatsKept);
+  if (options_.journal || started_again(scenario)) models_.store().keep_stats(kStatsKept);
   if (options_.audience) {
     recorder_.emplace(models_.world(), models_.migrator(), scenario.switches, *options_.audience);
     models_.migrator().on_end(
@@ -45,18 +45,18 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
 void Simulation::start_controller() {
   referee_.controller_starts();
   ports_.emplace(
-      actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.stream()},
+      actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.store()},
       referee_);
   actors::ControllerSetup setup{.settings = settings_,
                                 .version = "sim",
-                                .wall_clock = [this] { return models_.stream().wall_clock(); },
+                                .wall_clock = [this] { return models_.store().wall_clock(); },
                                 .tail = options_.tail,
                                 .journaled = options_.journal,
                                 .changed = [this](const auto& line) { read(line); }};
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;
-  models_.stream().tell(relay_);
+  models_.store().tell(relay_);
 }
 
 // If Redis has lost the record of a migration, a new controller asks the operator to repair it.
@@ -64,7 +64,7 @@ void Simulation::read(const actors::Change& line) {
   referee_.read(line);
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
-  if (!models_.stream().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));
+  if (!models_.store().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));
 }
 
 void Simulation::kill_controller() {
@@ -85,7 +85,7 @@ void Simulation::run_until(Instant end) {
   while (loop_.next() && *loop_.next() <= end) {
     loop_.run_until(*loop_.next());
     if (running_) controller_->end_turn();
-    referee_.check(controller_->director());
+    referee_.check(controller_->reconciler());
     record();
   }
 }

@@ -31,8 +31,8 @@ class Simulation {
 
   void run_until(reactor::Instant end);
 
-  /// The controller's director. After the controller was killed: its last state.
-  const actors::Director& director() const { return controller_->director(); }
+  /// The controller's reconciler. After the controller was killed: its last state.
+  const actors::Reconciler& reconciler() const { return controller_->reconciler(); }
   actors::Controller& controller() { return *controller_; }
   const reactor::Scheduler& loop() const { return loop_; }
   sim::Models& models() { return models_; }

@@ -18,7 +18,7 @@ namespace sim_tool {
 
 namespace fs = std::filesystem;
 using drivers::sim::Scenario;
-using drivers::sim::SimStream;
+using drivers::sim::SimStore;
 using experiments::Outcome;
 using reactor::Result;
 
@@ -66,7 +66,7 @@ class Run {
     if (seconds_.out.is_open()) wishes.audiences.push_back(&seconds_);
     if (pictures_) wishes.audiences.push_back(&*pictures_);
     if (journal_.is_open())
-      wishes.on_entry = [this](const SimStream& stream, const SimStream::Entry& entry) {
+      wishes.on_entry = [this](const SimStore& stream, const SimStore::Entry& entry) {
         add_to_journal(stream, entry);
       };
     Outcome outcome = experiments::run(std::move(scenario), planned_.kind, wishes);
@@ -100,7 +100,7 @@ class Run {
   bool several_asked() const { return std::ranges::count_if(plan_.runs, &PlannedRun::asked) > 1; }
 
   // Writes the lines that `nemuri replay --file` reads.
-  void add_to_journal(const SimStream& stream, const SimStream::Entry& entry) {
+  void add_to_journal(const SimStore& stream, const SimStore::Entry& entry) {
     const auto lines = journal::lines_of(
         entry.second, [&](const auto& range) -> Result<std::vector<actors::ports::HostSample>> {
           return stream.samples(range.host, range.first, range.last);

@@ -48,7 +48,7 @@ Wrong set(const YAML::Node& node, std::string_view key, const std::string& value
 
 // Guesses whether the override set this key, from the first and the last part of the key. For
 // example, "hosts.pm0.overhead" matches "hosts[1].overhead".
-bool is_meant(const Override& each, const std::string& fault_key) {
+bool is_intentional(const Override& each, const std::string& fault_key) {
   const auto last = [](const std::string& key) { return key.substr(key.rfind('.') + 1); };
   const auto first = [](const std::string& key) { return key.substr(0, key.find_first_of(".[")); };
   return each.key == fault_key || (first(each.key) == first(fault_key) &&
@@ -69,7 +69,7 @@ void name_overrides(const std::vector<Override>& overrides, config::Faults& faul
   for (config::Fault& fault : faults) {
     if (fault.line > 0) continue;
     const auto meant = std::ranges::find_if(
-        overrides, [&](const Override& each) { return is_meant(each, fault.key); });
+        overrides, [&](const Override& each) { return is_intentional(each, fault.key); });
     if (meant != overrides.end()) fault.key = shown(*meant);
   }
 }

@@ -46,7 +46,7 @@ std::size_t place(Reading& in, const YAML::Node& node, const std::string& key, c
 }
 
 void read_deed(Reading& in, const YAML::Node& node, const std::string& label) {
-  Deed deed;
+  ManualAction deed;
   std::string vm, to;
   const config::Table table{{"kind", config::choice_of(deed.kind)},
                             {"vm", config::Text{&vm, config::bad_name}},

@@ -13,7 +13,7 @@ using config::Table;
 
 actors::Settings default_settings() {
   actors::Settings out;
-  out.power.proof = actors::Proof::off;
+  out.power.wake_test = actors::WakeTestMode::off;
   return out;
 }
 

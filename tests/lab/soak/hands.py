@@ -185,7 +185,7 @@ class Hands:
             return True
         return max(self.ended_at.get(vm, 0), 0 if surely else self.tried_at.get(vm, 0)) > since - NOTICED_S
 
-    def started_anew(self, vm):
+    def vm_restarted(self, vm):
         self.wanted[vm], self.ended_at[vm] = RUNS, time.monotonic()
 
     def leave(self):

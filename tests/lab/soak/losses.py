@@ -103,7 +103,7 @@ def migration_of(loss, lines):
     # One that an earlier controller began, or switched, may have been so since.
     began, ended = seconds(said[0]) if said[0]["from"] == "preparing" else rested, seconds(loss)
     switched = next((line for line in said if line["to"] == "switched"), None)
-    heard = switched and switched["reason"]["code"] != "looked"
+    heard = switched and switched["reason"]["code"] != "status_checked"
     resumed = next((seconds(line) for line in said if line["to"] == "resumed"), ended)
     return Migration(said[0]["host"], target_of(said, loss), began,
                      seconds(switched) if heard else began, resumed, ended)
@@ -122,7 +122,7 @@ def hosts_in(line):
 
 def is_adopted(line):
     """The next controller names both ends of a migration that it found."""
-    return line["reason"].get("code") in ("adopted", "adopted_kept")
+    return line["reason"].get("code") in ("adopted", "adopted_saved")
 
 
 def crash(loss, lines, faults):

@@ -11,14 +11,14 @@ def line(t, actor, name, then, to, code="", about="", text="", host="h1"):
 
 
 def copying(t, vm="vm0"):
-    return line(t, "migration", vm, "preparing", "copying", "definition_kept")
+    return line(t, "migration", vm, "preparing", "copying", "definition_saved")
 
 
-def switched(t, code="news_heard"):
+def switched(t, code="event_received"):
     return line(t, "migration", "vm0", "copying", "switched", code, "h1")
 
 
-def resumed(t, code="news_heard"):
+def resumed(t, code="event_received"):
     return line(t, "migration", "vm0", "switched", "resumed", code, "h2")
 
 
@@ -111,12 +111,12 @@ class Losses(unittest.TestCase):
     # It may have switched, or have been begun, before the next controller said so.
     def test_what_the_next_controller_found(self):
         fault = "libvirtd-killed", "h2", 110, 113
-        for said in [copying(109), switched(118, "looked")], [switched(118, "looked")]:
+        for said in [copying(109), switched(118, "status_checked")], [switched(118, "status_checked")]:
             self.assertEqual(self.explained(fault, said=said), "libvirtd-killed h2")
-        self.assertIsNone(self.explained(fault, said=[complete(116), switched(118, "looked")]))
+        self.assertIsNone(self.explained(fault, said=[complete(116), switched(118, "status_checked")]))
 
     def test_only_the_next_controller_names_its_target(self):
-        found = line(125, "vm", "vm0", "unknown", "moving", "adopted_kept", "h1")
+        found = line(125, "vm", "vm0", "unknown", "moving", "adopted_saved", "h1")
         found["reason"]["detail"] = "h2"
         gone = line(130, "vm", "vm0", "moving", "gone", "lost", text="virsh -c qemu+tcp://10.77.0.1/system")
         fault = "libvirtd-killed", "h2", 110, 122

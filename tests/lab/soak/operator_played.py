@@ -62,7 +62,7 @@ class Operator:
         say(f"  {line['name']}: {line['text']}")
         commands = line["text"].split(NEEDS_OPERATOR)[1]
         self.type_all(commands, line)
-        if line["reason"]["code"] == "part_left_over":
+        if line["reason"]["code"] == "incomplete_copy_left":
             self.destroy_if_it_stays(line["reason"]["about"], line["name"], re.search(r" destroy (\d+)", commands)[1])
         if line["reason"]["code"] in MAY_HANG and (hangs := self.pool.hangs(line["name"])):
             self.lose(line, hangs)
@@ -144,5 +144,5 @@ class Operator:
     def start_lost(self):
         for vm in list(self.to_start):
             if self.pool.start_anew(vm):
-                self.hands.started_anew(vm)
+                self.hands.vm_restarted(vm)
                 self.to_start.remove(vm)

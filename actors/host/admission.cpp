@@ -1,0 +1,218 @@
+#include "actors/host/admission.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/invariant.h"
+
+namespace actors {
+
+using enum RequestState;
+using enum ReasonCode;
+
+namespace {
+
+bool promises(RequestState state) {
+  return state == granted || state == moving || state == settling;
+}
+
+}  // namespace
+
+AdmissionChanges Admission::on(reactor::Instant now, const AdmissionLimits& limits,
+                               const AdmissionEvent& event) {
+  Turn turn{now, limits};
+  std::visit([&](const auto& known) { take(known, turn); }, event);
+  expire(turn);
+  serve(turn);
+  std::erase_if(requests_, [](const Request& request) { return request.state == closed; });
+  return std::move(turn.out);
+}
+
+void Admission::take(const Measured& event, Turn& turn) {
+  used_cpu_ = event.used ? std::optional{event.used->cpu} : std::nullopt;
+  if (event.used) used_memory_ = event.used->memory;
+  vms_ = event.vms;
+  awake_ = event.awake;
+  usable_ = event.usable;
+  refuses_ = event.refuses;
+  for (const Newcomer& newcomer : event.newcomers) {
+    Request* request = find(newcomer.vm);
+    if (!request || request->state != settling) continue;
+    request->measured = newcomer.measured;
+    if (newcomer.full) change(*request, closed, why(window_full), turn);
+  }
+}
+
+// If a VM asks again, its first request stays and gets the answer.
+void Admission::take(const Asked& event, Turn&) {
+  if (find(event.vm)) return;
+  requests_.push_back(
+      {event.vm, event.need.cpu, {}, event.need.memory, event.motive, event.why, asked});
+}
+
+void Admission::take(const FoundComing& event, Turn&) {
+  std::erase_if(requests_, [&](const Request& request) { return request.vm == event.vm; });
+  requests_.push_back({event.vm, event.need.cpu, {}, event.need.memory, Motive::found, {}, moving});
+}
+
+// A running migration continues. Ended gives its ticket back.
+void Admission::take(const Withdrawn& event, Turn& turn) {
+  Request* request = find(event.vm);
+  if (request && request->state != moving) change(*request, closed, why(withdrawn), turn);
+}
+
+void Admission::take(const Deferred& event, Turn&) {
+  Request* request = find(event.vm);
+  if (!request) return;
+  request->deferred = event.waits;
+  request->expires_at.reset();
+}
+
+void Admission::take(const Starting& event, Turn& turn) {
+  Request* request = find(event.vm);
+  const RequestState state = request ? request->state : closed;
+  if (state == granted) return change(*request, moving, why(migration_started), turn);
+  turn.out.push_back({event.vm, state, state, why(no_ticket), {}});  // it may have expired by now
+}
+
+void Admission::take(const Ended& event, Turn& turn) {
+  Request* request = find(event.vm);
+  if (!request || request->state != moving) return;
+  if (!event.arrived) return change(*request, closed, why(not_arrived), turn);
+  used_memory_ = used_memory_ + request->memory;  // until the next Measured, which includes it
+  ++vms_;
+  change(*request, settling, why(arrived), turn);
+}
+
+void Admission::change(Request& request, RequestState to, Reason reason, Turn& turn) {
+  INVARIANT(request.state != closed && request.state != to);
+  turn.out.push_back({request.vm, request.state, to, std::move(reason), request.motive});
+  request.state = to;  // the only place that sets it
+}
+
+void Admission::expire(Turn& turn) {
+  for (Request& request : requests_) {
+    if (request.state != granted) continue;
+    if (auto reason = why_closed()) {
+      change(request, closed, *std::move(reason), turn);
+    } else if (!request.expires_at) {
+      if (awake_ && !request.deferred) request.expires_at = turn.now + turn.limits.ticket_timeout;
+    } else if (turn.now >= *request.expires_at) {
+      change(request, closed, why(ticket_expired, {turn.limits.ticket_timeout.count()}), turn);
+    }
+  }
+}
+
+// In the order of arrival. A VM that does not fit leaves the queue, so that it blocks no other.
+void Admission::serve(Turn& turn) {
+  if (requests_.empty()) return;
+  std::int64_t free = turn.limits.tickets - tickets_out();
+  const bool refuses_all = why_closed().has_value();
+  for (Request& request : requests_) {
+    const bool turn_has_come = request.state == queued && (free > 0 || refuses_all);
+    if (request.state != asked && !turn_has_come) continue;
+    answer(request, turn);
+    if (request.state == granted) --free;
+  }
+}
+
+void Admission::answer(Request& request, Turn& turn) {
+  if (auto reason = refusal(turn.limits, {request.cpu, request.memory}))
+    return change(request, closed, *std::move(reason), turn);
+  if (tickets_out() < turn.limits.tickets) return grant(request, turn);
+  enqueue(request, turn);
+}
+
+void Admission::grant(Request& request, Turn& turn) {
+  if (awake_) request.expires_at = turn.now + turn.limits.ticket_timeout;
+  Reason reason = request.motive == Motive::idle
+                      ? why(ticket_granted, {request.cpu.count, request.memory.count})
+                      : request.why;
+  reason.clears_at = request.expires_at;
+  change(request, granted, std::move(reason), turn);
+}
+
+void Admission::enqueue(Request& request, Turn& turn) {
+  if (waiting() < turn.limits.queue_limit)
+    return change(request, queued, why(tickets_in_use, {tickets_out(), turn.limits.tickets}), turn);
+  change(request, closed, why(queue_full, {waiting(), turn.limits.queue_limit}), turn);
+}
+
+std::optional<Reason> Admission::refusal(const AdmissionLimits& limits, const Load& need) const {
+  const auto reason = why_closed();
+  return reason ? reason : misfit(limits, need);
+}
+
+// An empty host takes any VM whose memory fits. Otherwise a VM that needs a host for itself would
+// fit nowhere.
+std::optional<Reason> Admission::misfit(const AdmissionLimits& limits, const Load& need) const {
+  const Load promise = promised();
+  const Load& most = limits.most;
+  const std::int64_t vms = vms_ + tickets_out();
+  if (is_taken(limits)) return why(host_taken, {vms, *limits.vms});
+  if (!used_cpu_) return why(no_window);
+  if (vms > 0 && *used_cpu_ + promise.cpu + need.cpu > most.cpu)
+    return why(cpu_does_not_fit,
+               {used_cpu_->count, promise.cpu.count, need.cpu.count, most.cpu.count});
+  if (used_memory_ + promise.memory + need.memory > most.memory)
+    return why(memory_does_not_fit,
+               {used_memory_.count, promise.memory.count, need.memory.count, most.memory.count});
+  return std::nullopt;
+}
+
+// The memory of a settling VM is already in the host's use, and so is its measured CPU. Here only
+// the CPU reserved beyond that counts, so that each VM counts once, with the larger value.
+Load Admission::promised() const {
+  Load sum;
+  for (const Request& request : requests_) {
+    if (!promises(request.state)) continue;
+    sum.cpu.count += std::max(request.cpu.count - request.measured.count, std::int64_t{0});
+    if (request.state != settling) sum.memory = sum.memory + request.memory;
+  }
+  INVARIANT(sum.cpu.count >= 0 && sum.memory.count >= 0);
+  return sum;
+}
+
+// Why the desk refuses all VMs whose migration has not started. None: it is open.
+std::optional<Reason> Admission::why_closed() const {
+  return usable_ ? refuses_ : why(host_unusable);
+}
+
+Reason Admission::why(ReasonCode code, std::vector<std::int64_t> values) const {
+  return {.code = code, .values = std::move(values), .about = host_.text};
+}
+
+std::int64_t Admission::count(RequestState state) const {
+  return std::ranges::count(requests_, state, &Request::state);
+}
+
+std::int64_t Admission::tickets_out() const {
+  return count(granted) + count(moving);
+}
+
+std::optional<reactor::Instant> Admission::due() const {
+  std::optional<reactor::Instant> out;
+  for (const Request& request : requests_)
+    if (request.state == granted && request.expires_at)
+      out = out ? std::min(*out, *request.expires_at) : *request.expires_at;
+  return out;
+}
+
+std::optional<RequestState> Admission::state_of(const VmId& vm) const {
+  const auto found = std::ranges::find(requests_, vm, &Request::vm);
+  return found == requests_.end() ? std::nullopt : std::optional{found->state};
+}
+
+std::vector<VmId> Admission::newcomers() const {
+  std::vector<VmId> out;
+  for (const Request& request : requests_)
+    if (request.state == settling) out.push_back(request.vm);
+  return out;
+}
+
+Admission::Request* Admission::find(const VmId& vm) {
+  const auto found = std::ranges::find(requests_, vm, &Request::vm);
+  return found == requests_.end() || found->state == closed ? nullptr : &*found;
+}
+
+}  // namespace actors

@@ -1,0 +1,168 @@
+// Admission desk of one host: which VMs may move to it, in the order they asked.
+//
+// on() does no I/O. It returns which requests were granted, queued or refused.
+// Source: design.md §1 (admission, tickets, promises), §8 (invariant 2); paper §III-C.
+#pragma once
+
+#include "actors/reason.h"
+#include "actors/settings.h"
+
+namespace actors {
+
+/// What the policy allows on a host.
+struct AdmissionLimits {
+  std::int64_t tickets = 1;           ///< how many VMs may move to the host at a time
+  std::int64_t queue_limit = 0;       ///< requests that may wait
+  Load most{};                        ///< CPU and memory for all VMs together
+  std::optional<std::int64_t> vms{};  ///< at most so many VMs; none: any number
+  Duration ticket_timeout{};          ///< time to start the migration; runs while the host is awake
+  static void fields(auto& archive, auto& self) {
+    archive("tickets", self.tickets)("queue_limit", self.queue_limit);
+    archive("most_cpu", self.most.cpu)("most_memory", self.most.memory)("vms", self.vms);
+    archive("ticket_expiry_ms", self.ticket_timeout);
+  }
+};
+
+// Events, all of one host.
+
+/// A VM that arrived, but was not measured for a full window yet.
+struct Newcomer {
+  VmId vm;
+  Mcores measured;    ///< its share of `Measured::used`
+  bool full = false;  ///< the host's window now contains no time before the VM came
+};
+struct Measured {
+  std::optional<Load> used{};  ///< average CPU, and Pool::memory_of(); none: not known yet
+  std::int64_t vms = 0;        ///< number of VMs on the host
+  std::vector<Newcomer> newcomers{};
+  bool awake = false;               ///< a ticket expires only while the host is awake
+  bool usable = false;              ///< awake or may be woken: not silent, not faulty
+  std::optional<Reason> refuses{};  ///< why the host accepts no VMs now; none: it does
+};
+struct Asked {
+  VmId vm;
+  Load need;  ///< its average CPU, and its memory by Pool::memory_of()
+  Motive motive = Motive::idle;
+  Reason why{};  ///< reason for the move, for people
+};
+struct FoundComing {  ///< the VM already migrates to this host; nobody asked the desk
+  VmId vm;
+  Load need;
+};
+struct Withdrawn {  ///< the VM does not come, or has left again
+  VmId vm;
+};
+struct Deferred {  ///< a ticket does not expire while its VM waits for a migration slot
+  VmId vm;
+  bool waits = true;
+};
+struct Starting {  ///< sent before the migration starts; if refused, it must not start
+  VmId vm;
+};
+struct Ended {
+  VmId vm;
+  bool arrived = false;  ///< true: the VM now runs on this host
+};
+using AdmissionEvent =
+    std::variant<Measured, Asked, FoundComing, Withdrawn, Deferred, Starting, Ended>;
+
+/// A request holds a ticket while it is `granted` or `moving`. It holds a reservation in these two
+/// states and while it is `settling`.
+enum class RequestState { asked, queued, granted, moving, settling, closed };
+constexpr auto names(RequestState) {
+  return std::array{"asked"sv, "queued"sv, "granted"sv, "moving"sv, "settling"sv, "closed"sv};
+}
+
+struct RequestChanged {  ///< `from` == `to`: refused, and nothing changed
+  VmId vm;
+  RequestState from, to;
+  Reason reason;
+  Motive motive = Motive::idle;
+  friend bool operator==(const RequestChanged&, const RequestChanged&) = default;
+};
+using AdmissionChanges = std::vector<RequestChanged>;
+
+class Admission {
+ public:
+  Admission() = default;
+  explicit Admission(HostId host) : host_(std::move(host)) {}
+
+  AdmissionChanges on(reactor::Instant now, const AdmissionLimits& limits,
+                      const AdmissionEvent& event);
+
+  /// Why a VM with this need does not fit now; none: it fits. Ignores tickets. For policies.
+  std::optional<Reason> misfit(const AdmissionLimits& limits, const Load& need) const;
+  /// True if the host has as many VMs as it may have.
+  bool is_taken(const AdmissionLimits& limits) const {
+    return limits.vms && vms_ + tickets_out() >= *limits.vms;
+  }
+  /// Like misfit(), but first checks whether the host accepts any VM now.
+  std::optional<Reason> refusal(const AdmissionLimits& limits, const Load& need) const;
+  /// When the next ticket expires; none: no ticket has a deadline now.
+  std::optional<reactor::Instant> due() const;
+  std::int64_t tickets_out() const;
+  std::int64_t waiting() const { return count(RequestState::queued); }
+  Load promised() const;
+  std::optional<RequestState> state_of(const VmId& vm) const;
+  /// VMs that arrived, but were not measured for a full window yet.
+  std::vector<VmId> newcomers() const;
+
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host_)("used_cpu", self.used_cpu_)("used_memory", self.used_memory_);
+    archive("vms", self.vms_);
+    archive("awake", self.awake_)("usable", self.usable_)("refuses", self.refuses_);
+    archive("requests", self.requests_);
+  }
+
+ private:
+  struct Request {
+    VmId vm;
+    Mcores cpu;       ///< CPU reserved for the VM
+    Mcores measured;  ///< the part of it that used_cpu_ already contains
+    Kib memory;
+    Motive motive = Motive::idle;
+    Reason why;  ///< reason for the move
+    RequestState state = RequestState::asked;
+    std::optional<reactor::Instant> expires_at{};  ///< set once the host is awake
+    bool deferred = false;
+    static void fields(auto& archive, auto& self) {
+      archive("vm", self.vm)("cpu", self.cpu)("measured", self.measured)("memory", self.memory);
+      archive("motive", self.motive)("why", self.why);
+      archive("state", self.state)("expires_at", self.expires_at)("deferred", self.deferred);
+    }
+  };
+
+  struct Turn {  ///< the data of one call of on()
+    reactor::Instant now;
+    const AdmissionLimits& limits;
+    AdmissionChanges out{};
+  };
+
+  void take(const Measured& event, Turn& turn);
+  void take(const Asked& event, Turn& turn);
+  void take(const FoundComing& event, Turn& turn);
+  void take(const Withdrawn& event, Turn& turn);
+  void take(const Deferred& event, Turn& turn);
+  void take(const Starting& event, Turn& turn);
+  void take(const Ended& event, Turn& turn);
+  static void change(Request& request, RequestState to, Reason reason, Turn& turn);
+  void expire(Turn& turn);
+  void serve(Turn& turn);
+  void answer(Request& request, Turn& turn);
+  void grant(Request& request, Turn& turn);
+  void enqueue(Request& request, Turn& turn);
+  Reason why(ReasonCode code, std::vector<std::int64_t> values = {}) const;
+  std::optional<Reason> why_closed() const;
+  std::int64_t count(RequestState state) const;
+  Request* find(const VmId& vm);
+
+  HostId host_;
+  std::optional<Mcores> used_cpu_;  ///< none: not known yet
+  Kib used_memory_;
+  std::int64_t vms_ = 0;
+  bool awake_ = false, usable_ = false;
+  std::optional<Reason> refuses_;
+  std::vector<Request> requests_;  ///< in the order of arrival; tickets are counted from it
+};
+
+}  // namespace actors

@@ -1,0 +1,65 @@
+// Orders to the agents on the hosts, through the stream `orders:H` (design.md §5).
+//
+// In every implementation (drivers/redis, drivers/sim), a call returns at once. Its `done` runs
+// exactly once, on the loop, never from inside the call.
+#pragma once
+
+#include "actors/ports/done.h"
+#include "actors/ports/probe.h"
+
+namespace actors::ports {
+
+using namespace std::string_view_literals;
+
+enum class CommandKind {
+  suspend,
+  cancel,
+  ack,           ///< the controller has received the reply `going_down`
+  identify,      ///< write a new hello
+  end_incoming,  ///< close the connection of a VM that waits for a source that is gone
+  probe          ///< report the state of disks, networks and other resources
+};
+constexpr auto names(CommandKind) {
+  return std::array{"suspend"sv, "cancel"sv, "ack"sv, "identify"sv, "end_incoming"sv, "probe"sv};
+}
+
+struct AgentCommand {
+  CommandKind kind = CommandKind::suspend;
+  BootId boot;                  ///< the agent refuses an order for another boot of its host
+  std::int64_t epoch = 0;       ///< the agent refuses an order from an earlier controller
+  reactor::Duration ttl{};      ///< the agent refuses an order older than this, by Redis's clock
+  std::optional<CommandId> of;  ///< cancel, ack: the suspend order that they refer to
+  /// suspend: the host's own clock wakes it after this time, even if the controller and the network
+  /// are gone
+  std::optional<reactor::Duration> wake_after{};
+  /// suspend: refuse it if somebody typed in a terminal of the host within this time
+  std::optional<reactor::Duration> manual_grace{};
+  std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
+  std::optional<Probe> probe{};
+  static void fields(auto& archive, auto& self) {
+    archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
+    archive("of", self.of)("wake_after_ms", self.wake_after)("after_hand_ms", self.manual_grace);
+    archive("vm", self.vm)("probe", self.probe);
+  }
+};
+
+inline AgentCommand probe_command(BootId boot, std::int64_t epoch, Probe probe) {
+  return {.kind = CommandKind::probe,
+          .boot = std::move(boot),
+          .epoch = epoch,
+          .ttl = kProbeTimeout,
+          .of = {},
+          .probe = std::move(probe)};
+}
+
+class AgentCommands {
+ public:
+  virtual ~AgentCommands() = default;
+
+  /// Writes an order into the host's stream. Success does not mean that the agent read it. The
+  /// agent's answer comes later, as an input of a turn. Errors: unreachable, outcome_unknown (the
+  /// connection broke during the command, so the order may have been written).
+  virtual void give(const HostId& host, const AgentCommand& command, Done<CommandId> done) = 0;
+};
+
+}  // namespace actors::ports

@@ -1,0 +1,276 @@
+#include "actors/reconciler/discovery.h"
+
+#include "actors/pool/shut_off.h"
+
+namespace actors {
+
+using enum ReasonCode;
+using ports::DomainState;
+
+// A VM that the full list lacks is absent.
+void Discovery::take(const input::Connected& event) {
+  if (!pool_.connected(event.host)) return;
+  Host& host = pool_.hosts.at(event.host);
+  std::set<VmId> missing = host.copies->all;
+  for (const auto* vms : {&std::as_const(host.use).residents, &std::as_const(host.use).coming,
+                          &pool_.in_state(VmState::stranded)})
+    missing.insert(vms->begin(), vms->end());
+  for (const ports::DomainStatus& status : event.domains) {
+    observe(host, status);
+    missing.erase(status.vm);
+  }
+  for (const VmId& vm : missing)
+    observe(host, {.vm = vm});
+  pool_.inventory.find_old_definitions(event.host);
+  inspector_.ask(host, event.domains);
+}
+
+void Discovery::take(const input::DomainEvent& event) {
+  using ports::DomainEvent;
+  const auto& [id, vm, what] = event.domain_event;
+  Host* host = pool_.find(id);
+  if (!host) return;
+  pool_.inventory.observe(event.domain_event);
+  if (migrations_.observe(event.domain_event) || what == DomainEvent::suspended_migrating) return;
+  if (what == DomainEvent::changed || what == DomainEvent::started || what == DomainEvent::saved)
+    inspector_.ask(id, vm);
+  if ((what == DomainEvent::arriving || what == DomainEvent::started) && entry(vm).home != id)
+    context_.may_run(vm, *host);
+  context_.ask(effect::ReadStatus{id, vm});
+}
+
+void Discovery::take(const input::StatusRead& event) {
+  const auto& [id, vm, status] = event;
+  Host* host = pool_.find(id);
+  if (!host) return;
+  const bool is_new = entry(vm).home != id;
+  if (status)
+    observe(*host, *status);
+  else if (!migrations_.observe(id, vm, std::nullopt))
+    context_.may_run(vm, *host);
+  if (is_new && entry(vm).home == id) inspector_.ask(id, vm);  // its definition may differ here
+}
+
+void Discovery::observe(Host& host, const ports::DomainStatus& status) {
+  const VmId& vm = status.vm;
+  const HostId &here = host.name(), home = entry(vm).home;
+  const Copy before = entry(vm).on(here);
+  const Observed result = pool_.inventory.observe(here, status, pool_.connected(home));
+  context_.touch_use(host);
+  if (migrations_.observe(here, vm, status)) return;
+  // The line about a copy that is gone ends the alert about its broken migration.
+  const bool ended = status.domain_id != before.domain_id || !entry(vm).is_unsettled(here);
+  if (ended && !entry(vm).is_inherited() && forget_report(here, vm) && is_gone(status.state) &&
+      home.text.empty() && !entry(vm).operation)
+    context_
+        .report(vm, here, {stopped, {}, here.text, std::string{words_of(status.shutoff)}},
+                before.name)
+        .from = name_of(VmState::unknown);
+  switch (result) {
+    case Observed::at_home: return at_home(host, status);
+    case Observed::gone: return gone(host, status);
+    case Observed::duplicate: return duplicate(here, vm);
+    case Observed::contested:
+      host.poll_at = context_.now + pool_.settings.migration.poll_interval;
+      return context_.ask(effect::ReadStatus{home, vm});
+    case Observed::nothing: break;
+  }
+  // If the complete VM is on another host, its owner has no migration to resume.
+  const bool broken = here == home && status.state == DomainState::paused_postcopy_failed &&
+                      !host_where(entry(vm), ports::runs_here);
+  if (broken) pool_.vms.at(vm).manual_action = broken_by_owner;
+  if (broken || (entry(vm).runs() && is_gone(status.state) && !is_gone(before.state)))
+    inspector_.judge(vm);
+}
+
+// A saved migration has ended while no controller ran. libvirt's state is not enough to detect
+// this: it forgets an arrival when somebody pauses the VM, and does not show a failure.
+void Discovery::at_home(const Host& host, const ports::DomainStatus& status) {
+  Vm& vm = pool_.vms[status.vm];
+  std::tie(vm.name, vm.vcpus, vm.max_memory) =
+      std::tie(status.name, status.vcpus, status.max_memory);
+  vm.manual_action.reset();
+  if (!executes(status.state)) vm.manual_action = paused_by_owner;
+  if (status.job == ports::Job::other) vm.manual_action = foreign_job_running;
+  const bool moved = status.state == DomainState::running_migrated || entry(status.vm).operation;
+  vms_.tell(status.vm, Placed{host.name(), host.terms.stay, moved});
+  inspector_.judge(status.vm);
+}
+
+void Discovery::gone(Host& host, const ports::DomainStatus& status) {
+  const bool migrated = entry(status.vm).left_home;
+  const std::string how{words_of(migrated ? ports::ShutoffReason::migrated : status.shutoff)};
+  pool_.inventory.end(status.vm, host.name());
+  vms_.tell(status.vm, Vanished{{stopped, {}, host.name().text, how}});
+  if (migrated && is_settled(entry(status.vm))) seek(status.vm, host);
+}
+
+// nemuri repairs a duplicate only if its own migration may be the cause.
+void Discovery::duplicate(const HostId& host, const VmId& vm) {
+  const HostId home = entry(vm).home;
+  const bool ours =
+      is_ours(entry(vm), {host, home}, true) || is_ours(entry(vm), {home, host}, true);
+  ours ? migrations_.adopt(vm, Found::under_way) : inspector_.judge(vm);
+}
+
+// Searches for a VM that has left its host and that no other host has shown. Perhaps its new host
+// fell asleep at the same moment: then the VM is frozen, and nobody reports it. So hosts that just
+// fell asleep are woken.
+//
+// A compromised host can report any number of such VMs. So each host may cause about ten wakes at
+// once, and then one every two minutes. Each search also uses one second of this budget.
+void Discovery::seek(const VmId& vm, Host& left) {
+  constexpr Duration kJustNow{60'000}, kSearch{1'000}, kWake{120'000};
+  if (left.searches.debt(context_.now) > kWake * 10) return;
+  left.searches.spend(context_.now, kSearch);
+  for (auto& [id, host] : pool_.hosts) {
+    const HostState state = host.actor.state();
+    const bool just = context_.now - host.actor.since() < kJustNow;
+    if (host.actor.connected()) context_.ask(effect::ReadStatus{id, vm});
+    if (state != HostState::suspending && (state != HostState::asleep || !just)) continue;
+    context_.may_run(vm, host);
+    left.searches.spend(context_.now, kWake);
+  }
+}
+
+void Discovery::poll(Host& host, bool tick) {
+  if (host.watched().empty()) return;
+  if (tick && context_.now >= host.poll_at) {
+    host.poll_at = context_.now + pool_.settings.migration.poll_interval;
+    for (const VmId& vm : std::set{host.watched()}) {
+      context_.ask(effect::ReadStatus{host.name(), vm});
+      if (is_part(entry(vm).on(host.name()).state)) review_copy(host, vm);
+    }
+  }
+  context_.queue.set_deadline(host, host.poll_at);
+}
+
+// If the complete VM rests at home, that answer marks this incomplete copy as superseded. A host
+// that does not answer gets no advice, because its URI may lead to another machine by now.
+void Discovery::review_copy(Host& host, const VmId& id) {
+  constexpr Duration kSupersededFor{30'000};
+  const VmEntry& vm = entry(id);
+  Copy copy = vm.on(host.name());
+  if (vm.runs() && migrates_elsewhere(vm, vm.home))
+    pool_.inventory.mark(id, host.name(), copy.mark = CopyMark::none, copy.alone_since);
+  if (vm.runs() && vm.home != host.name() && !copy.is_superseded())
+    context_.ask(effect::ReadStatus{vm.home, id});
+  if (has_switched(copy.state)) report_if_broken(host.name(), id);
+  if (!is_alone(vm, host.name())) return pool_.inventory.mark(id, host.name(), copy.mark, {});
+  if (!host.actor.connected()) return;
+  if (!copy.alone_since && !copy.is_superseded()) seek(id, host);
+  const reactor::Instant since = copy.alone_since.value_or(context_.now);
+  const Duration limit =
+      copy.is_superseded() ? kSupersededFor : pool_.settings.migration.resume_timeout;
+  const bool overdue = context_.now - since >= limit;
+  pool_.inventory.mark(id, host.name(),
+                       overdue && !copy.is_superseded() ? CopyMark::orphan : copy.mark, since);
+  if (!overdue) return;
+  Reason why = why_alone(pool_, host, id);
+  why.values = {limit.count()};
+  report(host.name(), id, copy.name, std::move(why));
+}
+
+// Reports somebody else's broken migration of a VM that nemuri has not seen at rest on these hosts.
+void Discovery::report_if_broken(const HostId& host, const VmId& id) {
+  const VmEntry& vm = entry(id);
+  const auto ends = ends_of(vm);
+  if (!ends || ends->source != host || third_copy_on(vm, *ends)) return;
+  if (!host_where(vm, ports::is_failed))
+    forget_report(host, id);  // somebody has resumed it
+  else if (may_adopt(id, *ends) && !is_ours(vm, *ends, true))
+    report(host, id, vm.on(host).name, {broken_by_owner});
+}
+
+void Discovery::report(const HostId& host, const VmId& vm, const std::string& name, Reason why) {
+  const auto before = forget_report(host, vm);
+  if ((reported_[vm][host] = why.code) == before) return;
+  Change& line = context_.report(vm, host, std::move(why), name);
+  line.from = line.to = name_of(VmState::unknown);
+}
+
+std::optional<ReasonCode> Discovery::forget_report(const HostId& host, const VmId& vm) {
+  const auto found = reported_.find(vm);
+  if (found == reported_.end()) return std::nullopt;
+  const auto last = found->second.extract(host);
+  if (found->second.empty()) reported_.erase(found);
+  return last ? std::optional{last.mapped()} : std::nullopt;
+}
+
+// Operations that are over stay, so that a lost VM is reported only once. If the store does not
+// know that one is over, the VM was lost while Redis was away.
+void Discovery::take(const input::Leading& event) {
+  using enum Operation::Status;
+  for (const VmId& vm : std::set{pool_.inventory.unfollowed()})
+    if (entry(vm).is_inherited()) pool_.inventory.set_operation(vm, std::nullopt);
+  for (const ports::SavedMigration& saved : event.moves) {
+    const auto known = entry(saved.vm).operation;
+    if (!known)
+      pool_.inventory.set_operation(saved.vm,
+                                    Operation{is_over(saved.stage) ? closed : inherited, saved});
+    else if (known->status != followed && !is_over(saved.stage))
+      migrations_.save(saved.vm, known);
+  }
+}
+
+// Once a VM runs completely on one host, its saved definition can go. But until both ends have
+// answered, either of them may still show the VM.
+void Discovery::review_operations() {
+  for (const VmId& id : std::set{pool_.inventory.unfollowed()}) {
+    const VmEntry& vm = entry(id);
+    const ports::SavedMigration& saved = vm.operation->saved;
+    const bool answered =
+        guard_.synced() || (guard_.has_met(saved.source) && guard_.has_met(saved.target));
+    if (vm.runs() && is_settled(vm) && answered)
+      migrations_.save(id, std::nullopt);
+    else if (vm.is_inherited())
+      review_inherited(id);
+  }
+}
+
+// The migration has failed if the VM rests elsewhere, and the target has nothing of it. If the VM
+// has left its source and the target does not show it, a person may have ended it there, unless the
+// target crashed. We record this at once, because the target may reboot while we wait.
+void Discovery::review_inherited(const VmId& id) {
+  constexpr Duration kAgentFollows{30'000};  // after a crash, it soon reports a new boot
+  const VmEntry& vm = entry(id);
+  Operation operation = *vm.operation;
+  ports::SavedMigration& saved = operation.saved;
+  const auto close = [&] {
+    saved.stage = ports::SavedStage::vanished;
+    migrations_.save(id, Operation{Operation::Status::closed, saved});
+  };
+  const auto verified = [&](const HostId& host) {
+    return pool_.connected(host) && !vm.unverified.contains(host);
+  };
+  const bool not_there = pool_.connected(saved.target) && is_gone(vm.on(saved.target).state);
+  if (not_there && verified(saved.target) && verified(vm.home) && vm.on(vm.home).rests())
+    return close();
+  if (vm.runs() && is_settled(vm)) return;
+  if (!pool_.find(saved.source) || !pool_.find(saved.target)) {
+    const Reason why{hosts_not_configured, {}, saved.source.text, saved.target.text};
+    return guard_.seen_all() ? report(saved.source, id, saved.name, why) : void();
+  }
+  const HostActor& target = pool_.hosts.at(saved.target).actor;
+  const bool vanished = not_there && has_switched(vm.on(saved.source).state);
+  const bool unsure = vanished && target.state() == HostState::unreachable &&
+                      context_.now - target.since() < kAgentFollows;
+  if (vanished && !unsure && (!saved.target_boot || saved.target_boot == target.boot().text)) {
+    operation.status = Operation::Status::abandoned;
+    pool_.inventory.set_operation(id, operation);
+  }
+  if (guard_.seen_all() && is_overtaken(vm, pool_.connected(saved.source))) return close();
+  if (!may_adopt(id, operation.ends())) return;
+  if (operation.status == Operation::Status::abandoned) return migrations_.adopt(id, Found::ended);
+  if (!unsure) migrations_.adopt(id, is_settled(vm) ? Found::nowhere : Found::under_way);
+}
+
+// False if the complete VM is on another host, or may be on a host that has not answered yet. The
+// parts on `ends` may then be from an older migration.
+bool Discovery::may_adopt(const VmId& id, const Ends& ends) const {
+  const VmEntry& vm = entry(id);
+  return guard_.seen_all() &&
+         (!vm.runs() || (ends.has(vm.home) && pool_.in_state(VmState::unknown).contains(id)));
+}
+
+}  // namespace actors

@@ -1,0 +1,345 @@
+#include "actors/reconciler/migrations.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "actors/inventory/both_ends.h"
+#include "actors/pool/migration_facts.h"
+#include "reactor/invariant.h"
+
+namespace actors {
+
+using ports::DomainAct;
+using ports::SavedStage;
+
+namespace {
+
+std::optional<reactor::Error> error_of(const std::optional<input::Failure>& failure) {
+  if (!failure) return std::nullopt;
+  return reactor::Error{failure->code, failure->detail};
+}
+
+/// This order expires before the next step of the recovery. Otherwise it could close the new
+/// connection of a resumed migration.
+ports::AgentCommand closing_command(const TurnContext& context, const MigrationPlan& plan) {
+  const HostActor& target = context.pool.hosts.at(plan.target).actor;
+  return {.kind = ports::CommandKind::end_incoming,
+          .boot = target.boot(),
+          .epoch = target.epoch_for(context.epoch),
+          .ttl = Recovery::command_ttl(context.pool.settings.migration),
+          .of = {},
+          .vm = plan.vm};
+}
+
+/// A dry run repairs nothing: it reports the problem and the commands to fix it.
+MigrationSettings settings_for(const Settings& settings) {
+  MigrationSettings out = settings.migration;
+  if (!settings.dry_run) return out;
+  out.resume_tries = 0;
+  out.on_lost = OnLost::leave;
+  return out;
+}
+
+/// Returns the saved definition that must go to make room for that of `next`. A host can end any
+/// number of VMs while they migrate, so each source has a limit. Definitions with the same target
+/// go first, so that a false target cannot push out the others. Then the oldest, by its domain id.
+std::optional<VmId> pushed_out(const Pool& pool, const ports::SavedMigration& next) {
+  constexpr std::size_t kMostOfSource = 100;
+  std::set<std::tuple<bool, std::int64_t, VmId>> in_order;
+  for (const VmId& vm : pool.inventory.unfollowed())
+    if (const ports::SavedMigration& move = pool.inventory.at(vm).operation->saved;
+        move.source == next.source && is_over(move.stage))
+      in_order.emplace(move.target != next.target, move.source_domain_id.value_or(0), vm);
+  if (in_order.size() < kMostOfSource) return std::nullopt;
+  return std::get<VmId>(*in_order.begin());
+}
+
+}  // namespace
+
+// Marks other definitions as old. Then a search for a lost VM knows that an unmarked one is new.
+void Migrations::begin(const VmId& vm, const HostId& target, ports::MigrationMode mode) {
+  Vm& known = pool_.vms.at(vm);
+  known.usual = pool_.hosts.at(known.actor.host()).load.usual(vm);
+  const MigrationPlan plan = follow(vm, {known.actor.host(), target}, mode);
+  pool_.inventory.outdate_definitions(vm);
+  pool_.add(Migration{plan});
+  vms_.tell(vm, MigrationBegan{});
+  tell(plan.id, Begin{});
+}
+
+// The migration needs no ticket, because an earlier controller gave one.
+void Migrations::adopt(const VmId& vm, Found found) {
+  const ports::SavedMigration saved = pool_.inventory.at(vm).operation->saved;
+  const bool ended = pool_.inventory.at(vm).on(saved.target).last_end > kNoEnd;
+  Vm& known = pool_.vms[vm];
+  std::tie(known.name, known.vcpus, known.max_memory) =
+      std::tie(saved.name, saved.vcpus, saved.max_memory);
+  const MigrationPlan plan = follow(vm, {saved.source, saved.target}, {});
+  pool_.add(Migration::adopted(plan, found, context_.now, ended));
+  if (saved.ran_on) runs_elsewhere(vm, *saved.ran_on);
+  const Load need = pool_.need_of(vm);
+  vms_.tell(vm, FoundMoving{plan.source, pool_.hosts.at(plan.source).terms.stay, plan.target,
+                            pool_.migration_of(vm)->reason()});
+  vms_.tell_admission(plan.target, FoundComing{vm, need});
+  for (const HostId& end : {plan.source, plan.target})
+    if (pool_.connected(end)) inspector_.ask(end, vm);
+  inspector_.judge(vm);
+}
+
+MigrationPlan Migrations::follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode) {
+  INVARIANT(pool_.migration_of(vm) == nullptr);
+  const Vm& known = pool_.vms.at(vm);
+  MigrationPlan plan{
+      {"m" + std::to_string(++begun_)}, vm, ends.source, ends.target, mode, known.max_memory};
+  plan.source_boot = pool_.hosts.at(ends.source).actor.boot();
+  plan.target_boot = pool_.hosts.at(ends.target).actor.boot();
+  ports::SavedMigration saved{vm,          known.name, known.vcpus, known.max_memory,
+                              ends.source, ends.target};
+  if (!plan.target_boot.text.empty()) saved.target_boot = plan.target_boot.text;
+  saved.source_domain_id = pool_.inventory.at(vm).on(ends.source).domain_id;
+  pool_.inventory.set_operation(vm, Operation{Operation::Status::followed, saved, plan.id});
+  return plan;
+}
+
+bool Migrations::observe(const HostId& host, const VmId& vm,
+                         const std::optional<ports::DomainStatus>& status) {
+  const VmEntry& entry = pool_.inventory.at(vm);
+  if (!entry.is_followed(host)) {
+    if (status && runs_here(entry.on(host).state)) runs_elsewhere(vm, host);
+    return false;
+  }
+  const MigrationPlan& plan = pool_.migration_of(vm)->plan();
+  const End end = host == plan.source ? End::source : End::target;
+  tell(plan.id, status ? event_of(context_.now, pool_, plan, end, *status) : Polled{end, {}});
+  return true;
+}
+
+bool Migrations::observe(const ports::EventReport& event) {
+  const auto& [host, vm, what] = event;
+  const VmEntry& entry = pool_.inventory.at(vm);
+  const bool followed = entry.is_followed(host);
+  if (followed)
+    tell(host, vm, EventReceived{host == entry.home ? End::source : End::target, what});
+  else if (what == ports::DomainEvent::started)
+    runs_elsewhere(vm, host);
+  return followed;
+}
+
+void Migrations::runs_elsewhere(const VmId& vm, const HostId& host) {
+  const VmEntry& entry = pool_.inventory.at(vm);
+  if (entry.is_followed()) return tell(entry.operation->migration, StartedElsewhere{host});
+  if (!entry.is_inherited()) return;
+  Operation next = *entry.operation;
+  if (!next.ends().has(host) && !std::exchange(next.saved.ran_on, host)) save(vm, next);
+}
+
+void Migrations::save(const VmId& vm, const std::optional<Operation>& operation) {
+  pool_.inventory.set_operation(vm, operation);
+  if (pool_.settings.dry_run) return;
+  if (!operation) return context_.ask(effect::DropDefinition{vm});
+  context_.ask(effect::UpdateMigration{{{}, operation->saved}});
+}
+
+void Migrations::tell(const HostId& host, const VmId& vm, const MigrationEvent& event) {
+  if (const VmEntry& entry = pool_.inventory.at(vm); entry.is_followed(host))
+    tell(entry.operation->migration, event);
+}
+
+void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
+  const auto found = pool_.migrations.find(id);
+  if (found == pool_.migrations.end()) return;
+  Migration& migration = found->second;
+  const MigrationPlan& plan = migration.plan();
+  const MigrationOutcome outcome = migration.on(context_.now, settings_for(pool_.settings), event);
+  for (const auto& [from, to, why] : outcome.changes)
+    context_.out.changes.push_back({ActorKind::migration, plan.id.text, pool_.name_of_vm(plan.vm),
+                                    std::string{name_of(from)}, std::string{name_of(to)},
+                                    with_commands(pool_, migration, why), plan.vm.text(),
+                                    plan.source.text});
+  for (const MigrationEffect effect : outcome.effects)
+    act(migration, effect);
+  if (migration.over())
+    return finish(Migration{migration}, with_commands(pool_, migration, migration.reason()));
+  if (migration.broken() && !pool_.in_state(VmState::stranded).contains(plan.vm))
+    vms_.tell(plan.vm, Broke{with_commands(pool_, migration, migration.reason())});
+}
+
+void Migrations::act(const Migration& migration, MigrationEffect what) {
+  using enum MigrationEffect;
+  const MigrationPlan& plan = migration.plan();
+  if (what == destroy_at_source || what == destroy_at_target)
+    if (const auto no =
+            why_not_destroy(pool_, plan, what == destroy_at_source ? End::source : End::target))
+      return migration.over() ? void() : tell(plan.id, *no);
+  if (pool_.settings.dry_run && what != poll_source && what != poll_target && what != search)
+    return;
+  ports::SavedMigration saved = pool_.inventory.at(plan.vm).operation->saved;
+  saved.ran_on = migration.evidence().ran_on;
+  const auto on = [&](const HostId& host, DomainAct act) {
+    context_.ask(effect::Act{{host, plan.vm, act}});
+  };
+  switch (what) {
+    case save_definition: return context_.ask(effect::SaveDefinition{plan.id, saved});
+    case check_definition: return context_.ask(effect::UpdateMigration{plan.id, saved});
+    case save_third_host: return context_.ask(effect::UpdateMigration{{{}, saved}});
+    case call: return context_.ask(effect::Migrate{plan.id, call_of(pool_, plan)});
+    case resume: return context_.ask(effect::ResumePostcopy{plan.id, call_of(pool_, plan)});
+    case poll_source: return context_.ask(effect::ReadStatus{plan.source, plan.vm});
+    case poll_target: return context_.ask(effect::ReadStatus{plan.target, plan.vm});
+    case search: return context_.ask(effect::Search{plan.id, plan.vm, others(plan)});
+    case end_incoming:
+      return context_.ask(effect::SendCommand{plan.target, closing_command(context_, plan)});
+    case start_at_source: return context_.ask(effect::RestartVm{plan.source, plan.vm});
+    case pause_source: return on(plan.source, DomainAct::pause_postcopy);
+    case destroy_at_source: return on(plan.source, DomainAct::destroy);
+    case destroy_at_target: return on(plan.target, DomainAct::destroy);
+    case switch_over: return on(plan.source, DomainAct::switch_over);
+    case suspend_source: return on(plan.source, DomainAct::suspend);
+    case suspend_target: return on(plan.target, DomainAct::suspend);
+    case abort: return on(plan.source, DomainAct::abort);
+    case quarantine_target:
+      pool_.hosts.at(plan.target)
+          .actor.quarantine(context_.now + pool_.settings.migration.quarantine);
+      return context_.touch_use(plan.target);
+  }
+}
+
+// The third hosts that may run the VM. Somebody may have woken a sleeping host while Redis was
+// away, and its agent needs some time to report that.
+std::vector<HostId> Migrations::others(const MigrationPlan& plan) const {
+  constexpr Duration kInfoTakes{10'000};
+  const bool sure = context_.now - context_.leads_since >= kInfoTakes;
+  std::vector<HostId> out;
+  for (const auto& [id, host] : pool_.hosts) {
+    const HostState state = host.actor.state();
+    const bool sleeps = sure && (state == HostState::asleep || state == HostState::waking);
+    if (id != plan.source && id != plan.target && !sleeps) out.push_back(id);
+  }
+  return out;
+}
+
+// Tells the VM first, so that the desk finds it at its new place.
+void Migrations::finish(const Migration& migration, Reason why) {
+  const VmId& id = migration.plan().vm;
+  Vm& vm = pool_.vms.at(id);
+  Host &source = pool_.hosts.at(migration.plan().source),
+       &target = pool_.hosts.at(migration.plan().target);
+  const bool arrived = migration.phase() == Phase::complete,
+             failed = migration.phase() == Phase::failed;
+  if (!arrived && fills_memory(vm)) source.filled_at = context_.now;  // see why_must_stay()
+  vm.last_error = failed ? std::optional{to_text(why)} : std::nullopt;
+  if (arrived) pool_.inventory.arrive(id);
+  close_operation(migration);
+  if (arrived) {
+    target.load.came(id, vm.usual);
+    vms_.tell(id, CameTo{target.name(), target.terms.stay, migration.arrival()});
+    vms_.tell(id, reactor::Tick{});  // lets the VM report that it is flapping
+  } else if (failed || migration.taken_to()) {
+    vms_.tell(id, MoveFailed{std::move(why)});
+  } else {
+    const HostId& last = (migration.ended_on_target() ? target : source).name();
+    pool_.inventory.end(id, last);
+    vms_.tell(id, Vanished{std::move(why), last});
+  }
+  // A source that lies may report a failure, while the owner has started the VM on the target.
+  const bool unclear = arrived ? migration.evidence().started_on.has_value() : !failed;
+  if (unclear) context_.may_run(id, source);
+  if (unclear || (failed && target.actor.connected())) context_.may_run(id, target);
+  vms_.tell_admission(target.name(), Ended{id, arrived});
+  if (!pool_.vms.contains(id)) return;
+  // The VM's owner may have paused it, started a job on it or changed its labels meanwhile.
+  const HostId host = migration.taken_to().value_or(vm.actor.host());
+  context_.ask(effect::ReadStatus{host, id});
+  inspector_.ask(host, id);
+}
+
+// A lost VM is reported once, even by several controllers. Its definition stays saved, so that it
+// can be started again. It also stays saved if the VM ended, because libvirt may have removed the
+// definition from both hosts.
+void Migrations::close_operation(const Migration& migration) {
+  const VmId& vm = migration.plan().vm;
+  pool_.end(migration.plan().id);
+  const bool lost = migration.phase() == Phase::lost;
+  if (!lost && (migration.phase() != Phase::ended || migration.taken_to()))
+    return save(vm, std::nullopt);
+  ports::SavedMigration saved = pool_.inventory.at(vm).operation->saved;
+  saved.stage =
+      lost && !migration.evidence().intervention ? SavedStage::lost : SavedStage::vanished;
+  if (const auto old = pushed_out(pool_, saved)) save(*old, std::nullopt);
+  save(vm, Operation{lost ? Operation::Status::lost : Operation::Status::closed, saved});
+}
+
+void Migrations::disconnected(const Host& host) {
+  for (auto next = pool_.migrations.begin();
+       host.use.moves > 0 && next != pool_.migrations.end();) {
+    const MigrationPlan plan = next++->second.plan();
+    if (plan.source == host.name()) tell(plan.id, EndDisconnected{End::source});
+    if (plan.target == host.name()) tell(plan.id, EndDisconnected{End::target});
+  }
+}
+
+void Migrations::tick() {
+  for (auto next = pool_.migrations.begin(); next != pool_.migrations.end();)
+    tell(next++->first, reactor::Tick{});
+}
+
+void Migrations::take(const input::Counted& event) {
+  tell(event.stats.source, event.stats.vm, Counted{event.stats});
+}
+
+void Migrations::take(const input::Searched& event) {
+  Searched found;
+  for (const input::HostAnswer& answer : event.answers) {
+    if (!answer.status && !found.unreachable) found.unreachable = answer.host;
+    if (!answer.status) continue;
+    const Copy& known = pool_.inventory.at(answer.status->vm).on(answer.host);
+    if (known.is_superseded() && known.domain_id == answer.status->domain_id) continue;
+    if (!is_gone(answer.status->state) && !found.found_on) found.found_on = answer.host;
+    const ports::ShutoffReason ending = likely_shutoff(*answer.status);
+    if (!is_intentional(ending)) continue;
+    if (known.is_old()) {
+      found.old_end = found.old_end || ending != ports::ShutoffReason::crashed;
+    } else {
+      found.ended_on = answer.host;
+      found.shutoff = ending;
+    }
+  }
+  tell(event.migration, found);
+}
+
+void Migrations::take(const input::DefinitionDone& event) {
+  const auto& no = event.failure;
+  tell(event.migration,
+       no ? DefinitionSaved{no->detail, no->code == reactor::Errc::refused} : DefinitionSaved{});
+}
+
+void Migrations::take(const input::MigrateDone& event) {
+  tell(event.migration, CallEnded{error_of(event.failure)});
+}
+
+void Migrations::take(const input::ResumeDone& event) {
+  tell(event.migration, ResumeEnded{error_of(event.failure)});
+}
+
+void Migrations::take(const input::ActDone& event) {
+  const auto& [host, vm, act, failure] = event;
+  if (failure) return tell(host, vm, ActFailed{act, failure->detail, failure->code});
+  if (act == DomainAct::destroy) tell(host, vm, Destroyed{});
+}
+
+void Migrations::take(const input::AgentReply& event) {
+  const ports::Reply& reply = event.reply;
+  if (!reply.vm || reply.probe) return;
+  const bool refused = reply.kind == ports::ReplyKind::refused;
+  tell(reply.host, *reply.vm,
+       CloseAnswered{refused ? std::optional{reply.detail} : std::nullopt, true, reply.command});
+}
+
+void Migrations::take(const input::CommandSent& event) {
+  if (!event.vm) return;
+  if (event.id) return tell(event.host, *event.vm, CloseSent{*event.id});
+  tell(event.host, *event.vm, CloseAnswered{event.detail, false});
+}
+
+}  // namespace actors

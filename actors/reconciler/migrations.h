@@ -1,0 +1,59 @@
+// Delivers all events to the records of migrations, and carries out the effects that they return.
+// When a migration ends, this class tells the VM and both hosts.
+#pragma once
+
+#include "actors/reconciler/inspector.h"
+#include "actors/reconciler/vms.h"
+
+namespace actors {
+
+class Migrations {
+ public:
+  Migrations(TurnContext& context, Vms& vms, Inspector& inspector)
+      : context_(context), pool_(context.pool), vms_(vms), inspector_(inspector) {}
+
+  // These two pass on what a host reports about a VM. They return true if the host is the source or
+  // the target of its followed migration. No `status`: the host did not answer.
+  bool observe(const HostId& host, const VmId& vm,
+               const std::optional<ports::DomainStatus>& status);
+  bool observe(const ports::EventReport& event);
+  /// Starts a migration of the VM.
+  void begin(const VmId& vm, const HostId& target, ports::MigrationMode mode);
+  /// Follows a migration that an earlier controller started, and tells its VM.
+  void adopt(const VmId& vm, Found found);
+  /// Changes a migration that this controller does not follow, also in the store. None: drops it.
+  void save(const VmId& vm, const std::optional<Operation>& operation);
+  void disconnected(const Host& host);
+  void tick();
+
+  void take(const input::Counted& event);
+  void take(const input::Searched& event);
+  void take(const input::DefinitionDone& event);
+  void take(const input::MigrateDone& event);
+  void take(const input::ResumeDone& event);
+  void take(const input::ActDone& event);
+  /// These two take only orders that name a VM. The class Hosts handles all other orders.
+  void take(const input::AgentReply& event);
+  void take(const input::CommandSent& event);
+
+  static void fields(auto& archive, auto& self) { archive("migrations_begun", self.begun_); }
+
+ private:
+  MigrationPlan follow(const VmId& vm, const Ends& ends, ports::MigrationMode mode);
+  void runs_elsewhere(const VmId& vm, const HostId& host);
+  void tell(const MigrationId& id, const MigrationEvent& event);
+  /// Does nothing unless the host is an end of the VM's followed migration.
+  void tell(const HostId& host, const VmId& vm, const MigrationEvent& event);
+  void act(const Migration& migration, MigrationEffect effect);
+  std::vector<HostId> others(const MigrationPlan& plan) const;
+  void finish(const Migration& migration, Reason why);
+  void close_operation(const Migration& migration);
+
+  TurnContext& context_;
+  Pool& pool_;
+  Vms& vms_;
+  Inspector& inspector_;
+  std::int64_t begun_ = 0;
+};
+
+}  // namespace actors

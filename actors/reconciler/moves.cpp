@@ -1,0 +1,237 @@
+#include "actors/reconciler/moves.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/policy/evacuation.h"
+#include "actors/policy/rules.h"
+#include "actors/pool/doubt.h"
+
+namespace actors {
+
+using enum ReasonCode;
+
+namespace {
+
+// The pause after hosts were emptied, so that the load can settle. It grows with the number of VMs
+// that moved.
+constexpr Duration kSettlesEach{6'000}, kSettlesMost{120'000};
+constexpr Duration kDrainsEvery{2'000};
+
+bool drains_a_host(const Proposal& proposal) {
+  const Move* move = std::get_if<Move>(&proposal);
+  return move && move->motive == Motive::drain;
+}
+
+}  // namespace
+
+bool Moves::use_policy() {
+  policy_ = make_policy(pool_.settings.policy);
+  return policy_ != nullptr;
+}
+
+void Moves::take(const input::MoveAsked& event) {
+  if (!pool_.vms.contains(event.vm)) return;
+  vms_.tell_admission(
+      event.to,
+      Asked{event.vm, pool_.need_of(event.vm), Motive::asked, {.code = moved_by_command}});
+  const VmActor& vm = pool_.vms.at(event.vm).actor;
+  if (vm.state() != VmState::resting) return;
+  const Reason refused{.code = host_unusable, .about = event.to.text};
+  context_.report(event.vm, vm.host(), refused);
+}
+
+void Moves::set_terms() {
+  for (Host* host : context_.queue.hosts()) {
+    const StayTerms before = host->terms.stay;
+    host->terms = policy_->terms(pool_, *host);
+    if (host->terms.stay == before) continue;
+    const std::set<VmId> residents = host->use.residents;
+    for (const VmId& vm : residents)
+      vms_.tell(vm, host->terms.stay);
+  }
+}
+
+void Moves::plan() {
+  const std::vector<Host*> touched = context_.queue.hosts();
+  const std::vector<const Host*> hosts{touched.begin(), touched.end()};
+  told_.clear();
+  clear_out(hosts);
+  const bool drains = context_.now >= drain_at_;
+  const Scope scope{hosts, planned_ != context_.room_changes, drains};
+  planned_ = context_.room_changes;
+  const std::vector<Proposal> proposals = policy_->plan(context_.now, pool_, scope);
+  const std::int64_t left = std::ranges::count_if(proposals, drains_a_host);
+  if (drains)
+    drain_at_ = context_.now + std::clamp(left * kSettlesEach, kDrainsEvery, kSettlesMost);
+  if (drains) check_rules();
+  follow_all(proposals);
+  for (Host* host : touched)
+    if (host->said) forget_said(*host);
+}
+
+// Moves VMs away for maintenance, for a VM that must start, or for a rule. Runs before the policy
+// plans, so that the policy knows of these moves.
+void Moves::clear_out(std::vector<const Host*> hosts) {
+  std::erase_if(hosts, [this](const Host* host) {
+    const bool any_reason =
+        host->actor.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
+    return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->name());
+  });
+  if (!hosts.empty()) follow_all(evacuate(context_.now, pool_, hosts));
+}
+
+// Reports rules that match no VM. Waits one window after a start, until the labels are known.
+void Moves::check_rules() {
+  if (context_.now - context_.leads_since < pool_.settings.window) return;
+  const auto before = std::exchange(unused_rules_, unused_rules(pool_));
+  for (const std::string& names : unused_rules_)
+    if (std::ranges::count(before, names) == 0)
+      context_.report_pool({.code = rule_without_vm, .detail = names});
+}
+
+void Moves::follow_all(const std::vector<Proposal>& proposals) {
+  for (const Proposal& proposal : proposals)
+    std::visit([this](const auto& known) { follow(known); }, proposal);
+}
+
+void Moves::refuse_unknown(const std::string& name) {
+  if (!bad_proposal_.empty()) return;  // a faulty policy could fill the tail
+  bad_proposal_ = name;
+  context_.report_pool({.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
+}
+
+// The desk and the VM's actor may still refuse the move.
+void Moves::follow(const Move& move) {
+  const auto vm = pool_.vms.find(move.vm);
+  const Host* to = pool_.find(move.to);
+  if (vm == pool_.vms.end() || !to) return refuse_unknown(to ? move.vm.text() : move.to.text);
+  if (vm->second.actor.fixed(context_.now) || vm->second.actor.host() == move.to) return;
+  const bool asked = vm->second.actor.state() == VmState::asking;
+  auto why = why_none_leaves(pool_, vm->second.actor.host());
+  if (!why && saves_power(move.motive) && vm->second.attachments.console_open)
+    why = Reason{.code = console_open};
+  if (!why) why = budget_.spent(context_.now, pool_);
+  if (!why && !asked) why = to->admission.refusal(to->terms.admission, pool_.need_of(move.vm));
+  if (why && asked) return vms_.tell(move.vm, Refused{*why});
+  if (why) return follow(Say{vm->second.actor.host(), *why});
+  if (to->terms.spare && Pool::needed_by(*to) == 0)
+    reserve_.demanded(context_.now, pool_.settings.power);
+  vms_.tell_admission(move.to, Asked{move.vm, pool_.need_of(move.vm), move.motive, move.why});
+  if (pool_.settings.dry_run) only_say(move.vm);
+}
+
+void Moves::follow(const Stay& stay) {
+  vms_.tell(stay.vm, Refused{stay.why});
+}
+
+// The policy repeats its messages in each turn, but the tail shows each only once. Only the first
+// message about a host in a plan counts.
+void Moves::follow(const Say& say) {
+  if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
+  Host& host = pool_.hosts.at(say.host);
+  if (!told_.insert(say.host).second) return;
+  if (!host.said || host.said->code != say.why.code)
+    host.actor.report(context_.host_turn(), say.why);
+  host.said = say.why;
+}
+
+// Forgets the last message about a host that has no problem now, so the next one is reported.
+void Moves::forget_said(Host& host) const {
+  const bool wrong =
+      pool_.overloaded(host) || host.actor.in_maintenance() || !host.actor.connected();
+  if (!wrong && !told_.contains(host.name())) host.said.reset();
+}
+
+void Moves::choose_reserve() {
+  constexpr Duration kEvery{1'000};
+  const PowerSettings& power = pool_.settings.power;
+  const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
+  if ((power.reserve == 0 && power.failover_hosts == 0) || (!changed && context_.now < reserve_at_))
+    return;
+  reserve_at_ = context_.now + kEvery;
+  const std::set<const Host*> chosen = reserve_.choose(context_.now, pool_);
+  for (auto& [id, host] : pool_.hosts)
+    if (const bool now = chosen.contains(&host); std::exchange(host.reserve, now) != now)
+      context_.touch(host);
+}
+
+// The strongest motive comes first, then the VM that has waited longest.
+void Moves::start_ready(bool tick) {
+  if (pool_.waiting().empty()) return;
+  std::set<std::tuple<Motive, reactor::Instant, VmId>> line;
+  const auto add = [&](const std::set<VmId>& vms) {
+    for (const VmId& id : vms)
+      if (const VmActor& vm = pool_.vms.at(id).actor; vm.state() == VmState::waiting)
+        line.emplace(vm.motive(), vm.since(), id);
+  };
+  if (tick) add(pool_.waiting());
+  for (const Host* host : context_.queue.hosts())
+    add(host->use.coming);
+  for (const auto& [motive, since, id] : line) {
+    const VmActor& vm = pool_.vms.at(id).actor;
+    if (vm.state() != VmState::waiting) continue;
+    const Host& target = pool_.hosts.at(vm.target());
+    if (auto why = why_none_leaves(pool_, vm.host()))
+      vms_.tell(id, Refused{*std::move(why)});
+    else if (target.actor.answers() && target.capabilities.answered(context_.now) &&
+             pool_.connected(vm.host()) &&
+             take_slot(id, vm, tick || pool_.slots(Slot::awaited) == 0))
+      start_or_refuse(id);
+  }
+}
+
+bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
+  if (vm.slot() == Slot::held || !first_in_line) return vm.slot() == Slot::held;
+  const bool waits = !has_free_slot(pool_, vm), waited = vm.slot() == Slot::awaited;
+  if (waits && waited) return false;
+  vms_.tell(id, Scheduled{waits ? std::optional{Reason{no_slot}} : std::nullopt});
+  if (waits || waited) vms_.tell_admission(vm.target(), Deferred{id, waits});
+  return vm.slot() == Slot::held;
+}
+
+void Moves::empty_queue() {
+  if (pool_.slots(Slot::awaited) == 0) return;
+  for (const VmId& id : std::set{pool_.waiting()})
+    if (pool_.vms.at(id).actor.slot() == Slot::awaited) vms_.tell(id, Refused{{queue_emptied}});
+}
+
+// Checks again that the VM may move: much may have changed since the target admitted it.
+void Moves::start_or_refuse(const VmId& id) {
+  const VmActor& vm = pool_.vms.at(id).actor;
+  const HostId target = vm.target();
+  auto why = why_must_stay(pool_, id);
+  if (!why) why = why_in_doubt(pool_, target);
+  if (!why && pool_.hosts.at(target).actor.in_maintenance())
+    why = Reason{.code = host_unusable, .about = target.text};
+  const Host& there = pool_.hosts.at(target);
+  if (const auto no = pool_.obstacle(there, id); no && !why) why = cannot_take(target, *no);
+  if (auto rule = rule_against(pool_, id, there, Partners::follow); rule && !why)
+    why = Reason{.code = forbidden, .about = target.text, .detail = *std::move(rule)};
+  if (why) return vms_.tell(id, Refused{*std::move(why)});
+  if (const auto mode = checks_.check(id)) start(id, *mode);
+}
+
+void Moves::start(const VmId& id, ports::MigrationMode mode) {
+  const VmActor& vm = pool_.vms.at(id).actor;
+  const HostId target = vm.target();
+  vms_.tell_admission(target, Starting{id});
+  if (vm.state() != VmState::waiting) return;  // the ticket is gone
+  budget_.begun(context_.now, pool_.settings.flapping);
+  migrations_.begin(id, target, mode);
+}
+
+// A dry run ends here, before a host is woken.
+void Moves::only_say(const VmId& id) {
+  const VmActor& vm = pool_.vms.at(id).actor;
+  if (vm.state() != VmState::waiting) return;
+  const HostId target = vm.target();
+  const Host* to = pool_.find(target);
+  const auto move = to ? pool_.move_to(*to, id) : std::nullopt;
+  std::string method{
+      name_of(move && why_precopy(*move) ? ports::MigrationMode::precopy : pool_.mode_of(id))};
+  if (to && to->actor.state() == HostState::asleep) method += ", once it is awake";
+  vms_.tell(id, MoveFailed{{.code = dry_run_only, .about = target.text, .detail = method}});
+}
+
+}  // namespace actors

@@ -1,0 +1,126 @@
+#include "actors/reconciler/pool_guard.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace actors {
+
+using enum ReasonCode;
+
+namespace {
+
+constexpr std::int64_t kLeastUnreachable = 2;  // a single silent host never stops the pool
+
+Presence presence_of(const HostActor& host) {
+  if (host.state() == HostState::awake) return Presence::awake;
+  if (host.state() != HostState::unreachable || host.in_maintenance()) return Presence::excused;
+  if (host.power().heard_once()) return Presence::missing;
+  const bool up = host.info() && host.info()->state == ports::AgentState::up;
+  return up ? Presence::expected : Presence::excused;
+}
+
+}  // namespace
+
+PoolState PoolGuard::state() const {
+  if (blind_) return PoolState::blind;
+  if (held_) return PoolState::held;
+  return paused_ ? PoolState::paused : PoolState::leading;
+}
+
+std::optional<Reason> PoolGuard::why_held() const {
+  if (held_ || !paused_) return held_;
+  return Reason{.code = pause_begun, .clears_at = paused_until_};
+}
+
+void PoolGuard::take(const input::PauseAsked& event) {
+  if (event.on == paused_ && event.until == paused_until_) return;
+  const PoolState from = state();
+  paused_ = event.on;
+  paused_until_ = event.until;
+  context_.ask(effect::SavePause{paused_, paused_until_});
+  say(from, paused_ ? *why_held() : Reason{.code = pause_over});
+  context_.touch_all();
+}
+
+void PoolGuard::end_pause() {
+  if (paused_ && paused_until_ && context_.now >= *paused_until_)
+    take(input::PauseAsked{false, {}});
+}
+
+void PoolGuard::say(PoolState from, Reason reason) {
+  context_.report_pool(std::move(reason), name_of(state())).from = name_of(from);
+}
+
+void PoolGuard::take(const input::Leading& event) {
+  context_.epoch = std::max(context_.epoch, event.epoch);
+  const PoolState from = state();
+  blind_.reset();
+  if (event.pause) {
+    paused_ = event.pause->on;
+    paused_until_ = event.pause->until;
+  } else {
+    context_.ask(effect::SavePause{paused_, paused_until_});
+  }
+  if (!led_since_) led_since_ = context_.now;
+  context_.leads_since = context_.now;
+  say(from, {.code = leading_pool, .values = {event.epoch}});
+  if (const auto why = why_held()) say(state(), *why);
+  context_.touch_all();
+}
+
+void PoolGuard::take(const input::Blind& event) {
+  if (blind_ == event.why) return;
+  const PoolState from = state();
+  blind_ = event.why;
+  say(from, {.code = blind_pool, .detail = event.why});
+  context_.touch_all();
+}
+
+void PoolGuard::count(Host& host, bool removed) {
+  const Presence now = removed ? Presence::excused : presence_of(host.actor);
+  if (now == host.presence) return;
+  --hosts_[std::exchange(host.presence, now)];
+  ++hosts_[now];
+}
+
+// An earlier controller may have started a migration that only one host shows. So wait for all
+// hosts, but not for ever. If too many are missing, the pool is held anyway.
+void PoolGuard::wait_for_hosts() {
+  if (synced_ || !led_since_) return;
+  const bool waited = context_.now - *led_since_ >= context_.pool.settings.startup_timeout;
+  if (!waited && !met_all()) return;
+  synced_ = true;
+  if (waited) count_unreachable();
+  context_.touch_all();
+}
+
+// False while a VM leaves a host for a target that is not known yet.
+bool PoolGuard::met_all() const {
+  if (!unmet_.empty()) return false;
+  for (const auto& [id, host] : context_.pool.hosts)
+    for (const VmId& watched : host.watched()) {
+      const VmEntry& vm = context_.pool.inventory.at(watched);
+      if (vm.on(id).leaves() && !vm.on(id).is_superseded() && !ends_of(vm)) return false;
+    }
+  return true;
+}
+
+// After the pool was blind, hosts first get `host.unreachable_after` to report.
+void PoolGuard::count_unreachable() {
+  const Settings& settings = context_.pool.settings;
+  const bool early = context_.now - context_.leads_since < settings.power.unreachable_after;
+  if (blind_ || early) return;
+  const auto unreachable = hosts_[Presence::missing] + (synced_ ? hosts_[Presence::expected] : 0);
+  const auto all = unreachable + hosts_[Presence::awake];
+  const std::int64_t limit = settings.guard.max_unreachable_pct;
+  const bool hold = unreachable >= kLeastUnreachable && unreachable * 100 > limit * all;
+  if (hold == held_.has_value()) return;
+  const PoolState from = state();
+  const Reason why{.code = hold ? hosts_unreachable : hosts_reachable,
+                   .values = {unreachable, all, limit}};
+  held_ = hold ? std::optional{why} : std::nullopt;
+  say(from, why);
+  context_.touch_all();
+}
+
+}  // namespace actors

@@ -1,0 +1,65 @@
+// Decides whether nemuri may start anything new. It may not while Redis is gone, another controller
+// leads, too many hosts are silent, or an operator has paused it. After a start, it also waits
+// until it has seen all hosts.
+#pragma once
+
+#include "actors/reconciler/turn_context.h"
+
+namespace actors {
+
+class PoolGuard {
+ public:
+  explicit PoolGuard(TurnContext& context) : context_(context) {}
+
+  /// True if all hosts were seen, or `startup_timeout` is over.
+  bool synced() const { return synced_; }
+  /// All hosts have shown their VMs, or had enough time for it. Before that, a VM that is not seen
+  /// may still run somewhere.
+  bool seen_all() const { return synced_ || unmet_.empty(); }
+  /// True if the host has listed its VMs at least once, or its agent said that it sleeps.
+  bool has_met(const HostId& host) const { return !unmet_.contains(host); }
+  bool may_act() const { return state() == PoolState::leading && synced_; }
+  const std::optional<std::string>& why_blind() const { return blind_; }
+  /// Why the pool is held or paused; none: it is neither.
+  std::optional<Reason> why_held() const;
+  /// The pool's state. nemuri starts new actions only in the state `leading`.
+  PoolState state() const;
+
+  void take(const input::Leading& event);
+  void take(const input::Blind& event);
+  void take(const input::PauseAsked& event);
+  void wait_for(const HostId& host) { unmet_.insert(host); }
+  void met(const HostId& host) { unmet_.erase(host); }
+  /// Call this when a host may have changed, and before it is `removed`.
+  void count(Host& host, bool removed = false);
+
+  // Call the next three in each turn.
+  /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
+  void wait_for_hosts();
+  /// Stops all moves while too many hosts are silent, and allows them again afterwards.
+  void count_unreachable();
+  /// Ends an operator's pause when its time is over.
+  void end_pause();
+
+  static void fields(auto& archive, auto& self) {
+    archive("blind", self.blind_)("surveyed", self.synced_)("led_since", self.led_since_);
+    archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
+    archive("unmet", self.unmet_);
+  }
+
+ private:
+  bool met_all() const;
+  void say(PoolState from, Reason reason);
+
+  TurnContext& context_;
+  std::optional<std::string> blind_{"not leading yet"};
+  bool synced_ = false;
+  std::optional<reactor::Instant> led_since_;  ///< when this controller first led
+  std::optional<Reason> held_;
+  bool paused_ = false;
+  std::optional<reactor::Instant> paused_until_;  ///< none: until an operator ends it
+  std::set<HostId> unmet_;
+  std::map<Presence, std::int64_t> hosts_;  ///< derived
+};
+
+}  // namespace actors

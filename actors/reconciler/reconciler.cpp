@@ -1,0 +1,104 @@
+#include "actors/reconciler/reconciler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "reactor/invariant.h"
+
+namespace actors {
+
+using enum ReasonCode;
+using reactor::Instant;
+
+namespace {
+
+template <class Part, class Event>
+concept Takes = requires(Part part, Event event) { part.take(event); };
+
+void give(auto& part, const auto& input) {
+  if constexpr (Takes<decltype(part), decltype(input)>) part.take(input);
+}
+
+}  // namespace
+
+// These two are not in the header, because they are slow to compile.
+Reconciler::Reconciler() = default;
+Reconciler::~Reconciler() = default;
+
+Reconciler::Reconciler(Settings settings) {
+  context_.pool.use(std::move(settings));
+  const bool known = moves_.use_policy();
+  INVARIANT(known);
+  hosts_.configure({});
+}
+
+// Gives the input to each part that has a take() for it.
+void Reconciler::route(const auto& input) {
+  const auto offer = [&](auto&... parts) {
+    static_assert((Takes<decltype(parts), decltype(input)> || ...), "no part takes this input");
+    (give(parts, input), ...);
+  };
+  offer(guard_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, moves_, restorer_);
+}
+
+void Reconciler::route(const input::NewSettings& input) {
+  context_.pool.use(input.settings);
+  moves_.use_policy();
+  context_.report_pool({.code = settings_read, .detail = input.difference});
+  hosts_.configure(input.records);
+}
+
+// The tail reports only the first failure of alert.command, and when the command works again.
+void Reconciler::route(const input::AlertDone& input) {
+  const bool failing = input.failure.has_value();
+  if (std::exchange(alert_failing_, failing) == failing) return;
+  context_.report_pool(
+      failing ? Reason{.code = alert_failed, .detail = input.failure->detail} : Reason{alert_works},
+      name_of(pool_state()));
+}
+
+Turn Reconciler::turn(Instant now, const std::vector<Input>& inputs) {
+  context_.queue.begin(context_.now = now);
+  ticked_ = false;
+  for (const Input& input : inputs)
+    std::visit([this](const auto& known) { route(known); }, input);
+  reconcile();
+  for (Alert& alert : alerts_.on(now, context_.pool.settings.alerts, context_.out.changes))
+    context_.ask(effect::SendAlert{std::move(alert)});
+  return std::exchange(context_.out, {});
+}
+
+// Hosts come last, so that no host goes to sleep that a VM has just chosen.
+void Reconciler::reconcile() {
+  for (const HostId& host : hosts_.drop_removed())
+    alerts_.dropped(host);
+  if (ticked_) {
+    migrations_.tick();
+    restorer_.tick();
+    vms_.tick();
+  }
+  discovery_.review_operations();
+  moves_.set_terms();
+  vms_.measure_hosts();
+  guard_.wait_for_hosts();
+  guard_.end_pause();
+  if (guard_.may_act()) moves_.plan();
+  guard_.may_act() ? moves_.start_ready(ticked_) : moves_.empty_queue();
+  moves_.choose_reserve();
+  hosts_.note_changed_copies();
+  for (Host* host : context_.queue.take_hosts())
+    reconcile(*host);
+  if (ticked_) checks_.end_tick();
+  guard_.count_unreachable();
+}
+
+void Reconciler::reconcile(Host& host) {
+  if (!blind()) checks_.recheck(host);
+  hosts_.reconcile(host);
+  commands_.go_on(host);
+  inspector_.refresh(host);
+  discovery_.poll(host, ticked_);
+  if (const auto due = host.admission.due()) context_.queue.set_deadline(host, *due);
+}
+
+}  // namespace actors

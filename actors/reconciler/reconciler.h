@@ -1,0 +1,67 @@
+// Runs a turn: gives the inputs to the actors, asks the policy, and collects all changes and
+// effects in one order.
+//
+// The result of a turn depends only on the state before it, its time and its inputs. So the same
+// reconciler runs live, in simulations and in replays. Source: design.md §4, §5, §8.
+#pragma once
+
+#include <memory>
+
+#include "actors/reconciler/discovery.h"
+#include "actors/reconciler/hosts.h"
+#include "actors/reconciler/moves.h"
+#include "actors/reconciler/snapshot_restorer.h"
+#include "actors/reconciler/vm_commands.h"
+
+namespace actors {
+
+class Reconciler {
+ public:
+  /// `settings.policy` must be one that make_policy() knows.
+  explicit Reconciler(Settings settings);
+  ~Reconciler();
+
+  Turn turn(reactor::Instant now, const std::vector<Input>& inputs);
+
+  const Pool& pool() const { return context_.pool; }
+  bool blind() const { return guard_.why_blind().has_value(); }
+  const std::optional<std::string>& why_blind() const { return guard_.why_blind(); }
+  /// The pool's state. It is `blind` if Redis is gone or another controller leads.
+  PoolState pool_state() const { return guard_.state(); }
+  std::optional<Reason> why_held() const { return guard_.why_held(); }
+  const Alerts& alerts() const { return alerts_; }
+
+  std::string snapshot() const;  ///< JSON
+  /// Restores a reconciler from the result of snapshot(). Errors: malformed.
+  static reactor::Result<std::unique_ptr<Reconciler>> restore(std::string_view snapshot);
+
+ private:
+  Reconciler();
+
+  static void fields(auto& archive, auto& self);
+
+  void route(const auto& input);
+  void route(const input::NewSettings& input);
+  void route(const input::AlertDone& input);
+  void route(const input::Ticked&) { ticked_ = true; }
+  void reconcile();
+  void reconcile(Host& host);
+
+  // Each part uses only the parts above it.
+  TurnContext context_;
+  PoolGuard guard_{context_};
+  Vms vms_{context_};
+  VmCommands commands_{context_, vms_};
+  Inspector inspector_{context_, vms_};
+  Migrations migrations_{context_, vms_, inspector_};
+  Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
+  Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
+  TargetChecks checks_{context_, vms_};
+  Moves moves_{context_, vms_, checks_, migrations_};
+  SnapshotRestorer restorer_{context_};
+  Alerts alerts_;
+  bool alert_failing_ = false;
+  bool ticked_ = false;  ///< this turn has a tick among its inputs
+};
+
+}  // namespace actors

@@ -1,0 +1,41 @@
+// Writes and reads the reconciler's state. In a file of its own, because it takes long to compile.
+#include "actors/ports/json.h"
+#include "actors/reconciler/reconciler.h"
+
+namespace actors {
+
+void Reconciler::fields(auto& archive, auto& self) {
+  TurnContext::fields(archive, self.context_);
+  Migrations::fields(archive, self.migrations_);
+  PoolGuard::fields(archive, self.guard_);
+  TargetChecks::fields(archive, self.checks_);
+  Moves::fields(archive, self.moves_);
+  Hosts::fields(archive, self.hosts_);
+  Inspector::fields(archive, self.inspector_);
+  Discovery::fields(archive, self.discovery_);
+  archive("alerts", self.alerts_)("alert_failing", self.alert_failing_);
+}
+
+std::string Reconciler::snapshot() const {
+  std::string out;
+  Writer line{out};
+  fields(line, *this);
+  line.end();
+  return out;
+}
+
+reactor::Result<std::unique_ptr<Reconciler>> Reconciler::restore(std::string_view snapshot) {
+  const ParsedJson parsed{snapshot};
+  std::unique_ptr<Reconciler> reconciler{new Reconciler};
+  Reader in{parsed.tree()};
+  fields(in, *reconciler);
+  TurnContext& context = reconciler->context_;
+  if (!in.complete() || !reconciler->moves_.use_policy() || !context.pool.consistent())
+    return reactor::Error{reactor::Errc::malformed, "the snapshot does not parse"};
+  context.pool.rebuild_index();
+  context.queue.rebuild(context.pool);
+  reconciler->hosts_.rebuild_index();
+  return reconciler;
+}
+
+}  // namespace actors

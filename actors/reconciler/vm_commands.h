@@ -1,0 +1,41 @@
+// Creates, starts and stops VMs for an operator.
+//
+// A VM that waits to start already counts on its host. So nemuri wakes the host, reserves the VM's
+// memory, and moves other VMs away if necessary.
+#pragma once
+
+#include "actors/reconciler/vms.h"
+
+namespace actors {
+
+class VmCommands {
+ public:
+  VmCommands(TurnContext& context, Vms& vms) : context_(context), pool_(context.pool), vms_(vms) {}
+
+  void take(const input::CreateAsked& event);
+  void take(const input::StartAsked& event);
+  void take(const input::StopAsked& event);
+  void take(const input::StatusRead& event);
+  void take(const input::ActDone& event);
+
+  /// Takes the next step for the VMs that wait for their start on this host.
+  void go_on(Host& host);
+
+ private:
+  void want(const HostId& on, const VmId& vm, const Start& start);
+  void ask_hosts(const VmId& vm);
+  void step(Host& host, const VmId& vm, Start& start);
+  void wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other);
+  void wait_for_room(Host& host, const VmId& vm, Start& start);
+  void command(const Host& host, const VmId& vm, Start& start);
+  void answered(Host& host, const VmId& vm, const std::optional<input::Failure>& failure);
+  void look_if_started(Host& host, const VmId& vm, const Start& start);
+  void refuse(Host& host, const VmId& vm, std::string why);
+  void say(const Host& host, const VmId& vm, Reason reason);
+
+  TurnContext& context_;
+  Pool& pool_;
+  Vms& vms_;
+};
+
+}  // namespace actors

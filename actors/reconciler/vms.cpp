@@ -1,0 +1,115 @@
+#include "actors/reconciler/vms.h"
+
+#include <utility>
+
+#include "actors/pool/doubt.h"
+
+namespace actors {
+
+void Vms::tell(const VmId& id, const VmEvent& event) {
+  const auto found = pool_.vms.find(id);
+  if (found == pool_.vms.end()) return;
+  VmActor& vm = found->second.actor;
+  if (vm.state() == VmState::gone) return;  // a desk may still answer it
+  const HostId target = vm.target();
+  changed(id, found->second, target, vm.on(context_.now, pool_.settings, event));
+}
+
+// A VM that libvirt lists, but the samples lack, never moves. People have to know why.
+void Vms::measure_vms(const Host& host) {
+  constexpr std::int64_t kMostUnnamed = 10;  // an agent needs a second or two to see a new VM
+  for (const VmId& id : std::vector(host.use.listening.begin(), host.use.listening.end())) {
+    Vm& vm = pool_.vms.at(id);
+    vm.unnamed = host.load.names(id) ? 0 : vm.unnamed + 1;
+    if (vm.unnamed == kMostUnnamed)
+      context_.report(id, host.name(), {ReasonCode::not_in_samples, {}, host.name().text});
+    const HostId target = vm.actor.target();
+    const Measure load{host.load.average(id, pool_.settings), vm.vcpus};
+    if (const auto change = vm.actor.on(context_.now, pool_.settings, load))
+      changed(id, vm, target, change);
+  }
+}
+
+// `desk`: the VM's target before the event. A host's load is measured again after a VM has left.
+void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
+                  const std::optional<VmChanged>& change) {
+  const VmActor& vm = known.actor;
+  const VmState from = known.place.state;
+  const HostId host = known.place.host;
+  if (pool_.index(id)) {
+    for (const HostId& each : {host, target, vm.host(), vm.target()})
+      context_.touch_use(each);
+    if (vm.free_at() > context_.now) context_.queue.add_at(pool_.hosts.at(vm.host()), vm.free_at());
+  }
+  if (change) context_.report(id, vm.host(), change->reason).from = name_of(change->from);
+  if (vm.state() != from || vm.target() != target) left_state(id, from, target);
+  const bool gone = vm.state() == VmState::gone;
+  if (Host* left = gone || vm.host() != host ? pool_.find(host) : nullptr) {
+    restart_window(*left);
+    withdraw(host, id);
+  }
+  if (gone) pool_.forget(id);
+}
+
+// Tells the desk if the VM no longer comes. If a VM is about to leave an overloaded host, the
+// host's load is measured again, so that one overload does not move two VMs.
+void Vms::left_state(const VmId& id, VmState from, const HostId& target) {
+  const VmActor& vm = pool_.vms.at(id).actor;
+  const VmState to = vm.state();
+  Host* host = pool_.find(vm.host());
+  if (host && to == VmState::waiting && from != to && vm.motive() == Motive::overload)
+    restart_window(*host);
+  const bool asked = from == VmState::asking || from == VmState::waiting;
+  const bool comes = (to == VmState::waiting || to == VmState::moving) && vm.target() == target;
+  if (asked && !comes) withdraw(target, id);
+}
+
+void Vms::withdraw(const HostId& target, const VmId& vm) {
+  const Host* host = pool_.find(target);
+  if (host && host->admission.state_of(vm)) tell_admission(target, Withdrawn{vm});
+}
+
+void Vms::restart_window(Host& host) {
+  host.load.restart();
+  context_.touch(host);
+}
+
+void Vms::tell_admission(const HostId& id, const AdmissionEvent& event) {
+  Host* host = pool_.find(id);
+  if (!host) return;
+  context_.touch(*host);
+  tell_admission(*host, event);
+}
+
+void Vms::tell_admission(Host& host, const AdmissionEvent& event) {
+  for (const RequestChanged& change :
+       host.admission.on(context_.now, host.terms.admission, event)) {
+    context_.touch(host);
+    answer(host.name(), change);
+  }
+}
+
+// A VM needs no answer if it withdrew its request, is migrating, or has arrived.
+void Vms::answer(const HostId& target, const RequestChanged& change) {
+  const bool waited = change.from != RequestState::settling && change.from != RequestState::moving;
+  if (change.to == RequestState::granted)
+    return tell(change.vm, Granted{target, change.motive, change.reason});
+  if (change.to == RequestState::queued)
+    return tell(change.vm, Queued{target, change.motive, change.reason});
+  if (change.to == RequestState::closed && waited && change.reason.code != ReasonCode::withdrawn)
+    tell(change.vm, Refused{change.reason});
+}
+
+void Vms::tick() {
+  const std::set<VmId> flapping = pool_.flapping();
+  for (const VmId& vm : flapping)
+    tell(vm, reactor::Tick{});
+}
+
+void Vms::measure_hosts() {
+  context_.queue.begin_planning();
+  for (Host* host : context_.queue.hosts())
+    tell_admission(*host, pool_.measure(*host));
+}
+
+}  // namespace actors

@@ -1,0 +1,188 @@
+#include "drivers/config/wake_methods.h"
+
+#include <fmt/ranges.h>
+
+#include <optional>
+#include <set>
+
+#include "drivers/config/spelling.h"
+#include "drivers/config/wake_method_rules.h"
+
+namespace drivers::config {
+
+namespace {
+
+using Keys = std::set<std::string>;
+
+Number port(std::int64_t& value) {
+  return {&value, Measure::count, 1, 65'535};
+}
+Number limit(reactor::Duration& value) {
+  return {&value, Measure::milliseconds, 100, 300'000};
+}
+Choice suite(std::int64_t& value) {
+  return {{"3", "17"},
+          [&value] { return std::to_string(value); },
+          [&value](const std::string& word) { value = std::stoi(word); }};
+}
+
+Table table_of(ExecSettings& /*way*/) {
+  return {};
+}
+
+Table table_of(WolSettings& way) {
+  return {
+      {"mac", Text{&way.mac, bad_mac}, "Address of the host's network card, in quotes."},
+      {"broadcast", Text{&way.broadcast, bad_broadcast}, "Broadcast address of the host's subnet."},
+      {"port", port(way.port), "UDP port."},
+      {"secure_on_file", Text{&way.secure_on_file, bad_secret},
+       "Secret with the SecureOn password."}};
+}
+
+Table table_of(IpmiSettings& way) {
+  return {{"address", Text{&way.address, bad_bmc_address}, "IP address or name of the BMC."},
+          {"port", port(way.port), "UDP port."},
+          {"user", Text{&way.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
+          {"password_file", Text{&way.password_file, bad_secret}, "Secret of up to 20 bytes."},
+          {"cipher_suite", suite(way.cipher_suite), "17 needs the program `ipmitool`."},
+          {"timeout", limit(way.limit), "Timeout of one request."}};
+}
+
+Table table_of(RedfishSettings& way) {
+  return {
+      {"url", Text{&way.url, bad_web_address}, "`https://ADDRESS` or `https://ADDRESS:PORT`."},
+      {"system", Text{&way.system, bad_resource_path},
+       "The host, such as `/redfish/v1/Systems/1`. To find it: `curl -k URL/redfish/v1/Systems`."},
+      {"user", Text{&way.user, bad_web_user}, "A user with the role Operator."},
+      {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
+      {"ca_file", Text{&way.ca_file, bad_path}, "CA certificates, instead of those of the system."},
+      {"pin", Text{&way.pin, bad_pin}, "`sha256//...` of the BMC's own certificate."},
+      {"timeout", limit(way.limit), "Timeout of one request."}};
+}
+
+Table table_of(AmtSettings& way) {
+  return {{"url", Text{&way.url, bad_web_address},
+           "`https://ADDRESS:16993`, or `http://ADDRESS:16992` without encryption."},
+          {"user", Text{&way.user, bad_web_user}, "A user of Intel AMT."},
+          {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
+          {"ca_file", Text{&way.ca_file, bad_path}, "As for `redfish`."},
+          {"pin", Text{&way.pin, bad_pin}, "As for `redfish`."},
+          {"timeout", limit(way.limit), "Timeout of one request. Use at least 20s."}};
+}
+
+template <std::size_t... I>
+std::vector<WakeMethodSettings> one_of_each(std::index_sequence<I...> /*all*/) {
+  return {WakeMethodSettings{std::in_place_index<I>}...};
+}
+
+std::vector<std::string> all_kinds() {
+  std::vector<std::string> out;
+  for (const WakeMethodSettings& way : wake_methods())
+    out.emplace_back(kind_of(way));
+  return out;
+}
+
+std::optional<WakeMethodSettings> of_kind(const std::string& kind) {
+  for (const WakeMethodSettings& way : wake_methods())
+    if (kind_of(way) == kind) return way;
+  return {};
+}
+
+std::string unknown_kind(const std::string& kind) {
+  const std::string near = nearest(kind, all_kinds());
+  const std::string advice = near.empty() ? fmt::format("known: {}", fmt::join(all_kinds(), ", "))
+                                          : "did you mean '" + near + "'?";
+  return "'" + kind.substr(0, 64) + "' is not a wake method; " + advice;
+}
+
+void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
+                       WakeMethodSettings& way) {
+  const Table table = wake_method_table(way);
+  std::vector<OldName> old;
+  if (std::ranges::count(table, std::string{"timeout"}, &Setting::key) > 0)
+    old.push_back({"limit", {"timeout"}});
+  reader.map(node, {table, label, "", {}, old});
+  for (const std::string& key : required_keys(way))
+    if (!reader.places().contains(label + key))
+      reader.fault(node.Mark(), label + key,
+                   "is missing; " + std::string{kind_of(way)} + " needs it");
+}
+
+void read_value(Reader& reader, const std::string& key, const YAML::Node& value,
+                std::vector<WakeMethodSettings>& into) {
+  WakeMethodSettings& way = into.back();
+  if (auto* exec = std::get_if<ExecSettings>(&way); exec != nullptr && value.IsSequence())
+    reader.command(key, value, exec->argv);
+  else if (exec != nullptr)
+    reader.fault(value.Mark(), key,
+                 "exec is not a list here; expected an argument list, such as "
+                 "[/usr/sbin/etherwake, MAC]");
+  else if (value.IsMap())
+    read_way_settings(reader, label_of(key, into.size() - 1, way), value, way);
+  else
+    reader.fault(value.Mark(), key,
+                 std::string{kind_of(way)} + " is a section; expected its settings below it");
+}
+
+void read_way(Reader& reader, const std::string& key, const YAML::Node& node,
+              std::vector<WakeMethodSettings>& into) {
+  if (!node.IsMap() || node.size() != 1 || !node.begin()->first.IsScalar())
+    return reader.fault(node.Mark(), key,
+                        fmt::format("has an item that is not a wake method; expected one key, of "
+                                    "{}, such as `exec: [argument, ...]`",
+                                    fmt::join(all_kinds(), ", ")));
+  const YAML::Node kind = node.begin()->first;
+  const auto way = of_kind(kind.Scalar());
+  if (!way) return reader.fault(kind.Mark(), key, unknown_kind(kind.Scalar()));
+  into.push_back(*way);
+  read_value(reader, key, node.begin()->second, into);
+}
+
+}  // namespace
+
+Keys required_keys(const WakeMethodSettings& way) {
+  static const std::map<std::string_view, Keys> kNeeded{
+      {WolSettings::kKind, {"mac", "broadcast"}},
+      {IpmiSettings::kKind, {"address", "user", "password_file"}},
+      {RedfishSettings::kKind, {"url", "system", "user", "password_file"}},
+      {AmtSettings::kKind, {"url", "password_file"}}};
+  const auto found = kNeeded.find(kind_of(way));
+  return found == kNeeded.end() ? Keys{} : found->second;
+}
+
+const std::vector<WakeMethodSettings>& wake_methods() {
+  static const auto kWays =
+      one_of_each(std::make_index_sequence<std::variant_size_v<WakeMethodSettings>>{});
+  return kWays;
+}
+
+Table wake_method_table(WakeMethodSettings& way) {
+  return std::visit([](auto& settings) { return table_of(settings); }, way);
+}
+
+std::string label_of(const std::string& key, std::size_t place, const WakeMethodSettings& way) {
+  std::string out = key + "[" + std::to_string(place + 1) + "].";
+  return out.append(kind_of(way)).append(".");
+}
+
+void read_wake_methods(Reader& reader, const std::string& key, const YAML::Node& node,
+                       std::vector<WakeMethodSettings>& into) {
+  for (const YAML::Node& way : node)
+    read_way(reader, key, way, into);
+}
+
+std::string show(const WakeMethodSettings& way) {
+  std::string out = std::string{kind_of(way)} + ": ";
+  WakeMethodSettings shown = way;
+  if (auto* exec = std::get_if<ExecSettings>(&shown))
+    return out + show(Setting{"exec", Command{&exec->argv}});
+  std::string settings;
+  for (const Setting& setting : wake_method_table(shown))
+    settings.append(settings.empty() ? "" : ", ")
+        .append(setting.key)
+        .append(": ")
+        .append(show(setting));
+  return out + "{" + settings + "}";
+}
+
+}  // namespace drivers::config

@@ -1,0 +1,28 @@
+// The list `wake` of a host. Each wake method is a map with one key, which names its kind.
+#pragma once
+
+#include "drivers/config/reader.h"
+
+namespace drivers::config {
+
+/// One wake method of each kind, with its defaults.
+const std::vector<WakeMethodSettings>& wake_methods();
+
+/// The keys that have no default.
+std::set<std::string> required_keys(const WakeMethodSettings& way);
+
+/// The settings of one way. Empty for `exec`, which is an argument list.
+Table wake_method_table(WakeMethodSettings& way);
+
+/// Reads a host's `wake` list. `key` names the list in faults, such as "hosts.h1.wake".
+void read_wake_methods(Reader& reader, const std::string& key, const YAML::Node& node,
+                       std::vector<WakeMethodSettings>& into);
+
+/// Formats the way as in conf.yaml.
+std::string show(const WakeMethodSettings& way);
+
+/// Returns the prefix of error messages about one entry of a `wake` list. `place` counts from 0,
+/// the text from 1: place 1 gives "hosts.h1.wake[2].ipmi.".
+std::string label_of(const std::string& key, std::size_t place, const WakeMethodSettings& way);
+
+}  // namespace drivers::config

@@ -1,0 +1,49 @@
+// One way to wake one host, to read its power state, and to measure what it uses: a command, or a
+// protocol (Wake-on-LAN, IPMI, Redfish, AMT). Waker (waker.h) uses the ways of each host in order.
+//
+// Rules for all ways: a call returns at once. Its `done` runs exactly once, on the loop, never from
+// inside the call, and within the time limit of the settings. If the way is destroyed earlier,
+// `done` never runs. Waker makes one call at a time on a way, and neither calls nor destroys it
+// from inside its own `done`.
+//
+// NO WAY CAN SWITCH OFF OR RESET A HOST: a sleeping host would lose its memory. This interface has
+// no such request, and no way has the code for it.
+#pragma once
+
+#include "actors/ports/host_wake.h"
+#include "actors/ports/units.h"
+
+namespace drivers::power {
+
+using actors::Milliwatts;
+using actors::ports::Done;
+using actors::ports::Power;
+
+class PowerDriver {
+ public:
+  PowerDriver() = default;
+  virtual ~PowerDriver() = default;
+  PowerDriver(const PowerDriver&) = delete;
+  PowerDriver& operator=(const PowerDriver&) = delete;
+
+  /// Asks the host to wake; harmless if it is awake. Success: the request was sent.
+  /// Errors: refused (the text says what to do), unreachable (no answer, nothing was done),
+  /// outcome_unknown (no answer, but it may have been done).
+  virtual void wake(Done<reactor::Unit> done) = 0;
+
+  /// True if this way can read the power state.
+  virtual bool reads() const { return false; }
+  /// Call this only if reads() is true. Errors: refused, unreachable, malformed.
+  virtual void read(Done<Power> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
+    INVARIANT(false);
+  }
+
+  /// True if this way can measure how much power the host uses.
+  virtual bool measures() const { return false; }
+  /// Call this only if measures() is true. Errors: as read().
+  virtual void measure(Done<Milliwatts> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
+    INVARIANT(false);
+  }
+};
+
+}  // namespace drivers::power

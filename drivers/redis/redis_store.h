@@ -1,0 +1,88 @@
+// Implements the ports Stream and Orders with a real Redis. One connection is for commands, such as
+// writes of the journal and of orders. Another one reads the samples and replies of the hosts.
+//
+// The controller leads while both connections are up, the lease is held, Redis takes writes, and
+// the tables are loaded. The listener gets samples and replies only then, between leading() and
+// blind(). All writes use Lease::run_fenced(), so a controller that lost the lease without noticing
+// writes nothing. Source: design.md §5, bench.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/ports/agent_commands.h"
+#include "actors/ports/store.h"
+#include "drivers/redis/connection.h"
+#include "drivers/redis/keys.h"
+#include "drivers/redis/lease.h"
+#include "drivers/redis/stream_reader.h"
+#include "drivers/redis/trimmer.h"
+#include "drivers/settings.h"
+
+namespace drivers::redis {
+
+struct StoreSettings {
+  Endpoint endpoint;
+  Keys keys;
+  std::string lease_value;  ///< Holder::lease_value()
+  RedisSettings redis;      ///< keep, keep_bytes, journal_keep_entries, lease
+  std::vector<actors::HostId> hosts;
+  reactor::Duration window{10'000};  ///< at the start, reads samples up to this age
+};
+
+class RedisStore final : public actors::ports::Store, public actors::ports::AgentCommands {
+ public:
+  /// Begins to connect at once. `listener` must outlive this object.
+  RedisStore(reactor::Loop& loop, StoreSettings settings, actors::ports::StoreListener& listener);
+
+  void append(const actors::ports::JournalFields& entry,
+              actors::ports::Done<actors::StreamId> done) override;
+  void commit(const actors::ports::Writes& writes,
+              actors::ports::Done<reactor::Unit> done) override;
+  void read(actors::ports::Table table, const std::string& key,
+            actors::ports::Done<std::optional<std::string>> done) override;
+  void read_info(const actors::HostId& host,
+                 actors::ports::Done<actors::ports::HostInfo> done) override;
+  void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
+            actors::ports::Done<actors::CommandId> done) override;
+
+  using RecordsLoaded = std::function<void(const actors::ports::Rows&)>;
+  /// `done` gets the saved records of the hosts that are added. If there are such hosts, it waits
+  /// until this controller leads, and a later call replaces it. Otherwise it runs at once.
+  void set_hosts(const std::vector<actors::HostId>& hosts, RecordsLoaded done);
+
+  /// Call this at the end of a run. Stops reading and gives the lease back. `done` runs once.
+  void stop(std::function<void()> done);
+
+ private:
+  void load();
+  void loaded(const std::vector<Value>& items);
+  void look_again();
+  std::string obstacle() const;
+  void run(Commands commands, ReplyDone done = [](const auto&) {});
+  template <class T>
+  void write(Commands commands, actors::ports::Done<T> done);
+  void deleted(const actors::HostId& host, const std::string& why);
+  void flooded(const actors::HostId& host);
+  void tell_deleted();
+
+  StoreSettings settings_;
+  actors::ports::StoreListener& listener_;
+  reactor::Loop& loop_;
+  Connection commands_, reading_;
+  Lease lease_;
+  StreamReader reader_;
+  Trimmer trimmer_;
+  reactor::Timer looks_;
+  RecordsLoaded records_wanted_;
+  std::map<actors::HostId, std::string> untold_;            ///< deletions still to report, and why
+  std::map<actors::HostId, reactor::Instant> next_info_;    ///< earliest next read of a hash
+  std::map<actors::HostId, reactor::Instant> next_report_;  ///< earliest next report of a deletion
+  bool loading_ = false, leading_ = false, stopped_ = false;
+  std::string said_;                               ///< the last reason given to listener_.blind()
+  std::map<actors::HostId, std::string> said_of_;  ///< last logged error in each host's hash
+};
+
+}  // namespace drivers::redis

@@ -1,0 +1,324 @@
+// The way by IPMI against ipmi_sim, which is libOpenIPMI's own BMC, and against BMCs that are
+// broken.
+#include "drivers/power/ipmi_driver.h"
+
+#include <unistd.h>
+
+#include "tests/power/answers.h"
+#include "tests/power/ipmi_relay.h"
+#include "tests/stopwatch.h"
+
+using namespace drivers::power;
+using namespace std::chrono_literals;
+using reactor::Errc;
+using reactor::Result;
+using reactor::Unit;
+
+namespace {
+
+using Bytes = std::vector<std::uint8_t>;
+
+struct Fixture {
+  Result<Unit> wake(const drivers::IpmiSettings& settings) {
+    IpmiDriver way{running.loop, library, settings};
+    return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
+  }
+  Result<Power> read(const drivers::IpmiSettings& settings) {
+    IpmiDriver way{running.loop, library, settings};
+    return answer_of<Power>(running, [&](auto done) { way.read(done); });
+  }
+
+  RunningLoop running;
+  IpmiLibrary library{running.loop};
+};
+
+}  // namespace
+
+TEST_CASE("ipmi: a host that is off: power up, and nothing else was asked of its chassis") {
+  const SimBmc bmc;
+  bmc.put("power", "0\n");
+  Fixture fixture;
+  const auto result = fixture.wake(bmc.settings());
+  INFO((result.ok() ? "" : result.error().detail));
+  REQUIRE(result.ok());
+  CHECK(bmc.power() == "1");
+  CHECK(was_only_woken(bmc));
+}
+
+TEST_CASE("ipmi: a host that is up: harmless") {
+  const SimBmc bmc;
+  Fixture fixture;
+  CHECK(fixture.wake(bmc.settings()).ok());
+  CHECK(was_only_woken(bmc));
+}
+
+TEST_CASE("ipmi: power state: as ACPI has it, where the BMC knows that") {
+  const SimBmc bmc;
+  Fixture fixture;
+  CHECK(fixture.read(bmc.settings()).value() == Power::on);
+  bmc.put("power", "3\n");
+  CHECK(fixture.read(bmc.settings()).value() == Power::asleep);
+  bmc.put("power", "0\n");
+  CHECK(fixture.read(bmc.settings()).value() == Power::off);
+  CHECK(bmc.log().empty());
+}
+
+TEST_CASE("ipmi: power state: the chassis has it else, and knows on and off") {
+  const SimBmc bmc{SimBmc::Knows::chassis_only};
+  Fixture fixture;
+  CHECK(fixture.read(bmc.settings()).value() == Power::on);
+  bmc.put("power", "3\n");
+  CHECK(fixture.read(bmc.settings()).value() == Power::off);
+  CHECK(bmc.log().find("set") == std::string::npos);
+}
+
+TEST_CASE("ipmi: ACPI's states: all that the table has") {
+  for (const std::uint8_t on : Bytes{0x00, 0x20, 0x80})
+    CHECK(power_of_acpi(on) == Power::on);
+  for (const std::uint8_t asleep : Bytes{0x01, 0x02, 0x03, 0x08, 0x09, 0x83})
+    CHECK(power_of_acpi(asleep) == Power::asleep);
+  for (const std::uint8_t off : Bytes{0x04, 0x05, 0x06, 0x07, 0x0a, 0x21})
+    CHECK(power_of_acpi(off) == Power::off);
+  for (const std::uint8_t unknown : Bytes{0x2a, 0x7f, 0x0b, 0xff})
+    CHECK_FALSE(power_of_acpi(unknown));
+}
+
+TEST_CASE("ipmi: power reading: again and again after one login, and a new login after a fault") {
+  const SimBmc bmc;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.limit = 2s;
+  IpmiDriver way{fixture.running.loop, fixture.library, settings};
+  const auto measure = [&] {
+    return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
+  };
+  const auto first = measure();
+  INFO((first.ok() ? "" : first.error().detail));
+  REQUIRE(first.ok());
+  CHECK(first.value().count == 300'000);
+  bmc.put("watts", "47\n");
+  CHECK(measure().value().count == 47'000);
+  CHECK(relay.logins == 1);
+  relay.deaf = true;
+  CHECK(measure().error().code == Errc::unreachable);
+  relay.deaf = false;
+  CHECK(measure().value().count == 47'000);
+  CHECK(relay.logins == 2);
+}
+
+TEST_CASE("ipmi: power reading: none, where the BMC has no such command or measures nothing") {
+  Fixture fixture;
+  const auto measure = [&](const SimBmc& bmc) {
+    IpmiDriver way{fixture.running.loop, fixture.library, bmc.settings()};
+    return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
+  };
+  CHECK(measure(SimBmc{SimBmc::Knows::chassis_only}).error().code == Errc::refused);
+  const SimBmc bmc;
+  bmc.put("watts", "0\n");
+  CHECK(measure(bmc).error().code == Errc::unreachable);
+}
+
+TEST_CASE("ipmi: its address is a name: looked up") {
+  const SimBmc bmc;
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.address = "localhost";
+  Fixture fixture;
+  const auto result = fixture.read(settings);
+  INFO((result.ok() ? "" : result.error().detail));
+  CHECK(result.ok());
+}
+
+TEST_CASE("ipmi: the BMC is slow: waited for within the limit") {
+  const SimBmc bmc;
+  bmc.put("delay", "1\n");
+  Fixture fixture;
+  CHECK(fixture.wake(bmc.settings()).ok());
+  CHECK(bmc.power() == "1");
+}
+
+TEST_CASE("ipmi: the BMC is slower than the limit: it may have done it") {
+  const SimBmc bmc;
+  bmc.put("delay", "60\n");
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.limit = 3s;  // enough for the login
+  Fixture fixture;
+  const Stopwatch watch;
+  const auto result = fixture.wake(settings);
+  REQUIRE_FALSE(result.ok());
+  CHECK(result.error().code == Errc::outcome_unknown);
+  CHECK(watch.had() < 5s);
+}
+
+TEST_CASE("ipmi: the BMC refuses: refused, with its completion code") {
+  const SimBmc bmc;
+  bmc.put("power", "0\n");
+  bmc.put("refuse", "");
+  Fixture fixture;
+  const auto result = fixture.wake(bmc.settings());
+  REQUIRE_FALSE(result.ok());
+  CHECK(result.error().code == Errc::refused);
+  CHECK(result.error().detail.find("completion code 255") != std::string::npos);
+  CHECK(bmc.power() == "0");
+}
+
+TEST_CASE("ipmi: nobody at its port: unreachable at the limit, whether asked to wake or to read") {
+  SimBmc bmc;
+  bmc.kill();
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.limit = 400ms;
+  Fixture fixture;
+  const Stopwatch watch;
+  const auto woken = fixture.wake(settings);
+  CHECK(woken.error().code == Errc::unreachable);
+  CHECK(woken.error().detail.find("IPMI 127.0.0.1 port " + std::to_string(bmc.port) +
+                                  ", user admin: no answer within 400 ms") == 0);
+  CHECK(fixture.read(settings).error().code == Errc::unreachable);
+  CHECK(watch.had() < 3s);
+}
+
+TEST_CASE("ipmi: the BMC hangs: unreachable; when it goes on, the next call is answered") {
+  const SimBmc bmc;
+  bmc.stop();
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.limit = 400ms;
+  Fixture fixture;
+  CHECK(fixture.wake(settings).error().code == Errc::unreachable);
+  bmc.go_on();
+  CHECK(fixture.wake(bmc.settings()).ok());
+}
+
+TEST_CASE("ipmi: wrong password: refused after one login, and no more while nobody asks") {
+  const SimBmc bmc;
+  const TempFolder folder;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.password_file = private_file(folder, "hunter2");
+  const auto result = fixture.wake(settings);
+  REQUIRE_FALSE(result.ok());
+  CHECK(result.error().code == Errc::refused);
+  CHECK(result.error().detail.find("login failed; check user and password_file") !=
+        std::string::npos);
+  CHECK(result.error().detail.find("hunter2") == std::string::npos);
+  CHECK(relay.logins == 1);
+  // The library left to itself logs in again after ten seconds.
+  const int datagrams = relay.datagrams;
+  fixture.running.run_for(12s);
+  CHECK(relay.datagrams == datagrams);
+  CHECK(bmc.log().empty());
+  private_file(folder, "secret");
+  CHECK(fixture.wake(settings).ok());
+  CHECK(relay.logins == 2);
+}
+
+TEST_CASE("ipmi: unknown user: refused, and said what it needs") {
+  const SimBmc bmc;
+  Fixture fixture;
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.user = "nobody";
+  const auto result = fixture.wake(settings);
+  REQUIRE_FALSE(result.ok());
+  INFO(result.error().detail);
+  CHECK(result.error().code == Errc::refused);
+}
+
+TEST_CASE("ipmi: no secret, or one that no BMC takes: refused, without a word to the BMC") {
+  const SimBmc bmc;
+  const TempFolder folder;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.password_file = "/nowhere/password";
+  CHECK(fixture.wake(settings).error().code == Errc::refused);
+  settings.password_file = private_file(folder, "a password of 24 bytes..");
+  const auto result = fixture.wake(settings);
+  CHECK(result.error().code == Errc::refused);
+  CHECK(result.error().detail.find("at most 20 bytes") != std::string::npos);
+  CHECK(relay.datagrams == 0);
+}
+
+TEST_CASE("ipmi: the link breaks after the login: a wake may have arrived, a reading did not") {
+  const SimBmc bmc;
+  bmc.put("delay", "3\n");  // time to break it
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  drivers::IpmiSettings settings = through(relay, bmc.settings());
+  settings.limit = 5s;
+  fixture.running.loop.on_turn_end([&] { relay.deaf = !bmc.log().empty(); });
+  CHECK(fixture.wake(settings).error().code == Errc::outcome_unknown);
+}
+
+TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told, the session is closed") {
+  const SimBmc bmc;
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  for (int messages = 0; messages < 12; ++messages) {
+    bool told = false;
+    relay.datagrams = 0;
+    {
+      IpmiDriver way{fixture.running.loop, fixture.library, through(relay, bmc.settings())};
+      way.read([&](const Result<Power>&) { told = true; });
+      fixture.running.until([&] { return relay.datagrams >= messages || told; });
+    }
+    const bool before = told;
+    fixture.running.run_for(50ms);
+    CHECK(told == before);
+  }
+}
+
+TEST_CASE("ipmi: two ways to one BMC at once: both are answered") {
+  const SimBmc bmc;
+  Fixture fixture;
+  IpmiDriver first{fixture.running.loop, fixture.library, bmc.settings()};
+  IpmiDriver second{fixture.running.loop, fixture.library, bmc.settings()};
+  int good = 0, answered = 0;
+  for (IpmiDriver* way : {&first, &second})
+    way->read([&](const Result<Power>& result) {
+      good += result.ok() ? 1 : 0;
+      ++answered;
+    });
+  REQUIRE(fixture.running.until([&] { return answered == 2; }));
+  CHECK(good == 2);
+}
+
+TEST_CASE("ipmi: thirty BMCs at once, and a dead one: that one holds up nobody") {
+  constexpr int kGood = 30;
+  std::vector<std::unique_ptr<SimBmc>> bmcs;
+  for (int i = 0; i <= kGood; ++i)
+    bmcs.push_back(std::make_unique<SimBmc>());
+  bmcs.front()->stop();
+  Fixture fixture;
+  std::vector<std::unique_ptr<IpmiDriver>> ways;
+  int good = 0, dead = 0;
+  uv_update_time(fixture.running.loop.uv());
+  const auto begin = uv_hrtime();
+  std::uint64_t last = 0;
+  for (const auto& bmc : bmcs) {
+    bmc->put("power", "0\n");
+    drivers::IpmiSettings settings = bmc->settings();
+    settings.limit = bmc == bmcs.front() ? 10s : 60s;
+    ways.push_back(std::make_unique<IpmiDriver>(fixture.running.loop, fixture.library, settings));
+    ways.back()->wake([&](const Result<Unit>& result) {
+      good += result.ok() ? 1 : 0;
+      dead += result.ok() ? 0 : 1;
+      if (result.ok()) last = uv_hrtime();
+    });
+  }
+  REQUIRE(fixture.running.until([&] { return good == kGood; }, 60s));
+  CHECK(dead == 0);  // its limit is not over yet: it held up nobody
+  MESSAGE("30 BMCs woken in " << (last - begin) / 1'000'000 << " ms, with a dead one beside them");
+  REQUIRE(fixture.running.until([&] { return dead == 1; }));
+  for (std::size_t i = 1; i < bmcs.size(); ++i)
+    CHECK(bmcs[i]->power() == "1");
+}
+
+TEST_CASE("ipmi: errors of a login: what they mean and what to do") {
+  CHECK(login_error(0x02000001).code == Errc::unreachable);
+  CHECK(login_error(0x02000011).detail.find("cipher_suite: 17") != std::string::npos);
+  CHECK(login_error(0x0200000d).code == Errc::refused);
+  CHECK(login_error(0x010000c3).code == Errc::unreachable);
+  CHECK(login_error(0x01000081).code == Errc::refused);
+  CHECK(login_error(ENOENT).code == Errc::refused);
+  CHECK(login_error(ETIMEDOUT).code == Errc::unreachable);
+}

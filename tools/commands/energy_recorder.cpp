@@ -1,0 +1,115 @@
+#include "tools/commands/energy_recorder.h"
+
+#include <ctime>
+#include <utility>
+
+#include "drivers/log.h"
+#include "tools/commands/wall_clock.h"
+
+namespace commands {
+
+using reactor::Duration;
+
+namespace {
+
+constexpr Duration kSecond{1'000}, kMinute{60'000}, kHour{3'600'000}, kBetweenPoints{10'000};
+constexpr Duration kRecalled = 4 * 24 * kHour;  // a host may sleep for a long weekend
+constexpr std::size_t kMostPoints = 360;
+
+/// When the current minute or hour began.
+Duration start_of(Duration period) {
+  return wall_clock() / period * period;
+}
+
+}  // namespace
+
+Duration midnight_before(Duration now) {
+  const std::time_t seconds = now / kSecond;
+  tm parts{};
+  localtime_r(&seconds, &parts);
+  parts.tm_hour = parts.tm_min = parts.tm_sec = 0;
+  parts.tm_isdst = -1;
+  return std::mktime(&parts) * kSecond;
+}
+
+EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
+                               actors::ports::Meter& meter, Pool pool)
+    : loop_(loop),
+      pool_(std::move(pool)),
+      files_(settings.state_dir + "/energy"),
+      files_of_vms_(settings.state_dir + "/energy/vms"),
+      books_(settings.energy.model()),
+      assumed_(settings.energy.model()),
+      minute_(start_of(kMinute)),
+      hour_(start_of(kHour)),
+      midnight_(midnight_before(minute_)),
+      timer_(loop, [this] { second(); }) {
+  files_.read(minute_ - kRecalled, [this](const auto& minute) {
+    if (minute.at >= midnight_) earlier_ += minute.joules;
+    fits_[minute.name].add(minute.joules);
+  });
+  calibrate();
+  meter.watch(books_);
+  timer_.start(kSecond, kSecond);
+}
+
+EnergyRecorder::~EnergyRecorder() {
+  close_minute();
+  close_hour();
+}
+
+void EnergyRecorder::configure(const drivers::EnergySettings& settings) {
+  assumed_ = settings.model();
+  books_.configure(assumed_);
+  calibrate();
+}
+
+void EnergyRecorder::calibrate() {
+  for (const auto& [host, fit] : fits_)
+    books_.calibrate({host}, fit.model(assumed_));
+}
+
+actors::ports::Joules EnergyRecorder::today() const {
+  actors::ports::Joules out = books_.sum();
+  out -= at_midnight_;
+  return out += earlier_;
+}
+
+void EnergyRecorder::second() {
+  books_.book(loop_.now(), pool_());
+  const Duration now = wall_clock();
+  const bool known = books_.power().all_awake > 0;
+  if (known && (points_.empty() || now - points_.back().at >= kBetweenPoints)) {
+    points_.push_back({now, books_.power()});
+    if (points_.size() > kMostPoints) points_.pop_front();
+  }
+  if (start_of(kMinute) != minute_) close_minute();
+  if (start_of(kHour) != hour_) close_hour();
+}
+
+void EnergyRecorder::close_minute() {
+  const auto minutes = books_.close(minute_);
+  minute_ = start_of(kMinute);
+  say_if_new(files_.append(minutes));
+  for (const auto& minute : minutes)
+    fits_[minute.name].add(minute.joules);
+  calibrate();
+  if (const Duration midnight = midnight_before(minute_);
+      std::exchange(midnight_, midnight) != midnight) {
+    earlier_ = {};
+    at_midnight_ = books_.sum();
+  }
+}
+
+void EnergyRecorder::close_hour() {
+  say_if_new(files_of_vms_.append(books_.close_vms(hour_, pool_())));
+  hour_ = start_of(kHour);
+}
+
+void EnergyRecorder::say_if_new(const reactor::Result<reactor::Unit>& written) {
+  const std::string fault = written.ok() ? "" : written.error().detail;
+  if (std::exchange(said_, fault) != fault && !fault.empty())
+    drivers::log::error("the energy of the last minutes cannot be saved: {}", fault);
+}
+
+}  // namespace commands

@@ -1,0 +1,63 @@
+// Records the energy of a running pool: each second in memory, each minute in files. Also fits a
+// power model to the meter readings of each host.
+#pragma once
+
+#include <deque>
+#include <functional>
+
+#include "actors/energy/books.h"
+#include "drivers/energy/minute_files.h"
+#include "drivers/settings.h"
+#include "reactor/timer.h"
+#include "tools/commands/power_fit.h"
+
+namespace commands {
+
+class EnergyRecorder {
+ public:
+  using Pool = std::function<const actors::Pool&()>;
+
+  EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
+                 actors::ports::Meter& meter, Pool pool);
+  /// Writes the last, incomplete minute and hour.
+  ~EnergyRecorder();
+  EnergyRecorder(const EnergyRecorder&) = delete;
+  EnergyRecorder& operator=(const EnergyRecorder&) = delete;
+
+  void configure(const drivers::EnergySettings& settings);
+
+  const actors::EnergyBooks& books() const { return books_; }
+  /// Energy since midnight, including the time before this controller started.
+  actors::ports::Joules today() const;
+  /// Power during the last hour, one point every ten seconds.
+  struct Point {
+    reactor::Duration at;  ///< since 1970
+    actors::EnergyBooks::Power power;
+  };
+  const std::deque<Point>& points() const { return points_; }
+
+ private:
+  void second();
+  void close_minute();
+  void calibrate();
+  void close_hour();
+  void say_if_new(const reactor::Result<reactor::Unit>& written);
+
+  reactor::Loop& loop_;
+  Pool pool_;
+  drivers::energy::MinuteFiles files_, files_of_vms_;
+  actors::EnergyBooks books_;
+  actors::ports::PowerModel assumed_;
+  std::map<std::string, PowerFit> fits_;  ///< by host
+  reactor::Duration minute_, hour_, midnight_;
+  actors::ports::Joules earlier_;      ///< energy that earlier controllers recorded today
+  actors::ports::Joules at_midnight_;  ///< the total energy at midnight
+  std::deque<Point> points_;
+  std::string said_;
+  reactor::Timer timer_;
+};
+
+/// The last midnight in this machine's time zone. Both `now` and the result count from 1970.
+reactor::Duration midnight_before(reactor::Duration now);
+
+}  // namespace commands
