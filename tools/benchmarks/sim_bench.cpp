@@ -94,7 +94,7 @@ void snapshots(benchmark::State& state) {
     if (journal.empty() && !is("snapshot")) return;
     journal.push_back({stored.second});
     if (is("snapshot"))
-      state.counters["snapshot_bytes"] = static_cast<double>(actors::length_of(stored.second));
+      state.counters["snapshot_bytes"] = static_cast<double>(stored.second.back().second.size());
     if (!is("turn")) return;
     const auto entry = actors::read_entry(stored.second).value();
     for (const actors::Input& input : entry.inputs)
