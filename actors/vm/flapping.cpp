@@ -21,7 +21,7 @@ void Flapping::came_back(Instant now, const FlappingSettings& settings) {
   if (beyond > 0) trips_.erase(trips_.begin(), trips_.begin() + beyond);
 }
 
-std::int64_t Flapping::went_out(Instant now, const FlappingSettings&) {
+std::int64_t Flapping::went_out(Instant now) {
   std::erase_if(flaps_, [&](Instant then) { return now - then >= std::chrono::days{1}; });
   const std::int64_t before = times();
   if (before == kMostFlaps) flaps_.erase(flaps_.begin());

@@ -16,7 +16,7 @@ class Flapping {
   void came_back(reactor::Instant now, const FlappingSettings& settings);
   /// The VM left an overloaded host again although it flaps. Returns how often this happened
   /// before, within a day: 0 to 16.
-  std::int64_t went_out(reactor::Instant now, const FlappingSettings& settings);
+  std::int64_t went_out(reactor::Instant now);
   bool too_often(reactor::Instant now, const FlappingSettings& settings) const;
 
   /// Updates whether the VM flaps. Returns true if this changed.

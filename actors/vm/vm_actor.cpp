@@ -264,7 +264,7 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   if (saves_power(motive_) || motive_ == Motive::evacuation)
     flapping_.came_back(turn.now, settings);
   if (motive_ == Motive::overload && flapping_.too_often(turn.now, settings))
-    cool(turn, flapping_.went_out(turn.now, settings));
+    cool(turn, flapping_.went_out(turn.now));
   Reason reason = event.why;
   reason.clears_at = free_at();
   return {home(), std::move(reason)};
