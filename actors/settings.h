@@ -144,7 +144,7 @@ struct FlappingSettings {
   }
 };
 
-/// When people are alerted (actors/messages/alerts.h).
+/// When people are alerted (actors/pool/alerts.h).
 struct AlertSettings {
   Duration every{900'000};      ///< an alert is repeated until it ends
   Duration held_after{10'000};  ///< no alert if the pool cannot act for less than this

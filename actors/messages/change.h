@@ -1,4 +1,4 @@
-// One line of the tail: what changed, from which state to which, and why.
+// What a turn tells people: lines of the tail (what changed, and why), and alerts.
 #pragma once
 
 #include "actors/reason.h"
@@ -26,6 +26,33 @@ struct Change {
   static void fields(auto& archive, auto& self) {
     archive("actor", self.kind)("id", self.id)("name", self.name)("from", self.from);
     archive("to", self.to)("reason", self.reason)("vm", self.vm)("host", self.host);
+  }
+};
+
+enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong, not_ready, snapshots };
+constexpr auto names(AlertKind) {
+  return std::array{"stranded"sv, "lost"sv,      "twice"sv,     "faulty"sv,
+                    "held"sv,     "ping_pong"sv, "not_ready"sv, "snapshots"sv};
+}
+
+enum class AlertStep { raised, repeated, cleared };
+constexpr auto names(AlertStep) {
+  return std::array{"raised"sv, "repeated"sv, "cleared"sv};
+}
+
+struct Alert {
+  AlertKind kind = AlertKind::stranded;
+  AlertStep step = AlertStep::raised;
+  std::int64_t times = 0;  ///< how often it was sent, including now; its end does not count
+  ActorKind actor = ActorKind::vm;
+  std::string id{}, name{};  ///< of the VM, the host, or the pool
+  std::string host{};        ///< the VM's host; empty: the alert is not about a VM
+  reactor::Instant since{};
+  Reason reason{};  ///< the newest reason; if cleared: what ended the alert
+  static void fields(auto& archive, auto& self) {
+    archive("alert", self.kind)("step", self.step)("times", self.times)("actor", self.actor);
+    archive("id", self.id)("name", self.name)("host", self.host)("since", self.since);
+    archive("reason", self.reason);
   }
 };
 

@@ -2,7 +2,7 @@
 // journal (design.md §5). All other effects, and the abort of a migration, start at once.
 #pragma once
 
-#include "actors/messages/alerts.h"
+#include "actors/messages/change.h"
 #include "actors/messages/host_record.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"

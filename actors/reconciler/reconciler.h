@@ -7,6 +7,7 @@
 
 #include <memory>
 
+#include "actors/pool/alerts.h"
 #include "actors/reconciler/discovery.h"
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/moves.h"

@@ -1,4 +1,4 @@
-#include "actors/messages/alerts.h"
+#include "actors/pool/alerts.h"
 
 #include <doctest/doctest.h>
 
