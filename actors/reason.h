@@ -50,8 +50,7 @@ struct Reason {
   std::vector<std::int64_t> values{};  ///< the numbers in the text; ReasonText explains the units
   std::string about{};                 ///< another host that the reason names
   std::string detail{};                ///< text from libvirt, an agent or a BMC
-  std::optional<reactor::Instant>
-      clears_at{};  ///< when the reason ends by itself; none: only an event ends it
+  std::optional<reactor::Instant> clears_at{};  ///< none: only an event ends the reason
   static void fields(auto& archive, auto& self) {
     archive("code", self.code)("values", self.values)("about", self.about)("detail", self.detail);
     archive("clears_at", self.clears_at);

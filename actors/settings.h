@@ -20,7 +20,7 @@ constexpr auto names(Role) {
 
 /// How nemuri checks that a host sleeps, after its agent said goodbye (`suspend.verify`).
 enum class SuspendCheck {
-  none,     ///< the host is silent for `host.unreachable_after`
+  none,     ///< the host is unreachable for `host.unreachable_after`
   command,  ///< also, power_command prints asleep
   s3,       ///< also, the BMC or AMT reports that the host sleeps or is off
   watts,    ///< also, its watt meter shows less than `suspend.below`
@@ -46,7 +46,7 @@ struct HostConfig {
   }
 };
 
-/// The name of one way to wake the host, such as "ipmi". "its wake" if it has none.
+/// The name of one wake method, such as "ipmi". "its wake" if it has none.
 std::string wake_method_name(const HostConfig& config, std::int64_t method);
 
 /// What to do with a VM that was lost in its migration.
@@ -69,7 +69,7 @@ struct MigrationSettings {
   std::int64_t resume_tries = 5;       ///< attempts to resume a postcopy; 0: an operator does it
   Duration resume_wait{5'000};         ///< pause after a failed resume; doubles each time
   Duration resume_timeout{300'000};    ///< a resume that takes longer counts as stuck
-  Duration half_open_timeout{20'000};  ///< wait for the target to notice a broken link
+  Duration half_open_timeout{20'000};  ///< wait for the target to notice a broken connection
   OnLost on_lost = OnLost::leave;
   Duration cool_down{60'000};  ///< a VM stays this long after a failed migration; doubles
   Duration max_cool_down{1'800'000};
@@ -102,19 +102,18 @@ struct PowerSettings {
   Duration manual_grace{600'000};  ///< a host stays awake this long after a person used it; 0: off
   Duration unreachable_after{3'000};
   Duration suspend_timeout{30'000};
-  Duration wake_method_timeout{60'000};                  ///< time limit for one way of waking
-  Duration wake_timeout{180'000};                        ///< time limit for all ways together
+  Duration wake_method_timeout{60'000};                  ///< time limit for one wake method
+  Duration wake_timeout{180'000};                        ///< time limit for all methods together
   Duration min_backoff{60'000}, max_backoff{1'800'000};  ///< retry pauses for a faulty host
   WakeTestMode wake_test = WakeTestMode::required;
   Duration wake_test_max_age{30LL * 24 * 3'600'000};
-  Duration wake_test_sleep{10'000};        ///< how long a host sleeps in a wake test (drill)
+  Duration wake_test_sleep{10'000};        ///< how long a host sleeps in a wake test
   std::optional<std::int64_t> reserve{0};  ///< empty server nodes that stay awake; none: auto
   Duration reserve_window{3'600'000};      ///< an auto reserve is the peak demand in this time
-  std::int64_t failover_hosts =
-      0;  ///< keep room on awake hosts for the VMs of this many failed hosts
-  std::vector<std::string> never_sleep;  ///< host names or labels
-  bool rotate = false;                   ///< hosts sleep about equally often
-  Duration max_sleep{12LL * 3'600'000};  ///< a sleeping host wakes itself after this time; 0: off
+  std::int64_t failover_hosts = 0;         ///< keep room awake for this many failed hosts
+  std::vector<std::string> never_sleep;    ///< host names or labels
+  bool rotate = false;                     ///< hosts sleep about equally often
+  Duration max_sleep{12LL * 3'600'000};    ///< a sleeping host wakes itself after this time; 0: off
   static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",
                                                             self.unreachable_after);
@@ -157,8 +156,7 @@ struct AlertSettings {
 
 /// The limit for the share of unreachable hosts.
 struct GuardSettings {
-  std::int64_t max_unreachable_pct =
-      50;  ///< if more hosts than this are silent, nothing new starts
+  std::int64_t max_unreachable_pct = 50;  ///< of hosts; above it, nothing new starts
   static void fields(auto& archive, auto& self) {
     archive("silent_share_pct", self.max_unreachable_pct);
   }
@@ -203,8 +201,7 @@ struct Settings {
   Duration ticket_timeout{60'000};
   Duration snapshot_every{300'000};
   Duration startup_timeout{20'000};  ///< how long a new controller waits for missing hosts
-  /// The URI of libvirtd on every host. ADDRESS is replaced by the address that the host's agent
-  /// reports.
+  /// The URI of libvirtd on every host. ADDRESS is replaced by what the host's agent reports.
   std::string libvirt_uri = "qemu+tls://ADDRESS/system";
   bool dry_run = false;
   MigrationSettings migration;

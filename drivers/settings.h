@@ -47,7 +47,7 @@ struct SocketSettings {
   std::int64_t history_bytes = 16LL * 1024 * 1024;  ///< kept for --since
 };
 
-// Ways of waking a host (`hosts[].wake`); drivers/power has a file for each. These structs contain
+// Wake methods (`hosts[].wake`); drivers/power has a file for each. These structs contain
 // no passwords, only the file or the name in $CREDENTIALS_DIRECTORY to read them from
 // (drivers/power/secret.h).
 
@@ -109,7 +109,7 @@ inline std::string_view kind_of(const WakeMethodSettings& way) {
   return std::visit([](const auto& settings) { return settings.kKind; }, way);
 }
 
-/// True if this way can read the power state.
+/// True if this method can read the power state.
 inline bool reads(const WakeMethodSettings& way) {
   return std::visit([](const auto& settings) { return settings.kReads; }, way);
 }

@@ -17,8 +17,7 @@ class Scheduler {
   /// The time of this turn. The clock is read once a turn. Call this only on the loop.
   virtual Instant now() const = 0;
 
-  /// Runs `work` on the loop, never from inside this call, in the order posted. Any thread may
-  /// call.
+  /// Runs `work` on the loop, never from inside this call, in the order posted. Thread-safe.
   virtual void post(Work work) = 0;
 
   /// Runs `work` once, on the loop, after `delay`. Work for the same time runs in the order of the

@@ -288,8 +288,8 @@ void Controller::carry_out(const effect::ReadInfo& effect) {
   ports_.store.read_info(effect.host, in_run(done));
 }
 
-// Only one look runs at a time for each VM and host. Requests that arrive meanwhile cause a single
-// further look, so that a flood of events does not cause a flood of looks.
+// Only one poll runs at a time for each VM and host. Requests that arrive meanwhile cause a single
+// further poll, so that a flood of events does not cause a flood of polls.
 void Controller::carry_out(const effect::ReadStatus& effect) {
   const auto [status, is_first] = run_->status_reads.try_emplace({effect.host, effect.vm}, false);
   status->second = !is_first;
@@ -301,7 +301,7 @@ void Controller::carry_out(const effect::ReadStatus& effect) {
   ports_.hypervisor.look_up(effect.host, effect.vm, in_run(done));
 }
 
-// Asks one host after the other. Searches are rare, and a host without a link answers at once.
+// Asks the hosts in turn. Searches are rare, and a host without a connection answers at once.
 void Controller::carry_out(const effect::Search& effect) {
   const auto result = run_->searches.insert(run_->searches.end(), {effect.migration, {}});
   for (const HostId& host : effect.hosts)
@@ -338,7 +338,7 @@ void Controller::carry_out(const effect::ReadPower& effect) {
 }
 
 // A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
-// somebody may just have destroyed the domain. The next look at the host tells.
+// somebody may just have destroyed the domain. The next poll of the host tells.
 void Controller::carry_out(const effect::SaveDefinition& effect) {
   const auto finish = reporter(effect);
   const auto keep = [this, effect, finish](const Result<ports::Description>& read) {
@@ -392,7 +392,7 @@ ports::Done<Unit> Controller::reporter(Effect effect) {
 }
 
 // Tells the reconciler how a call ended, or that it was not made. Of an Act, it hears only the
-// result of a start or a destroy, and the failure of a stop. The next look at the domain shows the
+// result of a start or a destroy, and the failure of a stop. The next poll shows the
 // rest.
 void Controller::report(const Effect& effect, const std::optional<input::Failure>& failure) {
   if (const auto* keep = std::get_if<effect::SaveDefinition>(&effect)) {

@@ -1,7 +1,7 @@
 // Connects the reconciler with the ports: collects the inputs of a turn, runs it, writes it to the
 // journal, and carries out its effects in the order that docs/design.md §5 gives.
 //
-// The controller uses ports, not drivers, so the same code runs live and on models. It decides
+// The controller uses only ports, so the same code runs live and on models. It decides
 // nothing.
 #pragma once
 
@@ -28,8 +28,7 @@ struct ControllerSetup {
   std::function<void(std::string)> tail;  ///< gets each line of the tail; may be empty
   /// Sends an alert (alert_line()) to people; may be empty.
   std::function<void(std::string, ports::Done<reactor::Unit>)> alert{};
-  /// false: writes no journal, but keeps the same timing. For simulations whose journal nobody
-  /// reads.
+  /// false: writes no journal, but keeps the same timing. For simulations.
   bool journaled = true;
   std::function<void(const Change&)> changed{};  ///< gets each change as a struct; may be empty
 };

@@ -1,6 +1,6 @@
 // The journal: every turn's inputs, changes and effects, so that a run can be read, and run again.
 //
-// This file makes entries and reads them back; a Stream stores them. A turn with only a tick and no
+// This file makes entries and reads them back; a Store saves them. A turn with only a tick and no
 // result gets no entry of its own: the next entry lists its time. Turns are numbered, so the
 // entries of a run can be sorted. Source: design.md §5.
 #pragma once
@@ -29,9 +29,8 @@ struct JournalEntry {
   std::vector<Input> inputs{};
   std::vector<Change> changes{};
   std::vector<Effect> effects{};
-  std::string version{};  ///< only in entries with a `state`
-  std::optional<std::string>
-      state{};  ///< in start, snapshot, gap: Reconciler::snapshot() after `turn`
+  std::string version{};               ///< only in entries with a `state`
+  std::optional<std::string> state{};  ///< in start, snapshot, gap: the state after `turn`
 };
 
 ports::JournalFields to_fields(JournalEntry entry);
@@ -44,7 +43,7 @@ class Journal {
   Journal(std::string run, std::string version)
       : run_(std::move(run)), version_(std::move(version)) {}
 
-  /// Returns an entry with the full state of the reconciler. Before the first turn, use kind
+  /// Returns an entry with the reconciler's full state. Before the first turn, use kind
   /// `start`.
   JournalEntry state(EntryKind kind, reactor::Instant now, Duration wall,
                      const Reconciler& reconciler);

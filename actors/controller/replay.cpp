@@ -53,8 +53,7 @@ std::optional<Difference> Replay::follow(const JournalEntry& entry) {
   return entry.kind == EntryKind::turn ? run(entry) : compare_state(entry);
 }
 
-// True if earlier turns or some samples of this entry are missing. Turn numbers also count idle
-// turns.
+// True if earlier turns or this entry's samples are missing. Idle turns have numbers, too.
 bool Replay::lacks_something(const JournalEntry& entry) const {
   const std::int64_t own = entry.kind == EntryKind::turn ? 1 : 0;
   const auto idle = static_cast<std::int64_t>(entry.idle.size());

@@ -22,7 +22,7 @@ class Replay {
   /// Errors: malformed (a state that does not parse).
   reactor::Result<std::optional<Difference>> feed(const JournalEntry& entry);
 
-  /// The reconciler that replays. Null: no full state was read yet, or the last entries were
+  /// Null: no full state was read yet, or the last entries were
   /// skipped.
   const Reconciler* reconciler() const { return reconciler_.get(); }
   std::int64_t turns() const { return turns_; }    ///< turns replayed, including idle ones

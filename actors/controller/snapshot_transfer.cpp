@@ -1,5 +1,5 @@
 // Moves the metadata of a VM's snapshots from libvirt to Redis, and back (design.md §7). Each step
-// removes a copy only after the other copy is complete, so the controller may be killed at any
+// removes a copy only after the other is complete, so the controller may die at any
 // time.
 #include <algorithm>
 

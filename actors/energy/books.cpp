@@ -17,7 +17,7 @@ bool is_awake(const Host& host) {
   return host.actor.state() == HostState::awake;
 }
 
-// The power state of a silent host is not known.
+// The power state of an unreachable host is not known.
 std::optional<Cause> cause_of(HostState state) {
   switch (state) {
     case HostState::awake: return Cause::idle;
@@ -101,7 +101,7 @@ void EnergyBooks::book(Instant now, const Pool& pool) {
   for (const Host* host : pool.in_order())
     load += used(*host);
   for (const Host* host : pool.in_order()) {
-    const std::int64_t capacity = pool.capacity(*host).count;  // 0: it never said hello
+    const std::int64_t capacity = pool.capacity(*host).count;  // 0: it never sent host info
     const std::int64_t ideal = std::min(load, capacity);
     load -= ideal;
     book(now, {*host, std::max(capacity, std::int64_t{1}), used(*host), ideal});
@@ -118,7 +118,7 @@ void EnergyBooks::book_switch(Instant now, const std::string& name) {
   enter(now, book, {*power, *power, *power}, {.state = Cause::network});
 }
 
-// Books nothing while the power is not known. A silent or faulty host counts as saving nothing,
+// Books nothing while the power is unknown. An unreachable or faulty host counts as saving nothing,
 // even if it is off, because nemuri did not put it to sleep.
 void EnergyBooks::book(Instant now, const Second& second) {
   const Host& host = second.host;
@@ -169,8 +169,7 @@ std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second
 }
 
 // Learns the host's idle power, as an average over about a minute. Readings under load count
-// little, because they depend on the model. Skips readings just after a wake: they may be from the
-// sleep.
+// little, because they depend on the model. Skips readings just after a wake: they may be stale.
 void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
   constexpr std::int64_t kIdleWeight = 1'000, kHalfWeightAt = 50;  // thousandths of the capacity
   const Duration every = meters_.at(second.host.name().text).last.meter.every;

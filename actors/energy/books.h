@@ -55,8 +55,7 @@ class EnergyBooks final : public ports::MeterListener {
 
   /// Returns the energy booked since the last call. `at`: the beginning of the minute.
   std::vector<ports::EnergyEntry> close(Duration at);
-  /// Like close(), but for each VM: the energy that its CPU use adds to the idle power of its
-  /// hosts.
+  /// Like close(), but for each VM: the energy that its CPU use adds to its hosts' idle power.
   std::vector<ports::EnergyEntry> close_vms(Duration at, const Pool& pool);
 
  private:

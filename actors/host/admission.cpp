@@ -173,7 +173,7 @@ Load Admission::promised() const {
   return sum;
 }
 
-// Why the desk refuses all VMs whose migration has not started. None: it is open.
+// Why admission refuses all VMs whose migration has not started. None: it is open.
 std::optional<Reason> Admission::why_closed() const {
   return usable_ ? refuses_ : why(host_unusable);
 }

@@ -1,4 +1,4 @@
-// Admission desk of one host: which VMs may move to it, in the order they asked.
+// Admission of one host: which VMs may move to it, in the order they asked.
 //
 // on() does no I/O. It returns which requests were granted, queued or refused.
 // Source: design.md §1 (admission, tickets, promises), §8 (invariant 2); paper §III-C.
@@ -36,7 +36,7 @@ struct Measured {
   std::int64_t vms = 0;        ///< number of VMs on the host
   std::vector<Newcomer> newcomers{};
   bool awake = false;               ///< a ticket expires only while the host is awake
-  bool usable = false;              ///< awake or may be woken: not silent, not faulty
+  bool usable = false;              ///< awake or may be woken: not unreachable, not faulty
   std::optional<Reason> refuses{};  ///< why the host accepts no VMs now; none: it does
 };
 struct Asked {
@@ -45,7 +45,7 @@ struct Asked {
   Motive motive = Motive::idle;
   Reason why{};  ///< reason for the move, for people
 };
-struct FoundComing {  ///< the VM already migrates to this host; nobody asked the desk
+struct FoundComing {  ///< the VM already migrates to this host; it has no ticket
   VmId vm;
   Load need;
 };

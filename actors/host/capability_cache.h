@@ -1,7 +1,7 @@
 // What a host's libvirt offers to VMs. The answers stay valid while the host sleeps.
 //
-// One short event of a host causes a survey, and the answer can be very long. So a host has one
-// survey at a time, and a pause after each answer. The questions of that time become one survey.
+// One short event of a host causes an inspection, whose answer can be very long. So a host has one
+// inspection at a time, and a pause after each answer. Requests of that time are merged.
 #pragma once
 
 #include <map>
@@ -17,7 +17,7 @@ class CapabilityCache {
   const std::optional<ports::HostCapabilities>& last() const { return last_; }
   /// Null: the host was not asked about this CPU model.
   const ports::CpuVerdict* fit(const CpuId& cpu) const;
-  /// True if some survey has shown free or used huge pages.
+  /// True if some inspection has shown free or used huge pages.
   bool has_huge_pages() const { return has_huge_pages_; }
   /// True if the host has answered on this connection, or the wait for its answer has timed out.
   bool answered(reactor::Instant now) const { return last_ && now >= awaited_until_; }

@@ -127,7 +127,7 @@ class HostActor {
 
   // The results of its effects.
   void take(const HostTurn& turn, const ports::Reply& reply);
-  /// No `order`: it may not have reached the agent.
+  /// No `command`: it may not have reached the agent.
   void suspend_sent(const HostTurn& turn, const std::optional<CommandId>& command,
                     std::string detail);
   void wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail);

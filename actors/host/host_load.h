@@ -16,8 +16,7 @@ class HostLoad {
  public:
   /// Adds a sample that was read at `now`. Returns false and changes nothing if it is not newer
   /// than the last one. A late sample is accepted, and sampled_at() shows when it was taken. The
-  /// offset between the host's clock and ours is estimated as the smallest delay since the host
-  /// booted.
+  /// offset between the host's clock and ours is estimated as the smallest delay since its boot.
   bool take(reactor::Instant now, const ports::HostSample& sample, const Settings& settings,
             std::optional<Mcores> capacity = {});
 

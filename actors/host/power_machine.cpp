@@ -18,7 +18,7 @@ using reactor::Instant;
 namespace {
 
 constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
-constexpr Duration kAfterInUse{10'000};     // pause before the next order to a host that is in use
+constexpr Duration kAfterInUse{10'000};     // pause before the next command to a host in use
 constexpr Duration kBetweenPowerReads{1'000};
 constexpr Duration kBetweenUnreachableReads{10'000};
 
@@ -30,7 +30,7 @@ constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
     {awake, unreachable},        // no samples, or no libvirt
     {awake, suspending},         // no VM on it, coming or leaving
     {suspending, asleep},  // the agent announced it, samples stopped, and the check confirmed it
-    {suspending, awake},   // in use, order lost, or awake again at once
+    {suspending, awake},   // in use, command lost, or awake again at once
     {suspending, faulty},  // refused, or not asleep in time
     {asleep, waking},      // needed
     {asleep, awake},       // woken by a person or by its own alarm
@@ -156,7 +156,7 @@ bool PowerMachine::heard(const Turn& turn) const {
   return connected_ && sampled_ && turn.now - *sampled_ < turn.settings.unreachable_after;
 }
 
-// While a host is silent, no VM moves from or to it, and it gets no order to sleep. If Redis lost
+// No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
 PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
   if (heard(turn))
@@ -172,8 +172,8 @@ PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
   return {};
 }
 
-// A silent host may be asleep, and a wake does no harm if it is not. Each way is tried once while
-// the host stays silent.
+// An unreachable host may be asleep, and a wake is harmless. Each method is tried once while
+// the host stays unreachable.
 PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
   if (turn.config.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
@@ -234,7 +234,7 @@ PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
 }
 
 // If a VM needs the host now, the host is woken as soon as it sleeps. After the deadline we cannot
-// tell whether it sleeps. So nemuri cancels the order, and finds out after the pause in `faulty`.
+// tell whether it sleeps. So nemuri cancels the command, and finds out after the pause in `faulty`.
 PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
   if (const auto* lost = turn.get<CommandLost>())
     return Step{awake, {.code = command_not_sent, .detail = lost->detail}};
@@ -277,7 +277,7 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
                .clears_at = not_before_}};
 }
 
-// Asleep means: the agent said goodbye, the host is silent, and `suspend.verify` is satisfied.
+// Asleep means: the agent said goodbye, the host is unreachable, and `suspend.verify` is satisfied.
 PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
   if (const auto* said = turn.get<PowerSaid>())
@@ -311,7 +311,7 @@ PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
   return begin_wake(turn, {.code = wake_test_waking, .values = {slept.count()}});
 }
 
-// Only the agent's hello proves that a host is awake, not a BMC. After the deadline the host is
+// Only the agent's info proves that a host is awake, not a BMC. After the deadline the host is
 // faulty, and VMs use another host.
 PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (heard(turn)) {

@@ -10,19 +10,19 @@
 
 namespace actors {
 
-// Events. Needed, Linked, Sampled, Doubted and SaidDown describe a state and may be repeated. The
+// Events. Needed, Connected, Sampled, Doubted and SaidDown describe a state and may repeat. The
 // others happen once.
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
-  bool stranger = false;     ///< no hello from its agent yet; nemuri may wake it to get one
+  bool stranger = false;     ///< no host info yet; nemuri may wake the host to get it
   bool wake_test = false;    ///< the host is being tested: it sleeps, then nemuri wakes it
   bool reserve = false;      ///< the host stays awake for the next busy VM
 };
 struct Connected {
   bool up = false;  ///< libvirt answers
 };
-struct Sampled {                         ///< a fresh sample; sent only after the agent's hello
+struct Sampled {                         ///< a fresh sample; sent only after the agent's info
   std::optional<reactor::Instant> at{};  ///< when it was taken; none: now
 };
 struct Doubted {  ///< why its samples are ignored (sample_guard.h)
@@ -34,7 +34,7 @@ struct CommandAnswered {  ///< the answer of the agent
   ports::RefusalKind refusal = ports::RefusalKind::none;
   std::string detail;
 };
-struct CommandLost {  ///< the order could not be written to Redis
+struct CommandLost {  ///< the command could not be written to Redis
   std::string detail;
 };
 struct WakeFailed {  ///< the request could not be sent
@@ -101,13 +101,13 @@ class PowerMachine {
                                       const PowerSettings& settings) const;
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
-  /// The agent said goodbye. From now on, samples count only after a new hello.
+  /// The agent said goodbye. From now on, samples count only after new host info.
   bool announced_suspend() const { return goodbye_at_.has_value(); }
   /// The host stays awake until this time, because a person uses it.
   reactor::Instant used_until() const {
     return manual_use_ ? *manual_use_->clears_at : reactor::Instant{};
   }
-  /// True if the agent refused an order to sleep, and no suspend has been confirmed since.
+  /// True if the agent refused a command to sleep, and no suspend has been confirmed since.
   bool refused_sleep() const { return refused_; }
   /// The last wake: what was tried, and since when.
   const Waking& last_wake() const { return waking_; }

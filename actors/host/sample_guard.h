@@ -1,7 +1,7 @@
 // Finds samples that cannot be true.
 //
 // Such a sample is ignored, as if it had never arrived. If a host sends no good samples, it becomes
-// silent after `host.unreachable_after`, with the reason from this list:
+// unreachable after `host.unreachable_after`, with the reason from this list:
 //
 //   samples_zero      no CPU time and no memory in use. Even an idle host uses memory.
 //

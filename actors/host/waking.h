@@ -1,12 +1,10 @@
-// One wake of a host: which way is tried, when the request is repeated, and when the next way
-// follows.
+// One wake of a host: which method is tried, when it is repeated, and when the next follows.
 //
 // A request is repeated every ten seconds: a packet may be lost, and some BMCs drop an On
-// while the host is still on its way down. The next way is tried after `power.wake_method_timeout`,
-// or at once if the request failed. When the last way's time is over, the first way follows again.
-// The host's actor decides when the wake has succeeded or takes too long
-// (actors/host/power_machine.h). Pure. Source: design.md §7; Intel's AMT guide (10 s between two
-// requests).
+// while the host is still on its way down. The next method follows after
+// `power.wake_method_timeout`, or at once if the request failed. When the last one times out, the
+// first follows again. The host's actor decides when the wake has succeeded or takes too long
+// (actors/host/power_machine.h). Pure. Source: design.md §7; Intel's AMT guide (10 s pause).
 #pragma once
 
 #include "actors/settings.h"
@@ -26,14 +24,14 @@ class Waking {
   /// Returns the next wake request if it is time to send it.
   std::optional<Wake> go_on(reactor::Instant now, const HostConfig& config,
                             const PowerSettings& settings);
-  /// The request `attempt` failed. Returns the request of the next way, if one is left to try.
+  /// The request `attempt` failed. Returns the request of the next method, if one is left to try.
   std::optional<Wake> failed(reactor::Instant now, std::int64_t attempt, const HostConfig& config);
   /// When go_on() will return a request.
   reactor::Instant due(const PowerSettings& settings) const;
 
-  std::int64_t method() const { return last_.method; }  ///< the way of the last request
+  std::int64_t method() const { return last_.method; }  ///< the method of the last request
   std::int64_t requests() const { return last_.attempt + 1; }
-  reactor::Instant turn_since() const { return turn_since_; }  ///< when that way began
+  reactor::Instant turn_since() const { return turn_since_; }  ///< when that method began
 
   static void fields(auto& archive, auto& self) {
     archive("way", self.last_.method)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
@@ -45,7 +43,7 @@ class Waking {
 
   Wake last_;
   reactor::Instant sent_at_{};
-  reactor::Instant turn_since_{};  ///< when the current way was first tried
+  reactor::Instant turn_since_{};  ///< when the current method was first tried
 };
 
 }  // namespace actors

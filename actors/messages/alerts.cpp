@@ -109,8 +109,7 @@ void Alerts::take_migration(Instant now, const Change& change) {
   }
 }
 
-// If a faulty host becomes `asleep`, `waking` or `silent`, nemuri is only retrying it. So the alert
-// continues.
+// A retry makes a faulty host `asleep`, `waking` or `unreachable`, so the alert continues.
 void Alerts::take_host(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
   if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
@@ -124,7 +123,7 @@ void Alerts::take_host(Instant now, const Change& change) {
     clear(AlertKind::faulty, change.id, change.reason);
 }
 
-// News about alert.command or the settings does not show that the pool works again.
+// An event about alert.command or the settings does not show that the pool works again.
 void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change& change) {
   const ReasonCode code = change.reason.code;
   if (code == alert_failed || code == alert_works || change.to == "running") return;

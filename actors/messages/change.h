@@ -20,7 +20,7 @@ struct Change {
   ActorKind kind = ActorKind::pool;
   std::string id;        ///< UUID, host name, migration id, or the pool's name
   std::string name;      ///< for people
-  std::string from, to;  ///< equal: news without a change of state
+  std::string from, to;  ///< equal: an event without a change of state
   Reason reason;
   std::string vm, host;  ///< the VM and host involved; for `nemuri tail --vm` and `--host`
   static void fields(auto& archive, auto& self) {

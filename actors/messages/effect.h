@@ -180,7 +180,7 @@ struct SendCommand {
   }
 };
 
-/// An order that only asks. If it gets lost, the next one follows.
+/// A command that only asks. If it gets lost, the next one follows.
 struct Probe : SendCommand {
   static constexpr auto kKind = "probe"sv;
   static constexpr bool kConsequences = false;

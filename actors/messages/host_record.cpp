@@ -60,7 +60,7 @@ void HostRecord::had_turns(const HostConfig& config, std::int64_t method) {
     ++of(config, i).tried;
 }
 
-// Finds the way by name, because the order in conf.yaml may have changed.
+// Finds the method by name, because the order in conf.yaml may have changed.
 WakeMethodRecord& HostRecord::of(const HostConfig& config, std::int64_t method) {
   const std::string name = wake_method_name(config, method);
   const auto found = std::ranges::find(methods_, name, &WakeMethodRecord::name);

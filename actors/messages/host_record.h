@@ -1,7 +1,7 @@
-// What nemuri remembers of a host across its own restarts: how well each way of waking works,
+// What nemuri remembers of a host across its own restarts: how well each wake method works,
 // which machine it is, and whether it is in maintenance.
 //
-// A wake begins with the first request. It ends when the agent says hello, or when nemuri gives up.
+// A wake begins with the first request. It ends when the agent sends its info, or nemuri gives up.
 // Redis keeps the record (actors/ports/store.h). Pure.
 #pragma once
 
@@ -30,8 +30,8 @@ class RecentTimes {
 
 struct WakeMethodRecord {
   std::string name;
-  std::int64_t tried = 0, woke = 0;  ///< how often this way was tried, and how often it worked
-  RecentTimes took;                  ///< from the way's first request to the hello
+  std::int64_t tried = 0, woke = 0;  ///< how often this method was tried, and how often it worked
+  RecentTimes took;                  ///< from the method's first request to the host info
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("tried", self.tried)("woke", self.woke)("took", self.took);
   }
@@ -40,11 +40,11 @@ struct WakeMethodRecord {
 class HostRecord {
  public:
   void slept() { ++sleeps_; }
-  /// Records a successful wake. `way`: index in wake_methods of the way that worked; earlier ways
+  /// Records a successful wake. `method`: index of the one that worked; earlier methods
   /// failed. `resumed`: the host did not reboot. Only then does the wake count for proven().
   void woke(reactor::Instant now, const HostConfig& config, std::int64_t method, Duration took,
             Duration by_method, bool resumed);
-  /// Records a failed wake. The ways up to `way` count as tried.
+  /// Records a failed wake. The methods up to `method` count as tried.
   void failed(const HostConfig& config, std::int64_t method);
 
   /// The host stays awake until this time, because a person uses it.
@@ -56,8 +56,7 @@ class HostRecord {
   bool may_be_on() const { return may_be_on_.value_or(false); }
   void may_be_on(bool may) { may_be_on_ = may; }
 
-  /// An operator works on the host: no VM moves there, and nemuri neither wakes it nor puts it to
-  /// sleep.
+  /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
     maintenance_ = on;
     maintenance_until_ = until;
@@ -66,14 +65,14 @@ class HostRecord {
   /// When the maintenance ends by itself. None: it lasts until an operator ends it.
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
-  /// The host's services that other machines need, as in duties_of().
+  /// The host's services that other machines need.
   void serve(std::string duties) { duties_ = std::move(duties); }
   std::string duties() const { return duties_.value_or(std::string{}); }
 
   /// The machine that nemuri last reached under this host's name; empty: not known.
   void set_machine(std::string machine) { machine_ = std::move(machine); }
   std::string machine() const { return machine_.value_or(std::string{}); }
-  /// The boot in the last hello of the host's agent; none: not known.
+  /// The boot in the last host info of the host's agent; none: not known.
   void booted(BootId boot) { boot_ = std::move(boot); }
   const std::optional<BootId>& boot() const { return boot_; }
 
@@ -125,7 +124,7 @@ struct SavedHost {
   /// Returns the record as text for Redis, with times counted from 1970. `ahead`: the wall clock
   /// minus the loop's clock.
   std::string to_text(Duration ahead) const;
-  /// Parses the result of kept(). None: the text is malformed.
+  /// Parses the result of to_text(). None: the text is malformed.
   static std::optional<SavedHost> read(std::string_view text, Duration ahead);
 
   static void fields(auto& archive, auto& self) {

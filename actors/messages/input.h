@@ -160,9 +160,9 @@ struct CommandSent {
   static constexpr auto kKind = "command_sent"sv;
   HostId host;
   ports::CommandKind command = ports::CommandKind::suspend;
-  std::optional<CommandId> id;  ///< none: the order may not have reached the stream
+  std::optional<CommandId> id;  ///< none: the command may not have reached the stream
   std::string detail;
-  std::optional<VmId> vm{};  ///< the VM that the order names
+  std::optional<VmId> vm{};  ///< the VM that the command names
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("order", self.command)("id", self.id)("detail", self.detail);
     archive("vm", self.vm);

@@ -42,17 +42,17 @@ struct Destroyed {};
 struct ActFailed {
   ports::DomainAct act;
   std::string why;
-  reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the order was never sent
+  reactor::Errc code = reactor::Errc::refused;  ///< `busy`: the command was never sent
   /// A third host that does not answer, and last had a part of the VM. nemuri waits for it.
   std::optional<HostId> unreachable{};
 };
-/// The target's agent was ordered to close the migration's connection. This is the result.
+/// The target's agent was told to close the migration's connection. This is the result.
 struct CloseAnswered {
   std::optional<std::string> why_not;
-  bool answered = true;  ///< false: no answer; the agent may still follow the order
-  CommandId command{};   ///< the order that was answered
+  bool answered = true;  ///< false: no answer; the agent may still follow the command
+  CommandId command{};   ///< the command that was answered
 };
-/// The order to close the connection was sent, with this id.
+/// The command to close the connection was sent, with this id.
 struct CloseSent {
   CommandId command;
 };
@@ -64,9 +64,8 @@ struct Polled {
   End end;
   std::optional<ports::DomainState> state;  ///< none: that host did not answer
   bool job = false;                         ///< a migration job is active on that side
-  ports::ShutoffReason shutoff =
-      ports::ShutoffReason::unknown;  ///< why the domain is shut off, if it is
-  std::int64_t domain_id = 0;         ///< as in ports::DomainStatus
+  ports::ShutoffReason shutoff = ports::ShutoffReason::unknown;  ///< if it is shut off
+  std::int64_t domain_id = 0;                                    ///< as in ports::DomainStatus
   Rebooted rebooted = Rebooted::no;
   std::optional<HostId> rest_on{};  ///< a third host that may have the other part of this VM
 };

@@ -14,8 +14,7 @@ bool is_by_people(ShutoffReason how) {
   return how == ShutoffReason::shut_down || how == ShutoffReason::saved;
 }
 
-// A start on the target is never overwritten, so that the source cannot make it look like an
-// arrival.
+// A start on the target is never overwritten, so the source cannot pass it off as an arrival.
 void record_start(Evidence& evidence, End end) {
   if (evidence.started_on != End::target) evidence.started_on = end;
 }
@@ -126,8 +125,7 @@ bool Evidence::was_complete(End end) const {
   return target.complete || source.complete;
 }
 
-// False if we watched the target and nothing arrived, or if a person has started or paused the VM
-// there.
+// False if we watched the target and nothing arrived, or a person started or paused the VM there.
 bool Evidence::may_be_ours_on_target() const {
   if (target.state && runs_here(*target.state) && target.state != DomainState::running_migrated)
     return false;

@@ -94,7 +94,7 @@ void Migration::wait_for(const HostId& third, Turn& turn) {
   if (reason_ != why) report(why, turn);
 }
 
-// If the VM has switched to postcopy, or was started again, our migration did not cause the second
+// If the VM switched to postcopy or was restarted, our migration did not cause the second
 // copy.
 void Migration::found_duplicate(Turn& turn) {
   turn.polled = true;

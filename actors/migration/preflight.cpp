@@ -121,7 +121,7 @@ void blockers(const Move& move, Report& report) {
                text_of(blocker.kind).fix, "{}", blocker.what);
 }
 
-// A probe has just read the VM's definition. The hello may be older, and has only the blockers.
+// A probe has just read the VM's definition. The host info may be older, and has only the blockers.
 void resources(const Move& move, Report& report) {
   const auto add = [&](const std::optional<std::string>& unmovable,
                        const std::vector<ports::ResourceStatus>& statuses) {

@@ -94,7 +94,7 @@ RecoveryStep Recovery::end_old(Instant now, const MigrationSettings& settings) {
 }
 
 // After its restart or a failed resume, libvirtd may not report a break (libvirt.md §2 C9).
-// So if the agent's order has changed nothing, resume once anyway. libvirt refuses if the target
+// So if the agent's command has changed nothing, resume once anyway. libvirt refuses if the target
 // still waits. Keep one attempt for the time after an operator has closed the connection.
 bool Recovery::may_hide_failure(Instant now, const MigrationSettings& settings,
                                 const BothEnds& ends) const {
@@ -116,8 +116,8 @@ RecoveryStep Recovery::make_both_fail(Instant now, const MigrationSettings& sett
   return RecoveryStep::pause_source;
 }
 
-// Orders the target's agent to close the connection. Repeats the order, because the agent may have
-// been down. Tells an operator if the first order did not help.
+// Tells the target's agent to close the connection. Repeats the command, because the agent may have
+// been down. Tells an operator if the first command did not help.
 RecoveryStep Recovery::end_half_open(Instant now, const MigrationSettings& settings, Duration waits,
                                      RecoveryStep how) {
   waits_since_.reset();

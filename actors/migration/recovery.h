@@ -39,27 +39,27 @@ class Recovery {
   /// The longest pause between attempts, as a multiple of `resume_wait`.
   static constexpr std::int64_t kLongestWaits = 16;
 
-  /// How long the order to close a connection is valid. It expires before the next step, so that it
+  /// How long the close command is valid. It expires before the next step, so that it
   /// can never close the new connection of a resume.
   static Duration command_ttl(const MigrationSettings& settings) {
     return settings.half_open_timeout / 2;
   }
 
-  /// Call this when both hosts have answered a look. Returns the next step. A step that becomes
-  /// due between two looks waits for the next one.
+  /// Call this when both hosts have answered a poll. Returns the next step. A step that becomes
+  /// due between two polls waits for the next one.
   RecoveryStep polled(reactor::Instant now, const MigrationSettings& settings,
                       const BothEnds& ends);
   /// Call this on each tick. Returns `wait`, or a step that reports a wait that takes too long.
   RecoveryStep waited(reactor::Instant now, const MigrationSettings& settings);
   /// Resuming failed. `begun`: the call reached libvirt, so this attempt counts.
   void failed(reactor::Instant now, const MigrationSettings& settings, bool begun);
-  /// Remembers the id of the order to close the connection.
+  /// Remembers the id of the command to close the connection.
   void ordered(const CommandId& command) { command_ = command; }
-  /// True if this is an older order, whose answer does not matter.
+  /// True if this is an older command, whose answer does not matter.
   bool is_old(const CommandId& command) const { return command_ && *command_ != command; }
-  /// The agent answered the order. `ended`: it closed the connection.
+  /// The agent answered the command. `ended`: it closed the connection.
   void answered(bool ended);
-  /// The order may not have reached the agent.
+  /// The command may not have reached the agent.
   void command_not_sent() { half_open_.refused = true; }
 
   std::int64_t tries() const { return tries_; }
@@ -67,7 +67,7 @@ class Recovery {
   bool resuming() const { return resuming_since_.has_value(); }
   /// A resume is running, and has not hung for `resume_timeout`.
   bool progresses() const { return resuming() && pace_ != Pace::stuck; }
-  /// True while something is being tried, so that looks should be frequent.
+  /// True while something is being tried, so that polls should be frequent.
   bool at_work() const { return at_work_; }
   /// How long the target has waited for a source that is gone.
   Duration half_open_for(reactor::Instant now) const {
@@ -94,7 +94,7 @@ class Recovery {
     std::optional<reactor::Instant> since;         ///< none: the target does not wait
     std::optional<reactor::Instant> commanded_at;  ///< when its agent was last told to disconnect
     std::int64_t orders = 0;
-    bool refused = false;  ///< the agent refused, or the order was lost
+    bool refused = false;  ///< the agent refused, or the command was lost
     bool resumed = false;  ///< a resume has been tried during this wait
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
@@ -122,13 +122,12 @@ class Recovery {
   std::int64_t tries_ = 0;
   bool gave_up_ = false;
   bool at_work_ = false;
-  reactor::Instant not_before_{};  ///< earliest time of the next attempt
-  std::optional<reactor::Instant>
-      command_valid_until_;                         ///< the agent may follow its order until then
-  std::optional<CommandId> command_;                ///< id of that order; none: not known yet
+  reactor::Instant not_before_{};                        ///< earliest time of the next attempt
+  std::optional<reactor::Instant> command_valid_until_;  ///< for the close command
+  std::optional<CommandId> command_;                ///< id of that command; none: not known yet
   std::optional<reactor::Instant> paused_at_;       ///< when this attempt paused the source
   std::optional<reactor::Instant> resuming_since_;  ///< a resume is running since then
-  bool goes_on_ = false;                            ///< postcopy ran again at the last look
+  bool goes_on_ = false;                            ///< postcopy ran again at the last poll
   Pace pace_ = Pace::in_time;                       ///< of the last resume
   HalfOpen half_open_;
   std::optional<reactor::Instant> waits_since_;  ///< nothing could be tried since then

@@ -33,8 +33,7 @@ class ClusterView {
  public:
   /// Costs nothing. The hosts are read when the first target is chosen.
   explicit ClusterView(const Pool& pool) : ClusterView(pool, pool.in_order()) {}
-  /// Chooses targets only among `hosts`. They are in the order of conf.yaml, and must outlive this
-  /// object.
+  /// Chooses targets only among `hosts`. They are in conf.yaml's order, and must outlive us.
   ClusterView(const Pool& pool, std::span<const Host* const> hosts) : pool_(&pool), hosts_(hosts) {}
 
   HostView of(const Host& host) const;
@@ -53,7 +52,7 @@ class ClusterView {
   const Host* place_in_use(const VmId& vm) const;
   /// Like place() above, for a VM that does not exist yet.
   const Host* place(const ports::VmRequirements& vm) const;
-  /// How many usable hosts must be awake: those with VMs, and empty ones for
+  /// How many usable hosts must be awake: those with VMs, plus spares for
   /// `power.failover_hosts`.
   std::int64_t hosts_needed() const;
 

@@ -214,7 +214,7 @@ class Packer {
            });
   }
 
-  // Moves all VMs of the host, or none. None if the host would then stay awake for
+  // Moves all VMs of the host, or none. None if it would then stay awake for
   // power.failover_hosts.
   bool empty(const Host& host) {
     const std::size_t moves = proposals_.size();

@@ -1,5 +1,5 @@
 // The packing algorithm of the paper (§III-C): an overloaded warehouse node sends its busiest VM
-// to a server node of its own; a VM that became idle comes back to the first warehouse node with
+// to a server node of its own; a VM that became idle returns to the first warehouse node with
 // room.
 #pragma once
 

@@ -25,7 +25,7 @@ std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::
 /// sleep as the time since its last VM arrived.
 reactor::Instant drain_pays_at(const Pool& pool, const Host& host);
 
-/// The limits for the host's admission desk, from the settings and the host's capacity.
+/// The limits for the host's admission, from the settings and the host's capacity.
 AdmissionLimits admission_limits(const Pool& pool, const Host& host);
 
 }  // namespace actors

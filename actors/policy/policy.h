@@ -1,4 +1,4 @@
-// A policy reads the pool and proposes what to do. It has no state. The desks and the VMs' actors
+// A policy reads the pool and proposes what to do. It has no state. Admission and VM actors
 // check each proposal (hold, ticket, room) and may refuse it.
 // Source: design.md §4 "Who decides what"; paper §III-C ("independent of packing algorithms").
 #pragma once

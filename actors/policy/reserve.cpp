@@ -14,7 +14,7 @@ namespace {
 constexpr std::size_t kRemembered = 1'024;
 
 /// Returns the longest wake time (95th percentile) of any host. If no host has woken yet, returns
-/// the time limit for one way of waking.
+/// the time limit for one wake method.
 Duration longest_wake(const Pool& pool) {
   Duration longest{};
   for (const Host* host : pool.in_order())

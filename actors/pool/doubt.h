@@ -10,7 +10,7 @@
 namespace actors {
 
 /// Returns a reason if the host is source or target of a broken migration (stranded, recovering,
-/// clearing). Then no VM may move from or to this host.
+/// restarting). Then no VM may move from or to this host.
 std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host);
 /// Returns a reason if the VM must not leave its host now: the host is in doubt, or lacks the
 /// memory that the VM would allocate there during its migration.

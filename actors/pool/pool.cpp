@@ -57,8 +57,7 @@ preflight::HostSide side_of(const Host& host) {
 }
 
 /// Estimates the host's load as the sum of its VMs' averages. Used while its own average is
-/// unknown: a VM has just left, or the host has just woken. None: a VM was not measured for long
-/// enough.
+/// unknown: a VM has just left, or the host has just woken. None: a VM was measured too briefly.
 std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
   Mcores sum;
   for (const VmId& vm : host.use.residents) {

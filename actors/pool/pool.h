@@ -42,14 +42,14 @@ struct Terms {
   }
 };
 
-/// The progress of an operator's order to start a VM.
+/// The progress of an operator's command to start a VM.
 enum class StartStep {
   wanted,   ///< its host may still sleep
   checked,  ///< its host is awake, and the other hosts were asked once more
   no_room,  ///< other VMs have to leave first
   ordered,  ///< libvirt starts it
   late,     ///< libvirt has not answered in time
-  started   ///< libvirt says that it runs, but no look has shown it yet
+  started   ///< libvirt says that it runs, but no poll has shown it yet
 };
 constexpr auto names(StartStep) {
   using namespace std::string_view_literals;
@@ -220,7 +220,7 @@ struct Pool {
   std::int64_t slots(Slot slot) const { return slots_[static_cast<std::size_t>(slot)]; }
   /// VMs that move back and forth too often.
   const std::set<VmId>& flapping() const { return flapping_; }
-  /// Number of VMs that wait in the queue of a desk.
+  /// Number of VMs that wait in an admission queue.
   std::size_t in_admission_queues() const {
     return in_state(VmState::asking).size() - asking_.size();
   }
@@ -231,7 +231,7 @@ struct Pool {
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
 
-  /// Memory that a host must have for the VM: its maximum, or with pack.memory_overcommit what it
+  /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
   /// uses.
   Kib memory_of(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.

@@ -6,7 +6,7 @@ namespace actors {
 
 namespace {
 
-// These limits are needed because a host can report any number of labels, and each plan reads all
+// Needed because a host can report any number of labels, and each plan reads all
 // rules.
 constexpr std::ptrdiff_t kMostRules = 256;
 constexpr std::size_t kMostOfOneVm = 4, kLongestLabel = 80;

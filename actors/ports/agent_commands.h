@@ -1,4 +1,4 @@
-// Orders to the agents on the hosts, through the stream `orders:H` (design.md §5).
+// Commands to the agents on the hosts, through the stream `orders:H` (design.md §5).
 //
 // In every implementation (drivers/redis, drivers/sim), a call returns at once. Its `done` runs
 // exactly once, on the loop, never from inside the call.
@@ -15,7 +15,7 @@ enum class CommandKind {
   suspend,
   cancel,
   ack,           ///< the controller has received the reply `going_down`
-  identify,      ///< write a new hello
+  identify,      ///< write new host info
   end_incoming,  ///< close the connection of a VM that waits for a source that is gone
   probe          ///< report the state of disks, networks and other resources
 };
@@ -25,10 +25,10 @@ constexpr auto names(CommandKind) {
 
 struct AgentCommand {
   CommandKind kind = CommandKind::suspend;
-  BootId boot;                  ///< the agent refuses an order for another boot of its host
-  std::int64_t epoch = 0;       ///< the agent refuses an order from an earlier controller
-  reactor::Duration ttl{};      ///< the agent refuses an order older than this, by Redis's clock
-  std::optional<CommandId> of;  ///< cancel, ack: the suspend order that they refer to
+  BootId boot;                  ///< the agent refuses a command for another boot of its host
+  std::int64_t epoch = 0;       ///< the agent refuses a command from an earlier controller
+  reactor::Duration ttl{};      ///< the agent refuses a command older than this, by Redis's clock
+  std::optional<CommandId> of;  ///< cancel, ack: the suspend command that they refer to
   /// suspend: the host's own clock wakes it after this time, even if the controller and the network
   /// are gone
   std::optional<reactor::Duration> wake_after{};
@@ -56,9 +56,9 @@ class AgentCommands {
  public:
   virtual ~AgentCommands() = default;
 
-  /// Writes an order into the host's stream. Success does not mean that the agent read it. The
+  /// Writes a command into the host's stream. Success does not mean that the agent read it. The
   /// agent's answer comes later, as an input of a turn. Errors: unreachable, outcome_unknown (the
-  /// connection broke during the command, so the order may have been written).
+  /// connection broke during the call, so the command may have been written).
   virtual void give(const HostId& host, const AgentCommand& command, Done<CommandId> done) = 0;
 };
 

@@ -1,4 +1,4 @@
-// The causes of energy use, and the records that are kept for each minute.
+// The causes of energy use, and the records that are saved for each minute.
 #pragma once
 
 #include <array>

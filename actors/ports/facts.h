@@ -1,4 +1,4 @@
-// Data from outside: samples, hellos and replies of agents, events and states of domains.
+// Data from outside: samples, host info and replies of agents, events and states of domains.
 //
 // Drivers and simulations make these structs. The reconciler takes them as inputs of a turn, and
 // the journal records them with fields(). Source: design.md §5, §7; libvirt.md on domain events.
@@ -49,7 +49,7 @@ struct HostSample {
   HostId host;
   BootId boot;
   std::int64_t seq = 0;       ///< counts from 1 at the agent's start
-  std::int64_t revision = 0;  ///< HostInfo::revision of the agent's latest hello
+  std::int64_t revision = 0;  ///< HostInfo::revision of the agent's latest host info
   reactor::Duration t{};      ///< BOOTTIME of `boot` at the sample's end
   reactor::Duration wall{};   ///< since 1970; for people only
   reactor::Duration dt{};     ///< duration of the sample, 1 s
@@ -88,8 +88,8 @@ inline std::string migration_uri(const std::string& address) {
   return "tcp://" + in_uri(address);
 }
 
-/// An agent repeats its hello after this number of samples, because another agent that was started
-/// with the wrong host name may have overwritten the hello.
+/// An agent repeats its info after this number of samples, because another agent that was started
+/// with the wrong host name may have overwritten the host info.
 inline constexpr std::int64_t kInfoEvery = 30;
 
 /// What an agent reports about its host, in the Redis hash `host:H`. The agent writes it at its
@@ -98,7 +98,7 @@ struct HostInfo {
   HostId host;
   BootId boot;
   AgentState state = AgentState::up;
-  std::int64_t revision = 0;     ///< BOOTTIME in ms; grows with each new hello, not with a repeat
+  std::int64_t revision = 0;     ///< BOOTTIME in ms; grows with each new info, not with a repeat
   reactor::Duration up_since{};  ///< BOOTTIME of the last start or resume
   Mcores capacity;
   std::optional<std::int64_t> cores;  ///< online cores; none: the agent does not report them
@@ -108,7 +108,7 @@ struct HostInfo {
   /// The host's address on the migration network. Empty: libvirt chooses.
   std::string migration_address;
   std::string version;     ///< of the agent
-  std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in an order
+  std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in a command
   std::vector<InventoryVm> vms;
   std::optional<HostFacts> facts;  ///< none: an older agent does not report them
   static void fields(auto& archive, auto& self) {
@@ -121,7 +121,7 @@ struct HostInfo {
   }
 };
 
-/// True if `machine` (a host UUID from libvirt) is surely not the host that sent this hello.
+/// True if `machine` (a host UUID from libvirt) is surely not the host that sent this host info.
 inline bool is_other_machine(const HostInfo& info, const std::string& machine) {
   const std::string own = info.facts ? info.facts->machine.value_or("") : "";
   return !own.empty() && !machine.empty() && own != machine;
@@ -138,18 +138,18 @@ constexpr auto names(RefusalKind) {
                     "not_now"sv, "person"sv, "too_late"sv};
 }
 
-/// An agent's answer to an order: an entry of its host's stream `replies:H`.
+/// An agent's answer to a command: an entry of its host's stream `replies:H`.
 struct Reply {
   HostId host;
   CommandId command;
   ReplyKind kind = ReplyKind::accepted;
   /// in_use: a domain runs, arrives or leaves on the host. not_now: libvirt does not answer, or the
-  /// host's duties have changed since its last hello. person: somebody works at a terminal there.
+  /// host's duties have changed since its last info. person: somebody works at a terminal there.
   /// too_late: a domain has arrived, but the host falls asleep anyway.
   RefusalKind refusal = RefusalKind::none;
   std::string detail;                  ///< why the agent refused, for people
   reactor::Duration slept{};           ///< in `resumed`: how long the host slept
-  std::optional<VmId> vm{};            ///< the VM that the order named, if any
+  std::optional<VmId> vm{};            ///< the VM that the command named, if any
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("order", self.command)("reply", self.kind)("refusal", self.refusal);
@@ -268,7 +268,7 @@ constexpr bool is_intentional(ShutoffReason how) {
   return how != ShutoffReason::unknown && how != ShutoffReason::migrated;
 }
 
-/// Describes the ending in words, for messages.
+/// Describes the shutoff reason in words, for messages.
 constexpr std::string_view words_of(ShutoffReason ending) {
   switch (ending) {
     case ShutoffReason::shut_down: return "shut down"sv;
@@ -311,16 +311,15 @@ struct DomainStatus {
   }
 };
 
-/// Guesses `saved` if the ending is unknown and libvirt has saved memory of the VM. libvirtd
-/// forgets the ending when it restarts. The guess is no proof that the memory is up to date.
+/// Guesses `saved` if the reason is unknown and libvirt has saved memory of the VM. libvirtd
+/// forgets the reason at a restart. The guess is no proof that the memory is up to date.
 inline ShutoffReason likely_shutoff(const DomainStatus& status) {
   return status.shutoff == ShutoffReason::unknown && status.has_memory == true
              ? ShutoffReason::saved
              : status.shutoff;
 }
 
-/// If a paused VM is saved and then restored, libvirt reports it as migrating. This detects that
-/// case.
+/// If a paused VM is saved and restored, libvirt reports it as migrating. This detects that.
 constexpr bool is_restored(const DomainStatus& status) {
   return status.state == DomainState::paused_migrating && status.job == Job::none;
 }

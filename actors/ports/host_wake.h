@@ -1,6 +1,6 @@
 // Wakes hosts out-of-band (AMT, IPMI, Redfish, WOL, a command), and reads their power state.
 //
-// This port cannot suspend a host. That is an order to the host's agent
+// This port cannot suspend a host. That is a command to the host's agent
 // (actors/ports/agent_commands.h), which checks its VMs once more. In every implementation
 // (drivers/, drivers/sim/), a call returns at once. Its `done` runs exactly once, on the loop,
 // never from inside the call.
@@ -22,13 +22,13 @@ class HostWake {
  public:
   virtual ~HostWake() = default;
 
-  /// Asks a host to wake; harmless if it is awake. `way` is an index into the host's `wake` list.
-  /// A too large index selects the last way. Success means that the request was sent, not that the
+  /// Asks a host to wake; harmless if it is awake. `method` indexes the host's `wake` list.
+  /// A too large index selects the last one. Success means that the request was sent, not that the
   /// host is awake: WOL has no reply. Errors: refused, unreachable, outcome_unknown.
   virtual void wake(const HostId& host, int method, Done<reactor::Unit> done) = 0;
 
-  /// Reads the power state. Only the agent's hello proves that a host is awake; `on` does not.
-  /// Errors: refused (no way of this host can read it), unreachable, malformed.
+  /// Reads the power state. Only the agent's info proves that a host is awake; `on` does not.
+  /// Errors: refused (no method of this host can read it), unreachable, malformed.
   virtual void read(const HostId& host, Done<Power> done) = 0;
 };
 

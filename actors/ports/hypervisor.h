@@ -1,8 +1,8 @@
-// Access to libvirt on the pool's hosts: connections (links), domain states, and migrations.
+// Access to libvirt on the pool's hosts: connections, domain states, and migrations.
 //
 // A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call,
 // and within the call's time limit. The listener gets the events of domains. Never trust a
-// migration's return code alone (design.md §7). A call to a host without a link fails with
+// migration's return code alone (design.md §7). Without a connection, calls fail with
 // unreachable.
 #pragma once
 
@@ -86,7 +86,7 @@ struct Description {
 class HypervisorListener {
  public:
   virtual ~HypervisorListener() = default;
-  /// The host's libvirt is now connected. `look` lists its domains and replaces all earlier events.
+  /// The host's libvirt is connected. `status` lists its domains and replaces all earlier events.
   virtual void connected(const HostId& host, HostDomains status) = 0;
   /// The connection was lost. The driver tries again by itself until close().
   virtual void disconnected(const HostId& host, std::string why) = 0;
@@ -101,10 +101,10 @@ class Hypervisor {
   /// Connects to the host's libvirt, and again after a loss, until close(). Call it again to change
   /// the URI.
   virtual void open(const HostId& host, const std::string& uri) = 0;
-  /// Ends the link (a host is about to sleep). No unlinked() follows.
+  /// Ends the connection (a host is about to sleep). No disconnected() follows.
   virtual void close(const HostId& host) = 0;
 
-  /// Reads the state of one domain. A missing domain is no error: its state is `absent`. Errors:
+  /// Reads a domain's state. A missing domain is no error, but `absent`. Errors:
   /// unreachable.
   virtual void look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) = 0;
 

@@ -2,7 +2,7 @@
 // (actors/migration/preflight.h).
 //
 // Plain data. The controller asks libvirt for most facts. Facts that only the host itself can see
-// come in its agent's hello (HostFacts). Source: design.md §7, libvirt.md §1.
+// come in its agent's info (HostFacts). Source: design.md §7, libvirt.md §1.
 #pragma once
 
 #include <optional>

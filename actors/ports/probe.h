@@ -106,7 +106,7 @@ struct ResourceStatus {
   }
 };
 
-/// What a policy must know about a running VM's resources. Part of the agent's hello.
+/// What a policy must know about a running VM's resources. Part of the agent's info.
 struct Attachments {
   static constexpr std::size_t kMost = 8;  ///< of each list; the target check finds the others
   std::vector<std::string> backends{};     ///< see ResourceStatus::backend; sorted
@@ -119,7 +119,7 @@ struct Attachments {
   }
 };
 
-/// Most bytes of Probe::resources as JSON. An agent reads 16 orders at once, and the gate sends it
+/// Most bytes of Probe::resources as JSON. An agent reads 16 commands at once; the proxy sends it
 /// at most 256 KiB.
 inline constexpr std::size_t kLongestProbe = 14 << 10;
 

@@ -1,8 +1,7 @@
 // The store: data in Redis that outlives the controller. Only the controller that leads can write.
 //
 // A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call.
-// Every call can fail with unreachable (nothing was written) or outcome_unknown (it may have been
-// written).
+// Every call can fail with unreachable (not written) or outcome_unknown (perhaps written).
 #pragma once
 
 #include <map>
@@ -16,7 +15,7 @@ namespace actors::ports {
 /// shows it.
 using JournalFields = std::vector<std::pair<std::string, std::string>>;
 
-/// Samples of one host, in order. They come from the entries `first` to `last` of its stream
+/// Samples of one host, in order: the entries `first` to `last` of its stream
 /// `stats:H`.
 struct StatsBatch {
   HostId host;
@@ -46,9 +45,8 @@ struct SavedMigration {
   Kib max_memory;
   HostId source, target;
   SavedStage stage = SavedStage::moving;
-  std::optional<std::string> target_boot{};  ///< target's boot id at the start; none: unknown
-  std::optional<std::int64_t>
-      source_domain_id{};          ///< domain ID on the source; none or 0: not known
+  std::optional<std::string> target_boot{};        ///< target's boot id at the start; none: unknown
+  std::optional<std::int64_t> source_domain_id{};  ///< none or 0: not known
   std::optional<HostId> ran_on{};  ///< a third host that ran the VM during the migration
   /// True if `run` (a domain ID on the source) is surely newer than the domain that migrated.
   bool is_later(std::int64_t domain_id) const {
@@ -114,7 +112,7 @@ class Store {
   /// The result is none if the table lacks the key.
   virtual void read(Table table, const std::string& key, Done<std::optional<std::string>> done) = 0;
 
-  /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no hello in Redis),
+  /// Reads the hash `host:H`. Errors also: malformed, refused (the host has no host info in Redis),
   /// busy (the hash was long when it was last read; ask again later).
   virtual void read_info(const HostId& host, Done<HostInfo> done) = 0;
 };

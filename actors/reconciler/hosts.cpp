@@ -10,7 +10,7 @@ namespace {
 
 constexpr Duration kReadAgain{1'000};
 
-/// Describes what a person did to cause this news. Empty: it is no sign of a person.
+/// Describes what a person did to cause this event. Empty: it is no sign of a person.
 std::string work_of_people(ports::DomainEvent domain_event) {
   switch (domain_event) {
     case ports::DomainEvent::started: return "a VM was started there";

@@ -125,8 +125,8 @@ void Inspector::learn_cpus(Host& from, const std::vector<ports::GuestCpu>& cpus)
   }
 }
 
-// A VM stays `unknown` until an agent has reported whether it can move, and a survey has brought
-// its definition. But a second copy is reported at once, because an agent may never report a false
+// A VM stays `unknown` until an agent reports whether it can move, and an inspection brings
+// its definition. But a second copy is reported at once: an agent may never report a false
 // one.
 void Inspector::judge(const VmId& id) {
   Vm& vm = pool_.vms.at(id);

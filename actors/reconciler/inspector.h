@@ -18,7 +18,7 @@ class Inspector {
   void ask(Host& host, const std::vector<ports::DomainStatus>& domains);
   /// Reads the VM's definition on this host again, for example after a start or an edit.
   void ask(const HostId& id, const VmId& vm);
-  /// Sends the survey that is due. Call it for each host in the work queue.
+  /// Sends the inspection that is due. Call it for each host in the work queue.
   void refresh(Host& host);
   void take(const input::Inspected& event);
 

@@ -20,7 +20,7 @@ std::optional<reactor::Error> error_of(const std::optional<input::Failure>& fail
   return reactor::Error{failure->code, failure->detail};
 }
 
-/// This order expires before the next step of the recovery. Otherwise it could close the new
+/// This command expires before the next step of the recovery. Otherwise it could close the new
 /// connection of a resumed migration.
 ports::AgentCommand closing_command(const TurnContext& context, const MigrationPlan& plan) {
   const HostActor& target = context.pool.hosts.at(plan.target).actor;
@@ -219,7 +219,7 @@ std::vector<HostId> Migrations::others(const MigrationPlan& plan) const {
   return out;
 }
 
-// Tells the VM first, so that the desk finds it at its new place.
+// Tells the VM first, so that the admission finds it at its new place.
 void Migrations::finish(const Migration& migration, Reason why) {
   const VmId& id = migration.plan().vm;
   Vm& vm = pool_.vms.at(id);

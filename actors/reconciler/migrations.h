@@ -32,7 +32,7 @@ class Migrations {
   void take(const input::MigrateDone& event);
   void take(const input::ResumeDone& event);
   void take(const input::ActDone& event);
-  /// These two take only orders that name a VM. The class Hosts handles all other orders.
+  /// These two take only commands that name a VM. The class Hosts handles all other commands.
   void take(const input::AgentReply& event);
   void take(const input::CommandSent& event);
 

@@ -101,7 +101,7 @@ void Moves::refuse_unknown(const std::string& name) {
   context_.report_pool({.code = bad_proposal, .about = pool_.settings.policy, .detail = name});
 }
 
-// The desk and the VM's actor may still refuse the move.
+// Admission and the VM's actor may still refuse the move.
 void Moves::follow(const Move& move) {
   const auto vm = pool_.vms.find(move.vm);
   const Host* to = pool_.find(move.to);

@@ -9,7 +9,7 @@ using enum ReasonCode;
 
 namespace {
 
-constexpr std::int64_t kLeastUnreachable = 2;  // a single silent host never stops the pool
+constexpr std::int64_t kLeastUnreachable = 2;  // a single unreachable host never stops the pool
 
 Presence presence_of(const HostActor& host) {
   if (host.state() == HostState::awake) return Presence::awake;

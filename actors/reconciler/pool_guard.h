@@ -1,5 +1,5 @@
 // Decides whether nemuri may start anything new. It may not while Redis is gone, another controller
-// leads, too many hosts are silent, or an operator has paused it. After a start, it also waits
+// leads, too many hosts are unreachable, or an operator has paused it. After a start, it also waits
 // until it has seen all hosts.
 #pragma once
 
@@ -36,7 +36,7 @@ class PoolGuard {
   // Call the next three in each turn.
   /// After a start, lets nemuri act once it has met all hosts, or has waited long enough.
   void wait_for_hosts();
-  /// Stops all moves while too many hosts are silent, and allows them again afterwards.
+  /// Stops all moves while too many hosts are unreachable, and allows them again afterwards.
   void count_unreachable();
   /// Ends an operator's pause when its time is over.
   void end_pause();

@@ -15,8 +15,7 @@ class TargetChecks {
       : context_(context), pool_(context.pool), vms_(vms) {}
 
   /// Call this in each tick for a waiting VM whose hosts answer. Returns a mode in the turn in
-  /// which the check passes: the migration must then begin. If the check fails, the VM's actor is
-  /// told.
+  /// which the check passes: the migration must then begin. If it fails, the VM's actor is told.
   std::optional<ports::MigrationMode> check(const VmId& vm);
   /// Checks the host's rejections again when they are due. Call it for each host in the work queue.
   void recheck(Host& host);

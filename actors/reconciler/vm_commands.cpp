@@ -117,7 +117,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
 }
 
 // Delays the start until the host `other` says whether the VM runs there. If `other` is still
-// waking, all hosts are asked again after its wake. If it is connected but silent, the start fails.
+// waking, all hosts are asked again after its wake. If only its libvirt answers, the start fails.
 void VmCommands::wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other) {
   if (!pool_.hosts.at(other).actor.connected())
     start.step = StartStep::wanted;

@@ -10,7 +10,7 @@ void Vms::tell(const VmId& id, const VmEvent& event) {
   const auto found = pool_.vms.find(id);
   if (found == pool_.vms.end()) return;
   VmActor& vm = found->second.actor;
-  if (vm.state() == VmState::gone) return;  // a desk may still answer it
+  if (vm.state() == VmState::gone) return;  // an admission may still answer it
   const HostId target = vm.target();
   changed(id, found->second, target, vm.on(context_.now, pool_.settings, event));
 }
@@ -30,7 +30,7 @@ void Vms::measure_vms(const Host& host) {
   }
 }
 
-// `desk`: the VM's target before the event. A host's load is measured again after a VM has left.
+// `target`: the VM's target before the event. A host's load is measured again after a VM has left.
 void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
                   const std::optional<VmChanged>& change) {
   const VmActor& vm = known.actor;
@@ -51,7 +51,7 @@ void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
   if (gone) pool_.forget(id);
 }
 
-// Tells the desk if the VM no longer comes. If a VM is about to leave an overloaded host, the
+// Tells the admission if the VM no longer comes. If a VM is about to leave an overloaded host, the
 // host's load is measured again, so that one overload does not move two VMs.
 void Vms::left_state(const VmId& id, VmState from, const HostId& target) {
   const VmActor& vm = pool_.vms.at(id).actor;

@@ -1,5 +1,5 @@
-// Delivers all events to VM actors and admission desks. When a VM changes, this class records the
-// change, and updates the admission desk, the VM's old host and the pool's index of VMs.
+// Delivers all events to VM actors and admissions. When a VM changes, this class records the
+// change, and updates the admission, the VM's old host and the pool's index of VMs.
 #pragma once
 
 #include "actors/reconciler/turn_context.h"
@@ -15,7 +15,7 @@ class Vms {
 
   /// Sends a tick to each flapping VM, so that it can report the end of its flapping.
   void tick();
-  /// Updates the desks of the hosts in the work queue.
+  /// Updates the admissions of the hosts in the work queue.
   void measure_hosts();
   /// Gives their average load to the host's VMs that need it.
   void measure_vms(const Host& host);

@@ -1,4 +1,4 @@
-// The answer to `nemuri status`: where each VM is, the load of hosts and VMs, and what each waits
+// For `nemuri status`: where each VM is, the load of hosts and VMs, and what each waits
 // for.
 #pragma once
 

@@ -21,7 +21,7 @@ class Flapping {
 
   /// Updates whether the VM flaps. Returns true if this changed.
   bool update(reactor::Instant now, const FlappingSettings& settings);
-  /// Whether the VM moves back and forth too often. Only news() updates this value.
+  /// Whether the VM moves back and forth too often. Only update() updates this value.
   bool ping_pong() const { return ping_pong_; }
   /// How often the VM moved out although it flapped, within a day.
   std::int64_t times() const { return std::ssize(flaps_); }

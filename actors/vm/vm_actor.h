@@ -2,7 +2,7 @@
 //
 // The actor keeps the VM in place during the hold after each migration. It asks to leave when the
 // VM's load falls below the host's threshold. The VM moves only with a ticket of its target's
-// admission desk (paper §III-C). on() takes an event and returns a change. Source: design.md §6.
+// admission (paper §III-C). on() takes an event and returns a change. Source: design.md §6.
 #pragma once
 
 #include <algorithm>
@@ -37,12 +37,12 @@ struct Measure {                  ///< the VM's load; sent after new samples if 
   std::optional<Mcores> average;  ///< none: too few samples
   std::int64_t vcpus = 1;
 };
-struct Queued {  ///< the VM waits in the queue of this admission desk
+struct Queued {  ///< the VM waits in the queue of this host
   HostId target;
   Motive motive = Motive::idle;
   Reason why;
 };
-struct Granted {  ///< the VM got a ticket from this admission desk
+struct Granted {  ///< the VM got a ticket from this host
   HostId target;
   Motive motive = Motive::idle;
   Reason why;
@@ -101,7 +101,7 @@ constexpr auto names(Slot) {
   return std::array{"none"sv, "awaited"sv, "held"sv};
 }
 
-struct VmChanged {  ///< `from` == `to`: news without a change of state
+struct VmChanged {  ///< `from` == `to`: an event without a change of state
   VmState from, to;
   Reason reason;
   friend bool operator==(const VmChanged&, const VmChanged&) = default;

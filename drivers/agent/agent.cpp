@@ -122,7 +122,7 @@ void Agent::have_sample(HostSample sample) {
 
 // ---- the host's hash
 
-// The controller reads a hello again only if its revision is higher, so only this changes the
+// The controller rereads the info only at a higher revision, so only this changes the
 // facts.
 void Agent::renew_info() {
   info_.facts = facts();
@@ -136,7 +136,7 @@ void Agent::put_info() {
   outbox_.put_info(write_info(keys_, info_));
 }
 
-// ---- orders
+// ---- commands
 
 void Agent::heard(const ReceivedCommand& heard) {
   const auto epoch = gate_.epoch();
@@ -164,7 +164,7 @@ void Agent::follow(const ReceivedCommand& heard) {
   accept(heard);
 }
 
-// libvirt must answer before the order expires. After that, the controller may already have resumed
+// libvirt must answer before the command expires. Later, the controller may already have resumed
 // the migration over a new connection, which must not be closed.
 void Agent::end_incoming(const ReceivedCommand& heard) {
   const Duration limit = std::min(settings_.look_limit, heard.command.ttl - heard.age);
@@ -184,7 +184,7 @@ void Agent::end_incoming(const ReceivedCommand& heard) {
 void Agent::probe(const ReceivedCommand& heard) {
   libvirt_.probe(*heard.command.probe, [this, heard](const auto& result) {
     if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
-    if (result.value().console_open) look_at_inventory();  // so that a hello also reports its end
+    if (result.value().console_open) look_at_inventory();  // so that the info reports its end
     Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
     answer.probe->id = heard.command.probe->id;
     reply(std::move(answer));
@@ -276,8 +276,8 @@ void Agent::act(const ComeUp& action) {
   if (!ending_) sampling_.start();
 }
 
-// The connections may be dead without notice, and orders from before the sleep no longer count. The
-// outbox opens again when the new end of the orders is known.
+// The connections may be dead without notice, and commands from before the sleep are stale. The
+// outbox opens again when the new end of the commands is known.
 void Agent::begin_after_sleep() {
   slept_so_far_ = boottime() - steady_time();
   orders_heard_ = false;

@@ -1,9 +1,9 @@
 // The agent runs on each host. It writes one sample each second into Redis, and follows the
-// controller's orders. It also writes a hello: a Redis hash that describes the host.
+// controller's commands. It also writes the host info: a Redis hash that describes the host.
 //
 // It listens on no port. At its start and after each sleep, it first finds the end of the stream of
-// orders, then writes its hello, and only then writes anything else. So it never misses an order
-// that the controller gives after the hello. It writes no hello before libvirt has answered once,
+// commands, then writes its info, and only then writes anything else. So it never misses a command
+// that the controller gives after the info. It writes no info before libvirt has answered once,
 // because the controller cannot use a host without libvirt. Source: design.md §5, §7.
 #pragma once
 
@@ -69,7 +69,7 @@ class Agent {
   actors::ports::HostInfo info_;
   std::string machine_;
   bool orders_heard_ = false, ending_ = false;
-  /// From the last suspend order: refuse to sleep if somebody typed within this time.
+  /// From the last suspend command: refuse to sleep if somebody typed within this time.
   std::optional<reactor::Duration> manual_grace_;
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep
 

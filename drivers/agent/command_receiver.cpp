@@ -108,7 +108,7 @@ void CommandReceiver::ask_time(Value entries) {
   });
 }
 
-// The handler of an order may call begin_anew(). Then the rest of the batch is dropped.
+// The handler of a command may call begin_anew(). Then the rest of the batch is dropped.
 void CommandReceiver::deliver(const Value& entries, std::int64_t now_ms) {
   const int run = run_;
   for (const Value& entry : entries.items) {

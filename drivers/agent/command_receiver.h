@@ -1,7 +1,7 @@
-// Reads the orders for this host. It has its own connection, because the read blocks.
+// Reads the commands for this host. It has its own connection, because the read blocks.
 //
 // At the agent's start and after each sleep it begins at the end of the stream, because older
-// orders no longer count. If only the connection was lost, it continues after the last order that
+// commands no longer count. After a mere reconnect, it continues after the last command that
 // it has read. Source: design.md §5.
 #pragma once
 
@@ -21,8 +21,8 @@ struct ReceivedCommand {
 };
 
 struct CommandEvents {
-  /// Called once the reader will miss no new order. `epoch` is the number of the newest controller
-  /// that has sent orders. With it, a restarted agent can refuse orders of older controllers.
+  /// Called once no new command can be missed. `epoch` is the number of the newest controller
+  /// that has sent commands. With it, a restarted agent can refuse commands of older controllers.
   std::function<void(std::int64_t epoch)> listening;
   std::function<void(ReceivedCommand)> command;
 };

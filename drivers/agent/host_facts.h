@@ -26,7 +26,7 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
 /// which other hosts may resolve differently.
 std::optional<bool> is_here(const std::string& address);
 
-/// Reads the facts for the hello. The files are small, but it reads one for each process.
+/// Reads the facts for the host info. The files are small, but it reads one for each process.
 actors::ports::HostFacts read_host_facts(const AgentSettings& settings);
 
 /// Takes the user and the ports from the text of a qemu.conf.

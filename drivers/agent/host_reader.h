@@ -75,7 +75,7 @@ struct CgroupUse {
 };
 
 /// v1 has the files cpuacct.usage and memory.usage_in_bytes, v2 has cpu.stat and memory.current.
-/// The memory files may be missing, because v1 can have them in another folder. None: no CPU
+/// The memory files may be missing, because v1 can have them elsewhere. None: no CPU
 /// file.
 std::optional<CgroupUse> read_cgroup(const std::string& folder);
 

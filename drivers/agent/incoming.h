@@ -44,8 +44,7 @@ struct PortRange {
   std::int64_t first = 0, last = 0;
 };
 
-/// After this time without data, the source counts as gone. A running migration sends pages all the
-/// time.
+/// After this time without data, the source counts as gone. A migration sends pages constantly.
 inline constexpr reactor::Duration kQuiet{1'000};
 
 /// The inodes of all sockets of the VM's process. The process is found by libvirt's pid file.

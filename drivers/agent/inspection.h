@@ -21,7 +21,7 @@ class Inspection {
  public:
   Inspection(Prober& prober, virConnectPtr libvirt);
 
-  /// The VM's entry in the hello. It probes only files and networks. None: the
+  /// The VM's entry in the host info. It probes only files and networks. None: the
   /// running definition is no domain XML with a name.
   std::optional<actors::ports::InventoryVm> summary(const Definitions& vm);
   /// The answer to a probe of the VM, without its id.

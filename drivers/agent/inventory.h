@@ -1,4 +1,4 @@
-// Reads the counters of the host's VMs from libvirt, and keeps the list of VMs for the hello.
+// Reads the counters of the host's VMs from libvirt, and keeps the list of VMs for the host info.
 #pragma once
 
 #include <libvirt/libvirt.h>

@@ -55,7 +55,7 @@ class LocalLibvirt {
   /// are only defined.
   void inventory(reactor::Duration limit, Done<Inventory> done);
 
-  /// Returns one text for each active domain, such as "vm1 runs here". Each is a reason not to
+  /// One text for each active domain, such as "vm1 runs here". Each is a reason not to
   /// sleep.
   void residents(reactor::Duration limit, Done<std::vector<std::string>> done);
 

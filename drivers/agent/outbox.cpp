@@ -82,7 +82,7 @@ void Outbox::answered(const reactor::Result<redis::Value>& result) {
 
 void Outbox::put_back(Sent sent) {
   if (sent.kind == Kind::info) {
-    if (!info_) info_ = std::move(sent.words);  // otherwise there is a newer hello
+    if (!info_) info_ = std::move(sent.words);  // otherwise there is newer host info
     return;
   }
   auto& queue = sent.kind == Kind::reply ? replies_ : samples_;

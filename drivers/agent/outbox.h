@@ -1,4 +1,4 @@
-// A queue of data for Redis: first the host's description (a Redis hash), then replies to orders,
+// A queue of data for Redis: first the host's description (a Redis hash), then replies to commands,
 // then the samples of the last minute.
 //
 // It sends one command at a time, so that the order is kept when a connection breaks. If it is not
@@ -34,7 +34,7 @@ class Outbox {
 
   explicit Outbox(Send send) : send_(std::move(send)) {}
 
-  void put_info(Words info);  ///< replaces a hello that still waits
+  void put_info(Words info);  ///< replaces host info that still waits
   void put_reply(Words reply);
   void put_sample(Words sample);
 

@@ -38,7 +38,7 @@ class Sampler {
   /// Takes a domain list that came too late for its reading. The next samples use these VMs.
   void meet(const DomainList& domains);
 
-  /// Call this after a sleep. The next reading is then not compared with earlier ones. `seq`
+  /// Call after a sleep. The next reading is not compared with earlier ones. `seq`
   /// continues.
   void forget();
 

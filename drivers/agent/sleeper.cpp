@@ -69,8 +69,7 @@ class RtcAlarm {
   explicit RtcAlarm(const std::string& sys) : folder_(sys + "/class/rtc/rtc0") {}
 
   /// Sets the alarm and checks it. If somebody else has set an earlier alarm, that one stays,
-  /// because it also wakes the host. Failure: the host has no such clock, or it does not accept the
-  /// alarm.
+  /// because it also wakes the host. Failure: the host has no such clock, or it refuses the alarm.
   Failure set(Duration after) {
     const auto now = read_number(folder_ + "/since_epoch");
     if (!now) return "no clock that could wake this host: " + folder_ + " is missing" + kWayOut;

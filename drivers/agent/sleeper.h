@@ -42,8 +42,7 @@ struct Clocks {
 
 class Sleeper {
  public:
-  using WakeAfter =
-      std::optional<reactor::Duration>;  ///< the host's clock wakes it after this time
+  using WakeAfter = std::optional<reactor::Duration>;  ///< for the host's alarm clock
 
   Sleeper(reactor::Loop& loop, const AgentSettings& settings, Clocks clocks = {});
 

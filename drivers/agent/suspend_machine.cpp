@@ -52,8 +52,8 @@ PowerActions SuspendMachine::begin(const SuspendAsked& event) {
   return {look()};
 }
 
-// Replaces the current order with the new one. A controller repeats an order if it does not know
-// whether the order arrived, and then expects only answers to the second order.
+// Replaces the current command with the new one. A controller repeats a command if it does not know
+// whether the command arrived, and then expects only answers to the second command.
 PowerActions SuspendMachine::take_over(Instant now, const SuspendAsked& event) {
   PowerActions actions{refuse(under_way_.command, RefusalKind::stale_order,
                               "command " + event.command.text + " took its place")};

@@ -1,4 +1,4 @@
-// Decides how an agent answers orders. Simulated agents use it, too. Pure. Source: design.md §5.
+// Decides how an agent answers commands. Simulated agents use it, too. Pure. Source: design.md §5.
 #pragma once
 
 #include <algorithm>
@@ -12,21 +12,20 @@
 
 namespace drivers::agent {
 
-/// Decides which orders the agent follows. An order must be for this boot, must not be too old, and
+/// Decides which commands the agent follows. A command must be for this boot, must be recent, and
 /// must not come from an old controller.
 class CommandValidator {
  public:
   explicit CommandValidator(actors::BootId boot) : boot_(std::move(boot)) {}
 
-  /// Why the agent must refuse the order (as stale_order). None: it is valid. `age` comes from the
+  /// Why to refuse the command (as stale_order). None: it is valid. `age` comes from the
   /// clock of Redis, because our own clock may be wrong after a sleep.
   std::optional<std::string> check(const actors::ports::AgentCommand& command,
                                    reactor::Duration age) {
     if (command.epoch < epoch_)
       return "epoch " + std::to_string(command.epoch) + ", but " + std::to_string(epoch_) +
              " has been heard: a newer controller is in charge";
-    heard(
-        command.epoch);  // also if the order is too old: it shows that there is a newer controller
+    heard(command.epoch);  // even an expired command can reveal a newer controller
     if (command.boot != boot_)
       return "meant for boot " + command.boot.text + ", this is boot " + boot_.text;
     if (age <= command.ttl) return std::nullopt;
@@ -34,7 +33,7 @@ class CommandValidator {
            std::to_string(command.ttl.count()) + " ms";
   }
 
-  /// The highest known epoch. After a start, it comes from the last orders in the stream.
+  /// The highest known epoch. After a start, it comes from the last commands in the stream.
   std::int64_t epoch() const { return epoch_; }
   void heard(std::int64_t epoch) { epoch_ = std::max(epoch_, epoch); }
 
@@ -43,7 +42,7 @@ class CommandValidator {
   std::int64_t epoch_ = 0;
 };
 
-// ---- orders to sleep
+// ---- commands to sleep
 
 struct SuspendAsked {
   actors::CommandId command;
@@ -51,17 +50,17 @@ struct SuspendAsked {
 };
 struct CancelAsked {
   actors::CommandId command;
-  std::optional<actors::CommandId> of;  ///< the order to cancel; none: the current order
+  std::optional<actors::CommandId> of;  ///< the command to cancel; none: the current command
 };
 struct AckHeard {
   actors::CommandId of;
 };
 /// quiet: the host can sleep. in_use: a domain is here. unfit: the host could not sleep, or could
 /// not be woken. unknown: libvirt did not answer, or the host's duties have changed since the last
-/// hello. person: somebody works at a terminal.
+/// host info. person: somebody works at a terminal.
 enum class Presence { quiet, in_use, unfit, unknown, person };
 struct SleepChecked {
-  int look = 0;  ///< copy of Look::look; answers to earlier checks are ignored
+  int look = 0;  ///< copy of CheckSleep::look; answers to earlier checks are ignored
   Presence presence = Presence::unknown;
   std::string detail;
 };
@@ -77,9 +76,9 @@ struct Terminating {};  ///< the agent was told to end
 using PowerEvent = std::variant<SuspendAsked, CancelAsked, AckHeard, SleepChecked, CameLate,
                                 SleepEnded, TimePassed, Terminating>;
 
-struct CheckSleep {  ///< check whether the host can sleep; answer with Looked
+struct CheckSleep {  ///< check whether the host can sleep; answer with SleepChecked
   int look = 0;
-  std::optional<reactor::Duration> wake_after{};  ///< from the order
+  std::optional<reactor::Duration> wake_after{};  ///< from the command
 };
 struct Say {
   actors::ports::Reply reply;  ///< the caller sets `host`
@@ -88,20 +87,19 @@ struct GoDown {};  ///< stop sampling, and write state=down into the host's hash
 struct Sleep {     ///< sleep now; answer with SleepEnded
   std::optional<reactor::Duration> wake_after{};
 };
-struct ComeUp {        ///< write a new hello, and start sampling again
-  bool slept = false;  ///< true: connections and the position in the stream of orders are invalid
+struct ComeUp {        ///< write new host info, and start sampling again
+  bool slept = false;  ///< true: connections and the position in the stream of commands are invalid
 };
 using PowerAction = std::variant<CheckSleep, Say, GoDown, Sleep, ComeUp>;
 using PowerActions = std::vector<PowerAction>;
 
-/// Controls the steps of an order to sleep, from its arrival until the host is awake again:
+/// Controls the steps of a command to sleep, from its arrival until the host is awake again:
 ///
 ///   up -> looking -> waiting for ack -> looking again -> asleep -> up
 ///
-/// If a step fails, the agent refuses the order and returns to `up`. It checks twice whether a
+/// If a step fails, the agent refuses the command and returns to `up`. It checks twice whether a
 /// domain is here, because a VM may arrive while the controller's acknowledgement is on its way
-/// (design.md §8, rule 1). on() takes an event and returns actions. The caller must do them in this
-/// order.
+/// (design.md §8, rule 1). on() takes an event and returns actions. Do them in their order.
 class SuspendMachine {
  public:
   explicit SuspendMachine(reactor::Duration ack_limit) : ack_limit_(ack_limit) {}
@@ -132,7 +130,7 @@ class SuspendMachine {
 
   reactor::Duration ack_limit_;
   State state_ = State::up;
-  SuspendAsked under_way_;  ///< the current order; empty in state `up`
+  SuspendAsked under_way_;  ///< the current command; empty in state `up`
   reactor::Instant until_{};
   int looks_ = 0;
 };

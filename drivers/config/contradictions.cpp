@@ -112,7 +112,7 @@ void check_roles(Reader& reader, const std::vector<actors::HostConfig>& hosts) {
   }
 }
 
-// Returns the way's own `timeout` setting, or nullptr if this kind of way has none.
+// Returns the method's own `timeout` setting, or nullptr if this kind of method has none.
 const reactor::Duration* limit_of(const WakeMethodSettings& way) {
   return std::visit(
       [](const auto& settings) -> const reactor::Duration* {

@@ -71,7 +71,7 @@ bool given_before(Reader& reader, const YAML::Node& node, const std::string& lab
   return true;
 }
 
-// Names each way by its kind, and numbers repeats: "exec", "exec 2".
+// Names each method by its kind, and numbers repeats: "exec", "exec 2".
 std::vector<std::string> names_of(const std::vector<WakeMethodSettings>& ways) {
   std::map<std::string, int> seen;
   std::vector<std::string> out;

@@ -59,7 +59,7 @@ struct Command {
   std::vector<std::string>* value;
 };
 
-/// Ways of waking. Each is a map with one key, which names its kind.
+/// Wake methods. Each is a map with one key, which names its kind.
 struct WakeMethods {
   std::vector<WakeMethodSettings>* value;
 };

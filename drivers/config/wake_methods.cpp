@@ -26,7 +26,7 @@ Choice suite(std::int64_t& value) {
           [&value](const std::string& word) { value = std::stoi(word); }};
 }
 
-Table table_of(ExecSettings& /*way*/) {
+Table table_of(ExecSettings& /*method*/) {
   return {};
 }
 

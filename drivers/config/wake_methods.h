@@ -11,14 +11,14 @@ const std::vector<WakeMethodSettings>& wake_methods();
 /// The keys that have no default.
 std::set<std::string> required_keys(const WakeMethodSettings& way);
 
-/// The settings of one way. Empty for `exec`, which is an argument list.
+/// The settings of one method. Empty for `exec`, which is an argument list.
 Table wake_method_table(WakeMethodSettings& way);
 
 /// Reads a host's `wake` list. `key` names the list in faults, such as "hosts.h1.wake".
 void read_wake_methods(Reader& reader, const std::string& key, const YAML::Node& node,
                        std::vector<WakeMethodSettings>& into);
 
-/// Formats the way as in conf.yaml.
+/// Formats the method as in conf.yaml.
 std::string show(const WakeMethodSettings& way);
 
 /// Returns the prefix of error messages about one entry of a `wake` list. `place` counts from 0,

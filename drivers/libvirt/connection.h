@@ -1,8 +1,7 @@
-// Connections to libvirtd. All functions here block, so call them on threads of a pool, not on the
+// Connections to libvirtd. All functions here block, so call them in a ThreadPool, not on the
 // loop.
 //
-// If the host is gone, keepalives end a call. If libvirtd hangs, the loop ends the call with
-// EventLoop::cut().
+// If the host is gone, keepalives end a call. If libvirtd hangs, EventLoop::cut() ends it.
 #pragma once
 
 #include <libvirt/libvirt.h>

@@ -97,8 +97,7 @@ class ControlQueue {
   actors::HostId served_;                           ///< the host whose call began last
   std::map<actors::HostId, std::set<Owner>> busy_;  ///< connections with a call, also a hung one
   std::size_t fresh_ = 0, hung_ = 0;                ///< calls within and beyond their time limit
-  reactor::ThreadPool
-      pool_;  ///< last member, so that its threads end before the others are destroyed
+  reactor::ThreadPool pool_;                        ///< last member, so that its threads end first
 };
 
 }  // namespace drivers::libvirt

@@ -368,8 +368,7 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
                 "check its definition and its disks");
 }
 
-// When QEMU itself stops the VM at the end of a precopy, its status is not "paused" but
-// "finish-migrate".
+// When QEMU stops the VM at the end of a precopy, its status is "finish-migrate", not "paused".
 Result<bool> paused_by_somebody(const Conn& conn, const VmId& vm) {
   const Domain domain{conn, vm};
   char* answer = nullptr;

@@ -114,7 +114,7 @@ void HostConnections::look(const HostId& host, Owner attempt) {
   ++threads_[host];
 }
 
-// After `call_timeout`, ends the attempt if it is still connecting or if its link was closed. The
+// After `call_timeout`, ends the attempt if it is still connecting or was closed. The
 // time starts when a thread begins the attempt, so waiting for a free thread does not count.
 void HostConnections::limit(const HostId& host, Owner attempt) {
   scope_.after(settings_.call_timeout, [this, host, attempt] {
@@ -146,8 +146,7 @@ HostConnections::Looks HostConnections::connect_and_look(const std::string& uri,
   return list(opened.value());
 }
 
-// catch_up() posts the events that came before the answer. So they are handled before settle()
-// runs.
+// catch_up() posts the events that came before the answer. So they run before settle().
 void HostConnections::looked(const HostId& host, Owner attempt, const Looks& looks) {
   --threads_[host];
   events_.catch_up();

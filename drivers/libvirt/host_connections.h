@@ -1,10 +1,9 @@
-// The connections ("links") to the libvirtds of all hosts. A link that breaks is connected again.
+// The connections to the libvirtds of all hosts. Broken ones are reopened.
 //
-// After it has connected, a link first registers for events and then lists all domains. If an event
-// arrives meanwhile, it lists them again, a few times at most. Then the link is up. So the list
+// A new connection first registers for events and then lists all domains. If an event
+// arrives meanwhile, it lists them again, a few times at most. Then it is up. So the list
 // that `linked` gets is never older than an event that was reported before it. An event can still
-// arrive after a list that already shows its effect, because libvirtd does not order events and
-// answers.
+// arrive after a list that already shows its effect, because events and answers are not ordered.
 //
 // Call all methods on the loop. They do not block, because threads connect and close. Connecting
 // and listing the domains together may take `call_timeout`, and so may a close. After that, the
@@ -36,7 +35,7 @@ struct HostConnectionEvents {
   std::function<void(const actors::HostId&, const Announcement&)> announced;
 };
 
-/// A link that is up.
+/// A connection that is up.
 struct OpenConnection {
   /// The connection's destructor calls libvirtd. Each call holds this pointer, so that the
   /// destructor never runs during a call.
@@ -56,9 +55,9 @@ class HostConnections {
   void open(const actors::HostId& host, const std::string& uri);
   void close(const actors::HostId& host);
   std::optional<OpenConnection> find(const actors::HostId& host) const;
-  /// Why the last attempt to connect failed. Empty: none has failed, or the link is up.
+  /// Why the last attempt to connect failed. Empty: none has failed, or the connection is up.
   std::string why_down(const actors::HostId& host) const;
-  /// Handles the event as if the host had sent it, which can close the link. So the caller must not
+  /// Handles the event as if from the host, which can close the connection. So the caller must not
   /// hold an OpenConnection: the connection would then close on the loop, and block it.
   void add_event(const actors::HostId& host, const LifecycleEvent& event);
 
@@ -104,14 +103,13 @@ class HostConnections {
   std::map<actors::HostId, Peer> peers_;
   /// We do not reconnect to a host before this time, even if its URI changes.
   std::map<actors::HostId, reactor::Instant> cut_off_until_;
-  /// Number of connection attempts that still use a thread, including those of closed links.
+  /// Number of connection attempts that still use a thread, including those of closed connections.
   std::map<actors::HostId, int> threads_;
 
   mutable std::mutex mutex_;
   /// Protected by mutex_: threads add connections, and remove them to close them.
   std::map<Owner, std::shared_ptr<const HostConnection>> connections_;
-  reactor::ThreadPool
-      pool_;  ///< last member, so that its threads end before the others are destroyed
+  reactor::ThreadPool pool_;  ///< last member, so that its threads end first
 };
 
 }  // namespace drivers::libvirt

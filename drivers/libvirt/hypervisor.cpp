@@ -125,7 +125,7 @@ void Hypervisor::await_removal(const HostId& host, const VmId& vm, Duration paus
   if (pause > kRemovalPauseLongest || !awaited_removals_.emplace(host, vm).second) return;
   const auto checked = [this, host, vm, pause](const Result<DomainStatus>& look) {
     awaited_removals_.erase({host, vm});
-    if (!peers_.find(host)) return;  // the next link lists all domains
+    if (!peers_.find(host)) return;  // the next connection lists all domains
     if (!look.ok() || look.value().shutoff == ShutoffReason::migrated)
       await_removal(host, vm, 2 * pause);
     else if (look.value().state == DomainState::absent)
@@ -170,7 +170,7 @@ void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
   const auto& [host, vm, act, name] = wanted;
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
-  // look can show who destroyed it, so wait for the answer.
+  // poll can show who destroyed it, so wait for the answer.
   const auto late = act == DomainAct::destroy ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
       host, std::string{doing(act)} + " VM " + vm.text(), late,

@@ -1,12 +1,12 @@
-// Implements the port Hypervisor with libvirt 9: connections to the hosts, checks of VMs,
+// Implements the port Hypervisor with libvirt 9: connections, checks of VMs,
 // migrations.
 //
 // Nothing here blocks the loop. libvirt's calls run in three separate groups of threads:
-// connections (links.h), short calls (control_lane.h) and migrations (migrate_call.h). Every call
-// ends, whatever the other side does. If the host is gone, keepalives end the call. If libvirtd
-// hangs, we shut down the socket. The destructor shuts down all sockets and waits for the threads.
-// This takes long only if a thread is in a DNS lookup or a TCP connect. A running migration
-// continues without us, because the source's libvirtd controls it.
+// connections (host_connections.h), short calls (control_queue.h) and migrations (migrate_call.h).
+// Every call ends, whatever the other side does. If the host is gone, keepalives end the call. If
+// libvirtd hangs, we shut down the socket. The destructor shuts down all sockets and waits for the
+// threads. This takes long only if a thread is in a DNS lookup or a TCP connect. A running
+// migration continues without us, because the source's libvirtd controls it.
 //
 // This driver also does the switch to postcopy, because the reconciler's tick would be too slow.
 // With `postcopy`, it switches as soon as libvirt accepts it. With `postcopy_after_precopy`, it
@@ -60,7 +60,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
              actors::ports::Definition definition,
              actors::ports::Done<reactor::Unit> done) override;
 
-  /// Why the last attempt to connect to the host failed. Empty: none has failed, or the link is up.
+  /// Why the last attempt to connect failed. Empty: none has failed, or the connection is up.
   std::string why_disconnected(const actors::HostId& host) const { return peers_.why_down(host); }
 
  private:
@@ -68,7 +68,7 @@ class Hypervisor final : public actors::ports::Hypervisor {
     actors::ports::MigrateCall call;
     actors::ports::Done<reactor::Unit> done;
     std::shared_ptr<OwnJob> job;
-    Owner link = 0;      ///< the source's link at the start; if it changed, events were lost
+    Owner link = 0;      ///< the source's connection at the start; if it changed, events were lost
     int passes = 0;      ///< passes that have begun, by libvirt's events
     bool asked = false;  ///< the switch was requested, and not refused
     int tries = 0;

@@ -6,7 +6,7 @@
 
 namespace drivers::libvirt {
 
-/// See ports::Hypervisor. Facts that the driver does not know stay empty or unknown. Errors:
+/// See ports::Hypervisor. Missing facts stay empty or unknown. Errors:
 /// unreachable.
 reactor::Result<actors::ports::Inspection> inspect(const Conn& conn,
                                                    const actors::ports::InspectCall& call);

@@ -23,7 +23,7 @@ struct Endpoint {
 /// True if libvirt starts the program ssh for this URI.
 bool is_ssh(const std::string& uri);
 
-/// The address to which libvirt would connect by TCP or TLS. None: another transport (unix, ssh,
+/// Where libvirt would connect by TCP or TLS. None: another transport (unix, ssh,
 /// test).
 std::optional<Endpoint> endpoint_of(const std::string& uri);
 

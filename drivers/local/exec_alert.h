@@ -1,8 +1,7 @@
 // Tells people about an alert with the command in `alert.command`. The command gets the alert as
 // one line of JSON on its standard input (docs/alerts.md), and runs without a shell.
 //
-// Only one command runs at a time, so that people never hear of the end of an alert before its
-// beginning.
+// Only one command runs at a time, so that an alert's end never arrives before its beginning.
 #pragma once
 
 #include <deque>

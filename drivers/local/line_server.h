@@ -30,9 +30,8 @@ class LineServer {
  public:
   struct Options {
     std::string path;
-    std::string group;  ///< empty: only our own user may connect
-    std::size_t client_bytes =
-        4UL * 1024 * 1024;  ///< a client loses lines when more than this waits for it
+    std::string group;                               ///< empty: only our own user may connect
+    std::size_t client_bytes = 4UL * 1024 * 1024;    ///< a longer backlog loses lines
     std::size_t history_bytes = 16UL * 1024 * 1024;  ///< at least client_bytes are kept
     reactor::Duration no_progress{30'000};  ///< a client that reads nothing for so long is closed
     std::size_t longest_request = 4'096;

@@ -2,7 +2,7 @@
 // (ME) in its chipset.
 //
 // The ME may sleep. The first packets then only wake it and get no answer. So a call makes
-// kAttempts attempts, spread evenly over the way's time limit. After a refused login there is no
+// kAttempts attempts, spread evenly over the driver's time limit. After a refused login there is no
 // other attempt, so that the log of the ME does not fill. Source: docs/power.md, "AMT".
 #include "drivers/power/http_client.h"
 #include "drivers/power/secret.h"

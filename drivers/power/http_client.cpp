@@ -24,8 +24,7 @@ const char* name_of(HttpRequest::Method method) {
 
 /// For error texts: "POST https://10.0.1.11/redfish/v1/SessionService/Sessions".
 std::string describe(const HttpRequest& request) {
-  std::string url =
-      request.url.substr(0, request.url.find('?'));  // the query may contain a password
+  std::string url = request.url.substr(0, request.url.find('?'));  // may hold a password
   const std::size_t host = url.find("//");
   const std::size_t at = url.find('@');
   if (host != url.npos && at != url.npos) url.erase(host + 2, at - host - 1);

@@ -1,5 +1,4 @@
-// An HTTP(S) client for the small web servers in BMCs and firmware. It blocks, so call it in a
-// thread.
+// An HTTP(S) client for the small web servers in BMCs and firmware. It blocks: use a thread.
 //
 // It checks the server's certificate (HttpTrust) and follows no redirects. Requests have a time
 // limit, and answers a size limit, because such servers may be slow or never stop. It uses HTTP/1.1
@@ -23,8 +22,7 @@ namespace drivers::power {
 
 /// Which certificates to accept. Both empty: those that a CA of the system has signed.
 struct HttpTrust {
-  /// PEM file. Only these CAs count, and the certificate must be for the name or address in the
-  /// URL.
+  /// PEM file. Only these CAs count, and the certificate must match the URL's host.
   std::string ca_file;
   /// sha256//BASE64 of the server's public key. Without `ca_file`, the rest of the certificate is
   /// ignored: it may be self-signed, expired, or for another name.
@@ -65,7 +63,7 @@ class HttpClient {
   void stop_by(std::stop_token stop) { stop_ = std::move(stop); }
 
   /// Errors: unreachable (no answer, and nothing of the body was sent), outcome_unknown (no answer,
-  /// but some of the body was sent), refused (wrong certificate), malformed (not HTTP, or too
+  /// but some of the body was sent), refused (bad certificate), malformed (not HTTP, too
   /// long).
   reactor::Result<HttpAnswer> ask(const HttpRequest& request);
 

@@ -1,4 +1,4 @@
-// Wakes a host by its BMC, like ipmi_way.h, but with the program `ipmitool`. This is for BMCs that
+// Wakes a host by its BMC, like ipmi_driver.h, but with `ipmitool`. This is for BMCs that
 // accept only cipher suite 17 (SHA-256), because libOpenIPMI does not support it.
 //
 // ipmitool reads the password from its file (-f), because every user can see its arguments.
@@ -19,8 +19,7 @@ class IpmitoolDriver final : public PowerDriver {
 
   void wake(Done<reactor::Unit> done) override;
   bool reads() const override { return true; }
-  /// Runs ipmitool twice if the BMC does not know its ACPI power state. Each run has the full time
-  /// limit.
+  /// Runs ipmitool twice if the BMC does not know its ACPI power state. The timeout is per run.
   void read(Done<Power> done) override;
   bool measures() const override { return true; }
   void measure(Done<Milliwatts> done) override;

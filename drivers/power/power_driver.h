@@ -1,13 +1,13 @@
 // One way to wake one host, to read its power state, and to measure what it uses: a command, or a
-// protocol (Wake-on-LAN, IPMI, Redfish, AMT). Waker (waker.h) uses the ways of each host in order.
+// protocol (Wake-on-LAN, IPMI, Redfish, AMT). Waker (waker.h) uses a host's drivers in order.
 //
-// Rules for all ways: a call returns at once. Its `done` runs exactly once, on the loop, never from
-// inside the call, and within the time limit of the settings. If the way is destroyed earlier,
-// `done` never runs. Waker makes one call at a time on a way, and neither calls nor destroys it
+// For all drivers: a call returns at once. Its `done` runs exactly once, on the loop, never from
+// inside the call, and within the time limit of the settings. If the driver is destroyed earlier,
+// `done` never runs. Waker makes one call at a time on a driver, and neither calls nor destroys it
 // from inside its own `done`.
 //
-// NO WAY CAN SWITCH OFF OR RESET A HOST: a sleeping host would lose its memory. This interface has
-// no such request, and no way has the code for it.
+// NO DRIVER CAN SWITCH OFF OR RESET A HOST: a sleeping host would lose its memory. This interface
+// has no such request, and no driver has the code for it.
 #pragma once
 
 #include "actors/ports/host_wake.h"
@@ -31,14 +31,14 @@ class PowerDriver {
   /// outcome_unknown (no answer, but it may have been done).
   virtual void wake(Done<reactor::Unit> done) = 0;
 
-  /// True if this way can read the power state.
+  /// True if this driver can read the power state.
   virtual bool reads() const { return false; }
   /// Call this only if reads() is true. Errors: refused, unreachable, malformed.
   virtual void read(Done<Power> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
     INVARIANT(false);
   }
 
-  /// True if this way can measure how much power the host uses.
+  /// True if this driver can measure how much power the host uses.
   virtual bool measures() const { return false; }
   /// Call this only if measures() is true. Errors: as read().
   virtual void measure(Done<Milliwatts> /*done*/) {  // NOLINT(performance-unnecessary-value-param)

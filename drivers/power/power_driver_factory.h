@@ -1,4 +1,4 @@
-// Makes ways from their settings, and owns what they share.
+// Makes drivers from their settings, and owns what they share.
 #pragma once
 
 #include <memory>
@@ -12,7 +12,7 @@ namespace drivers::power {
 
 class PowerDriverFactory {
  public:
-  /// The PowerDriverFactory must outlive the ways that it makes.
+  /// The PowerDriverFactory must outlive the drivers that it makes.
   explicit PowerDriverFactory(reactor::Loop& loop) : loop_(loop) {}
 
   PoolDrivers make(const WakeSettings& settings);
@@ -23,7 +23,7 @@ class PowerDriverFactory {
   HostDrivers make(const HostPower& host, reactor::Duration command_timeout);
 
   reactor::Loop& loop_;
-  std::unique_ptr<IpmiLibrary> ipmi_;  ///< created for the first way that needs it
+  std::unique_ptr<IpmiLibrary> ipmi_;  ///< created for the first driver that needs it
 };
 
 }  // namespace drivers::power

@@ -252,7 +252,7 @@ Error named(const RedfishSettings& settings, const Error& error) {
 
 }  // namespace
 
-// Reports a malformed answer as `refused`, because Way::wake() has no error `malformed`.
+// Reports a malformed answer as `refused`, because wake() has no error `malformed`.
 Result<Unit> wake_by(const RedfishSettings& settings, const Stop& stop) {
   auto woken = wake_host(settings, stop);
   if (woken.ok()) return woken;

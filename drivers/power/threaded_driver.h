@@ -29,7 +29,7 @@ struct RedfishConnection {
   std::string resource;  ///< path that gave the last reading; empty: not known
 };
 
-// These return within the time limit of the settings. For their errors, see class Way in way.h.
+// These return within the time limit of the settings. For their errors, see power_driver.h.
 reactor::Result<reactor::Unit> wake_by(const WolSettings& settings, const Stop& stop);
 reactor::Result<reactor::Unit> wake_by(const RedfishSettings& settings, const Stop& stop);
 reactor::Result<Power> read_by(const RedfishSettings& settings, const Stop& stop);

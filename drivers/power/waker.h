@@ -1,6 +1,6 @@
-// Wakes hosts and reads their power state. Each host has an ordered list of ways.
+// Wakes hosts and reads their power state. Each host has an ordered list of drivers.
 //
-// Only a limited number of operations run at the same time. Each way runs one at a time, because
+// Only a limited number of operations run at the same time. Each driver runs one at a time, because
 // BMCs have few sessions. Other operations wait in limited queues, and wakes go before reads.
 // Source: power.md.
 #pragma once
@@ -19,7 +19,7 @@ inline constexpr std::size_t kMostWaiting = 20'000;  ///< a wake and a read for 
 
 struct HostDrivers {
   std::vector<std::unique_ptr<PowerDriver>> wake;  ///< tried in this order
-  std::unique_ptr<PowerDriver> reader;             ///< none: the first way in `wake` that can read
+  std::unique_ptr<PowerDriver> reader;             ///< none: the first in `wake` that can read
 };
 using PoolDrivers = std::map<actors::HostId, HostDrivers>;
 
@@ -67,7 +67,7 @@ class Waker final : public actors::ports::HostWake {
   std::list<Slot> slots_;
   std::map<actors::HostId, Host> hosts_;
   Queue wakes_, reads_;
-  reactor::Timer serve_;  ///< defers work: no way is called or destroyed inside its `done`
+  reactor::Timer serve_;  ///< defers work: no driver is called or destroyed inside its `done`
 };
 
 }  // namespace drivers::power

@@ -12,7 +12,7 @@ namespace drivers::process {
 /// loop hangs, systemd restarts the service (WatchdogSec=).
 void report_ready(reactor::Loop& loop);
 
-/// Raises the limit of open files to 65 536 if possible. A shell's 1 024 are too few for a large
+/// Raises the open file limit to 65 536 if possible. A shell's 1 024 are too few for a large
 /// pool.
 void allow_many_files();
 

@@ -33,7 +33,7 @@ struct User {
   std::vector<std::string> rules;  ///< in the form of ACL SETUSER
 };
 
-// The gate and the trimmer keep Redis below this limit. If they fail, Redis refuses the writes of
+// The proxy and the trimmer keep Redis below this limit. If they fail, Redis refuses the writes of
 // hosts, but not those of the controller.
 std::int64_t most_memory(const ServerSettings& settings) {
   constexpr std::int64_t kEachHost = 64 << 20;  // hash, saved definitions, entries not yet trimmed

@@ -1,8 +1,8 @@
 // The users of nemuri's own redis-server, their rights, and its memory limit.
 //
 // There is one user for the controller and one for each host. The user of a host may write the
-// host's hash, read its orders, and add to its streams `stats:H` and `replies:H`. It cannot read or
-// write anything of another host. Each user has a random secret in its own file (mode 0600).
+// host's hash, read its commands, and add to its streams `stats:H` and `replies:H`. It cannot read
+// or write anything of another host. Each user has a random secret in its own file (mode 0600).
 // docs/security.md explains what an attacker could still do.
 //
 // The server gets all this by commands after its start, so it also works with an adopted server.

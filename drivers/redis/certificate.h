@@ -1,8 +1,8 @@
-// The certificate of the gate (gate.h), digests and random words.
+// The certificate of the proxy (proxy.h), digests and random words.
 //
 // nemuri makes the certificate at its first start. No authority signs it. Instead, each agent's
 // password ends with the certificate's digest, and the agent checks it. So a false server on the
-// gate's port cannot collect the passwords.
+// proxy's port cannot collect the passwords.
 #pragma once
 
 #include <openssl/types.h>

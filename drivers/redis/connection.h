@@ -37,8 +37,7 @@ enum class Voice { speaks, silent };
 /// (Redis answered with an error; `detail` has its text).
 using ReplyDone = std::function<void(reactor::Result<Value>)>;
 
-/// Like ReplyDone, with hiredis' own reply, for the hot path. The reply is valid only during the
-/// call.
+/// Like ReplyDone, with hiredis' own reply, for the hot path. Valid only during the call.
 using RawDone = std::function<void(reactor::Result<const redisReply*>)>;
 
 using Commands = std::vector<Words>;

@@ -1,10 +1,9 @@
-// The lease in Redis ensures that a pool has only one controller. It also gives the controller its
-// epoch.
+// The lease in Redis ensures that a pool has only one controller. It also assigns the epoch.
 //
 // The key `lease` contains "NAME PID" and expires by itself. The controller renews it three times
 // in its lifetime. A second controller learns who holds the lease. The same controller after a
 // restart (same NAME) takes over at once. A new epoch is one more than the highest that Redis or
-// any host knows, so agents can recognise orders of an old controller. Renewing is a write, so the
+// any host knows, so agents can detect an old controller's commands. Renewing is a write, so the
 // lease is also lost if Redis takes no writes (a replica, a full disk). Source: design.md §5.
 #pragma once
 
@@ -21,7 +20,7 @@
 
 namespace drivers::redis {
 
-/// The identity of a controller in the lease: a name that is stored in its state folder, and its
+/// The identity of a controller in the lease: a name from its state folder, and its
 /// process id.
 ///
 /// This object locks the folder while it lives, so two running controllers never have the same
@@ -56,8 +55,7 @@ class Lease {
   Lease(reactor::Loop& loop, Connection& connection, LeaseSettings settings,
         std::function<void()> changed);
 
-  /// Asks for the lease, and renews it until disconnected(). Call this each time the connection is
-  /// up.
+  /// Asks for the lease, and renews it until disconnected(). Call this after each connect.
   void connected();
   /// Call this when the connection breaks. The lease then counts as lost. This does not call
   /// `changed`, because the caller already knows.

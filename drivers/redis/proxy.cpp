@@ -222,7 +222,7 @@ std::list<Proxy::Client>::iterator Proxy::Client::place() {
   return std::ranges::find(list(), this, [](Client& client) { return &client; });
 }
 
-// ---- the gate
+// ---- the proxy
 
 Result<std::unique_ptr<Proxy>> Proxy::open(const std::string& listen,
                                            const std::string& certificate_file,

@@ -1,11 +1,11 @@
 // The TCP port through which agents reach nemuri's own Redis.
 //
 // Redis cannot limit how much work a client causes. So it listens only on a unix socket, and the
-// gate stands between it and the network. The gate speaks TLS, and passes on only the commands of
+// proxy stands between it and the network. The proxy speaks TLS, and passes on only the commands of
 // an agent (protocol.h), one at a time. It limits the bytes, commands and connections of each
 // password. Redis checks the passwords and the keys (access.h).
 //
-// The gate has its own thread, so that a flood cannot delay decisions. It shares no data with other
+// The proxy has its own thread, so a flood cannot delay decisions. It shares no data with other
 // threads. docs/security.md lists the limits.
 #pragma once
 

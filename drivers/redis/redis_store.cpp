@@ -83,7 +83,7 @@ Commands add_entry(const std::string& key, std::int64_t most, const Fields& fiel
   return out;
 }
 
-// If Redis refuses a write, nothing was written. Stream and Orders report that as unreachable.
+// If Redis refuses a write, nothing was written. The ports report that as unreachable.
 Error not_written(const Error& error) {
   return {error.code == Errc::refused ? Errc::unreachable : error.code, error.detail};
 }

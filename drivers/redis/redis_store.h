@@ -1,5 +1,5 @@
-// Implements the ports Stream and Orders with a real Redis. One connection is for commands, such as
-// writes of the journal and of orders. Another one reads the samples and replies of the hosts.
+// Implements Store and AgentCommands with a real Redis. One connection is for requests, such as
+// writes of the journal and of commands. Another one reads the samples and replies of the hosts.
 //
 // The controller leads while both connections are up, the lease is held, Redis takes writes, and
 // the tables are loaded. The listener gets samples and replies only then, between leading() and

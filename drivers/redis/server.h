@@ -1,7 +1,7 @@
 // Starts and manages nemuri's own redis-server, if conf.yaml names no other one.
 //
 // The server is a child process with a unix socket in the state folder. Agents reach it through
-// the gate (gate.h). Clients need a secret from `state_dir`/secrets. If the controller is killed,
+// the proxy (proxy.h). Clients need a secret from `state_dir`/secrets. If the controller is killed,
 // the server continues to run, and the next controller adopts it. The server holds a lock on its
 // folder, so two servers never use the same data. If the server dies, it is started again, with
 // pauses of up to 10 s. Source: design.md §5.
@@ -39,7 +39,7 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  /// Starts or adopts the server. `done` gets its address when it takes commands and the gate
+  /// Starts or adopts the server. `done` gets its address when it takes commands and the proxy
   /// is open. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
   /// file). Then the server does not run.
   void start(actors::ports::Done<Endpoint> done);

@@ -54,7 +54,7 @@ bool is_one_entry(const redisReply& list) {
          is_stream_id(text_of(*list.element[0]->element[0]));
 }
 
-/// True if the entry is far too long. A host can write one only into a Redis without our gate.
+/// True if the entry is far too long. A host can write one only into a Redis without our proxy.
 bool is_flood(const redisReply& words) {
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < words.elements; ++i)

@@ -97,7 +97,7 @@ void Trimmer::note_appended(const Fields& entry) {
 }
 
 // Limits the journal's size in bytes. A limit on the number of entries is not enough, because a
-// host can cause very long entries with a long hello.
+// host can cause very long entries with long host info.
 void Trimmer::trim_journal() {
   appended_ = 0;
   lease_.run_fenced(kTrimJournal, {keys_.journal()}, {std::to_string(settings_.journal_bytes)},

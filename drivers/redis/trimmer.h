@@ -4,8 +4,8 @@
 // Agents can only add entries, so the controller must remove them. It checks some hosts at a time,
 // again and again. If a host wrote far too much, the trimmer deletes its streams and its hash. If a
 // host broke a stream, for example by an id so high that no entry can follow, the trimmer deletes
-// only its streams. In both cases it reports the host. The gate prevents most of this, but an
-// external Redis has no gate.
+// only its streams. In both cases it reports the host. The proxy prevents most of this, but an
+// external Redis has no proxy.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,5 @@
 // Encodes and decodes what agents and the controller write into Redis: the streams with samples,
-// orders and replies, and the hash of a host. Pure functions. design.md §5 lists the keys.
+// commands and replies, and the hash of a host. Pure functions. design.md §5 lists the keys.
 //
 // Input is not trusted. A value that is missing, too long, negative, above 10^15 or out of order is
 // malformed, and the error says what is wrong and where. All ids and texts that pass are printable.
@@ -55,7 +55,7 @@ reactor::Result<actors::ports::Reply> decode_reply(const Value& fields);
 std::vector<std::string> ask_for_info(const std::string& key);
 
 /// The hash of a host. Errors of decode_info(): malformed, or refused for an empty hash (the host
-/// never said hello).
+/// never sent host info).
 Fields encode_info(const actors::ports::HostInfo& info);
 reactor::Result<actors::ports::HostInfo> decode_info(const Value& fields);
 

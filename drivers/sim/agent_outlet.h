@@ -1,4 +1,4 @@
-// Simulated agents write their samples, replies and hellos here. The implementation is a model of
+// Simulated agents write samples, replies and host info here. The implementation is a model of
 // Redis (SimStore) or a real Redis (drivers/sim_live/).
 #pragma once
 

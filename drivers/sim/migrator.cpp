@@ -157,8 +157,7 @@ void Migrator::stop_source(Move& move) {
   const std::int64_t rest = move.passes > 0 ? updated_since_pass_began(move) : memory_of(move);
   move.switched = true;
   move.stopped = loop_.now();
-  const bool ran =
-      executes(world_.domain(move.source, move.vm)->state);  // false: somebody paused it
+  const bool ran = executes(world_.domain(move.source, move.vm)->state);  // false: paused
   world_.set_state(move.source, move.vm, state, true);
   if (ran) world_.announce(move.source, move.vm, DomainEvent::suspended_migrating);
   if (!move.postcopy) return send(move, rest, &Migrator::all_arrived);

@@ -1,5 +1,4 @@
-// A scenario: hosts, VMs with their loads, the migration network, faults, and the settings of the
-// controller.
+// A scenario: hosts, VMs with their loads, the migration network, faults, and controller settings.
 //
 // The reader of conf.yaml also reads scenario files. It reports all errors at once, with line and
 // column: unknown keys, wrong units, missing names. tests/scenarios/README.md explains the file.
@@ -96,7 +95,7 @@ enum class FaultKind {
   suspend_refused,    ///< the kernel of the host refuses to sleep
   migration_refused,  ///< libvirt on the source refuses the migration before it begins
   link_lost,          ///< libvirt of the host cannot be reached
-  agent_silent,       ///< the agent hangs: no samples, no answers to orders
+  agent_silent,       ///< the agent hangs: no samples, no answers to commands
   agent_dead,         ///< the agent's process has ended; it starts again at the end of the fault
   agent_renamed,      ///< during the fault, the agent uses the next host's name and password
   samples_late,       ///< samples arrive in Redis `by` later
@@ -227,8 +226,7 @@ struct Scenario {
 };
 
 /// Sets one value of the file, even if the file does not contain it. Examples of keys:
-/// "link.bandwidth_mb_s", "conf.migration.mode", "hosts.pm0.overhead" (pm0 is the `name` of an
-/// entry).
+/// "link.bandwidth_mb_s", "conf.migration.mode", "hosts.pm0.overhead" (pm0: an entry's `name`).
 struct Override {
   std::string key, value;
 };

@@ -34,8 +34,8 @@ void SimAgent::start() {
   if (!model().asleep) begin_samples();
 }
 
-// A restarted agent forgets its orders, but keeps the epoch: the real agent reads it from the last
-// orders in Redis. An agent that hung sends a hello afterwards, to report what has changed.
+// A restarted agent forgets commands, but keeps the epoch: the real agent reads it from the last
+// commands in Redis. An agent that hung sends its info afterwards, to report what has changed.
 void SimAgent::check() {
   follow_name();
   if (meets(FaultKind::agent_dead)) {
@@ -63,7 +63,7 @@ void SimAgent::end() {
   told_to_sleep_.reset();
 }
 
-// After a boot, the agent remembers only the epoch, which is in the last orders.
+// After a boot, the agent remembers only the epoch, which is in the last commands.
 void SimAgent::booted() {
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
@@ -91,7 +91,7 @@ void SimAgent::send_info(bool fresh) {
   put_info();
 }
 
-// The agent writes its hello after each connect, because Redis may have lost it.
+// The agent writes its info after each connect, because Redis may have lost it.
 void SimAgent::reconnected() {
   if (shared_.world.hosts()[host_].power == HostPower::awake) put_info();
 }
@@ -132,7 +132,7 @@ void SimAgent::domains_changed() {
 }
 
 // After a start or resume, the agent reads `orders:H` from the end of the stream. So it never sees
-// orders that were given while it was down.
+// commands that were given while it was down.
 void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentCommand& command) {
   if (silent() || shared_.world.hosts()[host_].power != HostPower::awake) return;
   const std::int64_t epoch = gate_.epoch();
@@ -246,7 +246,7 @@ void SimAgent::act(const agent::ComeUp&) {
 }
 
 // If the host slept from the beginning of the run, an earlier controller put it to sleep. This
-// agent process does not know that order.
+// agent process does not know that command.
 void SimAgent::power_changed() {
   const HostPower power = shared_.world.hosts()[host_].power;
   if (power == HostPower::off) {

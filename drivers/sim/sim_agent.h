@@ -1,7 +1,7 @@
-// The agent of one simulated host. It sends a sample each second, and a hello at its start, after
+// The agent of one simulated host. It sends a sample each second, and its info at its start, after
 // each resume and when the host's VMs change. It also puts its host to sleep.
 //
-// The code of the real agent (CommandValidator, SuspendMachine) decides how it answers orders. Only
+// The real agent's code (CommandValidator, SuspendMachine) decides how it answers commands. Only
 // the checks of the host, the clock and the sleep are simulated.
 #pragma once
 
@@ -87,7 +87,7 @@ class SimAgent {
   std::size_t named_ = host_;
   actors::BootId boot_;
   int boots_ = 0;
-  actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last hello
+  actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last host info
   bool dead_ = false, off_ = false, was_silent_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
   agent::CommandValidator gate_;

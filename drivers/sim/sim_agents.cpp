@@ -17,7 +17,7 @@ constexpr Duration kReachesAgent{3};
 constexpr Duration kAnswers{2};
 constexpr Duration kInventoryWritten{20};
 
-// True if a domain appears or disappears. All other news only change the state of a domain.
+// True if a domain appears or disappears. All other events only change the state of a domain.
 bool changes_inventory(DomainEvent domain_event) {
   return domain_event == DomainEvent::started || domain_event == DomainEvent::arriving ||
          domain_event == DomainEvent::stopped_migrated ||

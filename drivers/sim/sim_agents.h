@@ -1,4 +1,4 @@
-// The agents of all simulated hosts. It implements the port Orders.
+// The agents of all simulated hosts. It implements the port AgentCommands.
 #pragma once
 
 #include <memory>
@@ -10,7 +10,7 @@ namespace drivers::sim {
 
 class SimAgents final : public actors::ports::AgentCommands, private WorldListener {
  public:
-  /// `stream`: give() writes its orders there.
+  /// `stream`: give() writes its commands there.
   SimAgents(AgentWorld shared, SimStore& stream);
 
   /// Call this once, before the loop runs.
@@ -18,7 +18,7 @@ class SimAgents final : public actors::ports::AgentCommands, private WorldListen
   /// Call this when a fault begins or ends.
   void check();
   void reconnected();
-  /// Passes an order to the host's agent directly, for example one that came from a real Redis.
+  /// Passes a command to the host's agent directly, for example one that came from a real Redis.
   void hear(std::size_t host, const actors::CommandId& id,
             const actors::ports::AgentCommand& command) {
     agents_[host]->hear(id, command);

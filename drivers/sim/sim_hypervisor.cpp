@@ -22,7 +22,7 @@ namespace {
 constexpr Duration kConnects{50};
 constexpr Duration kLibvirtAnswers{5};
 constexpr Duration kEventArrives{2};
-constexpr Duration kKeepaliveGivesUp{6'000};  // conf.yaml: libvirt.keepalive_*
+constexpr Duration kKeepaliveGivesUp{6'000};  // libvirt's keepalive
 constexpr Duration kRefuses{50};
 constexpr Duration kStarts{500};
 

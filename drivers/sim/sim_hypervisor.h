@@ -86,7 +86,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
   const Faults& faults_;
   actors::ports::HypervisorListener* listener_ = nullptr;
   std::set<std::size_t> wanted_, connected_;
-  /// Events that are delayed while the link is lost. TCP delivers them if the link returns in time.
+  /// Events delayed while the network is down. TCP delivers them if it returns in time.
   std::map<std::size_t, std::vector<Event>> delayed_;
   struct Call {
     std::size_t source;

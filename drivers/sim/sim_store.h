@@ -1,5 +1,5 @@
-// A model of Redis in memory. It implements the port Stream for the controller, and takes what the
-// agents write: samples, hellos and replies.
+// A model of Redis in memory. It implements the port Store for the controller, and takes what the
+// agents write: samples, host info and replies.
 //
 // While this Redis is gone, nothing is written and nobody gets data. The newest samples wait in one
 // limited queue for all agents, and are written when Redis is back.

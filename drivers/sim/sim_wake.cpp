@@ -16,7 +16,7 @@ constexpr Duration kBmcAnswers{20};
 
 // A host that is still falling asleep misses the request, like a real network card that is not
 // ready for Wake-on-LAN yet.
-void SimWake::wake(const HostId& host, int /*way*/, Done<Unit> done) {
+void SimWake::wake(const HostId& host, int /*method*/, Done<Unit> done) {
   const Duration late = faults_.by(FaultKind::wake_slow, host);
   loop_.after(kBmcAnswers + late, [this, host] {
     const auto place = world_.find(host);

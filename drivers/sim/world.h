@@ -111,7 +111,7 @@ class World {
  public:
   World(reactor::Scheduler& loop, const Scenario& scenario);
 
-  /// Listeners are called in the order in which they were added. They must outlive the world's last
+  /// Listeners are called in the order added. They must outlive the world's last
   /// event.
   void add(WorldListener& listener) { listeners_.push_back(&listener); }
 

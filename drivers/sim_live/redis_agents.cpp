@@ -2,7 +2,7 @@
 
 namespace drivers::sim_live {
 
-/// One agent's two connections to Redis. The agent sends nothing until it listens for orders.
+/// One agent's two connections to Redis. The agent sends nothing until it listens for commands.
 class RedisAgents::Line {
  public:
   Line(reactor::Loop& loop, const redis::Endpoint& endpoint, const std::string& orders,

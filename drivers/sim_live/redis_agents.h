@@ -1,5 +1,5 @@
 // Connects simulated agents to a real Redis. Each has its own user, and uses the outbox and the
-// order reader of the real agent.
+// command reader of the real agent.
 #pragma once
 
 #include <functional>

@@ -61,7 +61,7 @@ Counter with_newcomer(Load need, Load used = {}) {
 
 }  // namespace
 
-TEST_CASE("desk: ticket free: granted, and says until when") {
+TEST_CASE("admission: ticket free: granted, and says until when") {
   Counter counter{{{200}, {2000}}};
   const RequestChanged change = only(counter.on(Asked{kA, kSmall}), kA);
   CHECK(change.from == asked);
@@ -75,7 +75,7 @@ TEST_CASE("desk: ticket free: granted, and says until when") {
   CHECK(counter.admission.promised() == kSmall);
 }
 
-TEST_CASE("desk: ticket out: the next ones queue and are served in the order they asked") {
+TEST_CASE("admission: ticket out: the next ones queue and are served in the order they asked") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   CHECK(only(counter.on(Asked{kC, kSmall}), kC).reason.code == ReasonCode::tickets_in_use);
@@ -89,7 +89,7 @@ TEST_CASE("desk: ticket out: the next ones queue and are served in the order the
   CHECK(out[1].to == granted);
 }
 
-TEST_CASE("desk: asked again while the first request stands: no second one") {
+TEST_CASE("admission: asked again while the first request stands: no second one") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   CHECK(counter.on(Asked{kA, kSmall}).empty());
@@ -98,7 +98,7 @@ TEST_CASE("desk: asked again while the first request stands: no second one") {
   CHECK(counter.admission.waiting() == 1);
 }
 
-TEST_CASE("desk: queue full: refused with the limit") {
+TEST_CASE("admission: queue full: refused with the limit") {
   Counter counter;
   for (const VmId& vm : {kA, kB, kC})
     counter.on(Asked{vm, kSmall});
@@ -108,13 +108,13 @@ TEST_CASE("desk: queue full: refused with the limit") {
   CHECK(change.reason.values == std::vector<std::int64_t>{2, 2});
 }
 
-TEST_CASE("desk: no window: refused, blind means still") {
+TEST_CASE("admission: no window: refused, blind means still") {
   Counter counter;
   counter.on(Measured{.vms = 1, .awake = true, .usable = true});
   CHECK(only(counter.on(Asked{kA, kSmall}), kA).reason.code == ReasonCode::no_window);
 }
 
-TEST_CASE("desk: fit: exactly up to the limit, then refused with the figures") {
+TEST_CASE("admission: fit: exactly up to the limit, then refused with the figures") {
   Counter counter{{{750}, {7000}}};
   const Reason cpu = only(counter.on(Asked{kA, {{101}, {1000}}}), kA).reason;
   CHECK(cpu.code == ReasonCode::cpu_does_not_fit);
@@ -125,7 +125,8 @@ TEST_CASE("desk: fit: exactly up to the limit, then refused with the figures") {
   CHECK(only(counter.on(Asked{kC, kSmall}), kC).to == granted);
 }
 
-TEST_CASE("desk: queued: no longer fits when its turn comes, leaves, and the next one is served") {
+TEST_CASE(
+    "admission: queued: no longer fits when its turn comes, leaves, and the next one is served") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   counter.on(Asked{kB, {{700}, {1000}}});
@@ -138,7 +139,7 @@ TEST_CASE("desk: queued: no longer fits when its turn comes, leaves, and the nex
   CHECK(out[2].to == granted);
 }
 
-TEST_CASE("desk: queued: withdrawn: closed, and nobody waits behind it") {
+TEST_CASE("admission: queued: withdrawn: closed, and nobody waits behind it") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   counter.on(Asked{kB, kSmall});
@@ -147,7 +148,7 @@ TEST_CASE("desk: queued: withdrawn: closed, and nobody waits behind it") {
   CHECK_FALSE(counter.admission.state_of(kB));
 }
 
-TEST_CASE("desk: ticket: expires before the migration starts, which then may not start") {
+TEST_CASE("admission: ticket: expires before the migration starts, which then may not start") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   CHECK(counter.after(59'999ms, measured({})).empty());
@@ -157,7 +158,7 @@ TEST_CASE("desk: ticket: expires before the migration starts, which then may not
   CHECK(refused.reason.code == ReasonCode::no_ticket);
 }
 
-TEST_CASE("desk: ticket: its time runs only from when the warehouse is awake") {
+TEST_CASE("admission: ticket: its time runs only from when the warehouse is awake") {
   Counter counter;
   counter.on(Measured{.used = Load{}, .awake = false, .usable = true});
   CHECK_FALSE(only(counter.on(Asked{kA, kSmall}), kA).reason.clears_at);
@@ -167,7 +168,7 @@ TEST_CASE("desk: ticket: its time runs only from when the warehouse is awake") {
   CHECK(only(counter.after(1ms, measured({})), kA).to == closed);
 }
 
-TEST_CASE("desk: ticket: does not expire once the migration has started") {
+TEST_CASE("admission: ticket: does not expire once the migration has started") {
   Counter counter;
   counter.on(Asked{kA, kSmall});
   CHECK(only(counter.on(Starting{kA}), kA).to == moving);
@@ -178,7 +179,9 @@ TEST_CASE("desk: ticket: does not expire once the migration has started") {
   CHECK(counter.admission.tickets_out() == 0);
 }
 
-TEST_CASE("desk: warehouse silent or faulty: tickets and queue are closed, a migration is not") {
+TEST_CASE(
+    "admission: warehouse unreachable or faulty: tickets and queue are closed, a migration is "
+    "not") {
   Counter counter;
   counter.limit.tickets = 2;
   counter.on(Asked{kA, kSmall});
@@ -196,7 +199,8 @@ TEST_CASE("desk: warehouse silent or faulty: tickets and queue are closed, a mig
 }
 
 TEST_CASE(
-    "desk: it takes nobody for a reason: tickets, queue and who asks hear it, a move goes on") {
+    "admission: it takes nobody for a reason: tickets, queue and who asks hear it, a move goes "
+    "on") {
   Counter counter;
   counter.limit.tickets = 2;
   counter.on(Asked{kA, kSmall});
@@ -216,7 +220,7 @@ TEST_CASE(
   CHECK(only(counter.on(Asked{kD, kSmall}), kD).to == granted);
 }
 
-TEST_CASE("desk: promise: counts until the newcomer's first window is full") {
+TEST_CASE("admission: promise: counts until the newcomer's first window is full") {
   Counter counter = with_newcomer({{500}, {1000}});
   const Load big{{400}, {1000}};
   CHECK(only(counter.on(Asked{kB, big}), kB).to == closed);
@@ -226,7 +230,7 @@ TEST_CASE("desk: promise: counts until the newcomer's first window is full") {
   CHECK(only(counter.on(Asked{kC, big}), kC).to == granted);
 }
 
-TEST_CASE("desk: promise: what is measured of a newcomer already is not counted twice") {
+TEST_CASE("admission: promise: what is measured of a newcomer already is not counted twice") {
   Counter counter = with_newcomer({{500}, {1000}});
   Measured part = measured({{300}, {1000}});
   part.newcomers = {{kA, {300}, false}};
@@ -239,7 +243,7 @@ TEST_CASE("desk: promise: what is measured of a newcomer already is not counted 
 }
 
 // The host's figures of before the arrival do not know the newcomer's memory.
-TEST_CASE("desk: arrival: the newcomer's memory counts from that moment on") {
+TEST_CASE("admission: arrival: the newcomer's memory counts from that moment on") {
   Counter counter;
   for (const VmId& vm : {kA, kB, kC})
     counter.on(Asked{vm, {{0}, {3000}}});
@@ -253,7 +257,8 @@ TEST_CASE("desk: arrival: the newcomer's memory counts from that moment on") {
   CHECK(out[1].reason.code == ReasonCode::memory_does_not_fit);
 }
 
-TEST_CASE("desk: empty: takes a VM that needs all of its CPU, but not one without room in memory") {
+TEST_CASE(
+    "admission: empty: takes a VM that needs all of its CPU, but not one without room in memory") {
   Counter counter;
   counter.on(Measured{.used = Load{}, .awake = true, .usable = true});
   CHECK(only(counter.on(Asked{kA, {{1000}, {8001}}}), kA).to == closed);
@@ -261,7 +266,7 @@ TEST_CASE("desk: empty: takes a VM that needs all of its CPU, but not one withou
   CHECK(counter.admission.misfit(counter.limit, {{100}, {0}}));  // it is not empty any more
 }
 
-TEST_CASE("desk: at most one VM: those on their way count") {
+TEST_CASE("admission: at most one VM: those on their way count") {
   Counter counter;
   counter.limit.vms = 1;
   counter.on(Measured{.used = Load{}, .awake = true, .usable = true});
@@ -272,7 +277,7 @@ TEST_CASE("desk: at most one VM: those on their way count") {
   CHECK(only(counter.on(Asked{kB, kSmall}), kB).reason.code == ReasonCode::host_taken);
 }
 
-TEST_CASE("desk: the reason of a move is the ticket's") {
+TEST_CASE("admission: the reason of a move is the ticket's") {
   Counter counter;
   const Reason why{.code = ReasonCode::host_overloaded, .about = "s1"};
   const RequestChanged change = only(counter.on(Asked{kA, kSmall, Motive::overload, why}), kA);
@@ -280,7 +285,7 @@ TEST_CASE("desk: the reason of a move is the ticket's") {
   CHECK(change.motive == Motive::overload);
 }
 
-TEST_CASE("desk: a migration that was found under way needs no ticket, and counts") {
+TEST_CASE("admission: a migration that was found under way needs no ticket, and counts") {
   Counter counter;
   counter.on(Asked{kB, kSmall});
   CHECK(counter.on(FoundComing{kA, {{500}, {1000}}}).empty());
@@ -289,13 +294,13 @@ TEST_CASE("desk: a migration that was found under way needs no ticket, and count
   CHECK(only(counter.on(Ended{kA, true}), kA).to == settling);
 }
 
-TEST_CASE("desk: settling: it left again: the promise ends") {
+TEST_CASE("admission: settling: it left again: the promise ends") {
   Counter counter = with_newcomer(kSmall);
   CHECK(only(counter.on(Withdrawn{kA}), kA).to == closed);
   CHECK(counter.admission.promised() == Load{});
 }
 
-TEST_CASE("desk: a word on a VM that never asked, or out of its order: changes nothing") {
+TEST_CASE("admission: a word on a VM that never asked, or out of its order: changes nothing") {
   Counter counter;
   CHECK(counter.on(Ended{kA, true}).empty());
   CHECK(counter.on(Withdrawn{kA}).empty());
@@ -307,7 +312,7 @@ TEST_CASE("desk: a word on a VM that never asked, or out of its order: changes n
   CHECK(counter.admission.state_of(kA) == granted);
 }
 
-TEST_CASE("desk: misfit: says what a request would be told, tickets aside") {
+TEST_CASE("admission: misfit: says what a request would be told, tickets aside") {
   Counter counter;
   counter.on(Asked{kA, {{500}, {1000}}});
   CHECK_FALSE(counter.admission.misfit(counter.limit, {{350}, {1000}}));
@@ -346,7 +351,7 @@ void check_totals(const Counter& counter) {
 
 }  // namespace
 
-TEST_CASE("desk: any event at any time: the limits hold") {
+TEST_CASE("admission: any event at any time: the limits hold") {
   for (std::uint64_t seed = 0; seed < 200; ++seed) {
     Dice dice{seed};
     Counter counter;
@@ -358,7 +363,7 @@ TEST_CASE("desk: any event at any time: the limits hold") {
   }
 }
 
-TEST_CASE("desk: snapshot: from any of them the rest of the run comes out the same") {
+TEST_CASE("admission: snapshot: from any of them the rest of the run comes out the same") {
   for (std::uint64_t seed = 0; seed < 20; ++seed) {
     Dice dice{seed};
     Counter live, again;
@@ -374,7 +379,8 @@ TEST_CASE("desk: snapshot: from any of them the rest of the run comes out the sa
 }
 
 // The desk once counted all tickets again for each VM in the queue.
-TEST_CASE("desk: a queue 100 times as long: an event costs far less than 10 000 times as much") {
+TEST_CASE(
+    "admission: a queue 100 times as long: an event costs far less than 10 000 times as much") {
   const auto cost = [](std::uint64_t length, int events) {
     Counter counter;
     counter.limit.queue_limit = 5'000;

@@ -263,7 +263,7 @@ TEST_CASE(
 }
 
 // Looks are all that is known of what happened while nobody listened.
-TEST_CASE("migration: ended at its target, and no news of it was heard: not started anew") {
+TEST_CASE("migration: ended at its target, and no event of it was heard: not started anew") {
   using ports::ShutoffReason;
   const auto found = [](Life life, DomainState source, ShutoffReason at_target) {
     for (int i = 0; i < 2; ++i) {

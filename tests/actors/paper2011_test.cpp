@@ -192,7 +192,7 @@ TEST_CASE("paper2011: a migration broke: its target is no server node, though it
   CHECK(only<Move>(bench.plan()).to == kOther);
 }
 
-TEST_CASE("paper2011: asks to go back in one turn: not all to the same desk") {
+TEST_CASE("paper2011: asks to go back in one turn: not all to the same host") {
   Bench bench{std::make_unique<Paper2011>()};
   for (const HostId& id : {kWarehouse, kSecond})
     bench.add(id, Role::warehouse);
@@ -236,7 +236,7 @@ TEST_CASE("paper2011: asks to go back: not to an end of a migration that broke, 
   }
 }
 
-TEST_CASE("paper2011: waits at a desk already: left there") {
+TEST_CASE("paper2011: waits for admission already: left there") {
   Bench bench{std::make_unique<Paper2011>()};
   bench.add(kWarehouse, Role::warehouse);
   bench.measure(kWarehouse);

@@ -140,7 +140,7 @@ TEST_CASE(
   CHECK(life.after(10s, Tick{}).effects == std::vector<HostEffect>{Wake{1, 2}});
 }
 
-TEST_CASE("host: waking: a BMC says on, another one off: only its agent's hello counts") {
+TEST_CASE("host: waking: a BMC says on, another one off: only its agent's info counts") {
   HostLife life = waking_host();
   CHECK_FALSE(life.after(5s, PowerSaid{Power::on}).change);
   CHECK_FALSE(life.on(PowerSaid{Power::off}).change);
@@ -161,7 +161,7 @@ TEST_CASE(
   CHECK(life.after(1s, Sampled{}).change->to == awake);
 }
 
-TEST_CASE("host: drill: empty: sleeps for drill_sleep, is woken, and is awake") {
+TEST_CASE("host: wake test: empty: sleeps for its sleep time, is woken, and is awake") {
   constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .wake_test = true};
   HostLife life = awake_host();
   CHECK(why(life.on(kWakeTest)) == ReasonCode::wake_test_started);

@@ -242,7 +242,7 @@ TEST_CASE("preflight: the agent names a tie that the definition shows: said once
   CHECK(examine(pair.move()).size() == 1);
 }
 
-TEST_CASE("preflight: a NAT network in the hello keeps the VM, unless a rule allows it") {
+TEST_CASE("preflight: a NAT network in the info keeps the VM, unless a rule allows it") {
   Pair pair;
   pair.source_info.vms[0].attachments.emplace().blockers = {
       {{ports::ResourceKind::network, "default"}, ports::Condition::local_network}};

@@ -66,7 +66,7 @@ TEST_CASE("reconciler: a distribution broke: its warehouse sends no other VM awa
   world.check_replays();
 }
 
-TEST_CASE("reconciler: a distribution broke: no drill of its ends, and the reserve is of others") {
+TEST_CASE("reconciler: a distribution broke: no test of its ends, and the reserve is of others") {
   World world = stranded_on_its_way_out();
   Settings settings = world.settings();
   settings.power.reserve = 2;

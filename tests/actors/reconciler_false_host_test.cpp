@@ -95,7 +95,7 @@ void check_quotes(const World& world) {
 
 }  // namespace
 
-TEST_CASE("reconciler: a false host: a long hello that changes all the time is read less often") {
+TEST_CASE("reconciler: a false host: long info that changes all the time is read less often") {
   CHECK(reads_of(5) == 20);
   CHECK(reads_of(1'000) <= 3);
 }
@@ -448,7 +448,7 @@ TEST_CASE("reconciler: a false host: its VM has a new CPU model each time: few r
 }
 
 TEST_CASE(
-    "reconciler: a false host: many events, long answers: few surveys, and no VM is left out") {
+    "reconciler: a false host: many events, long answers: few inspections, and no VM is left out") {
   Names names;
   names.meet({"s1"}, "pc2", {});
   names.answer = {.capabilities = {.guests = {{.machines = {std::string(1'000'000, 'x')}}}}};
@@ -470,7 +470,7 @@ TEST_CASE(
   CHECK(asked.size() == 600);
 }
 
-TEST_CASE("reconciler: a false host: each short answer changes all its VMs: few surveys") {
+TEST_CASE("reconciler: a false host: each short answer changes all its VMs: few inspections") {
   Names names;
   const std::int64_t good = 9'000'000;
   names.answer = {.capabilities = {.libvirt_version = good,

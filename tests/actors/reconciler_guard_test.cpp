@@ -120,7 +120,7 @@ TEST_CASE("reconciler: started where 3 of 10 hosts speak: held before anything i
   world.check_replays();
 }
 
-TEST_CASE("reconciler: started where seven hosts sleep, or never said hello: not missed") {
+TEST_CASE("reconciler: started where seven hosts sleep, or never sent info: not missed") {
   World world = partly_heard_world({"s2", "s3", "s4"});
   silence(world, {"s5", "s6", "s7", "s8"});
   CHECK(world.run_until([&] { return !world.migrations().empty(); }, 1min));

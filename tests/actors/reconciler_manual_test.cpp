@@ -3,7 +3,7 @@
 
 namespace people {
 
-TEST_CASE("hands: a host that somebody woke: left awake for a while, said once, then it sleeps") {
+TEST_CASE("manual: a host that somebody woke: left awake for a while, said once, then it sleeps") {
   World world = world_of_people();
   world.come_up("s1");
   world.run(9min);
@@ -15,7 +15,7 @@ TEST_CASE("hands: a host that somebody woke: left awake for a while, said once, 
   world.check_replays();
 }
 
-TEST_CASE("hands: a host that somebody uses: left awake by the next controller, too") {
+TEST_CASE("manual: a host that somebody uses: left awake by the next controller, too") {
   World world = world_of_people();
   world.come_up("s1");
   world.run(1min);
@@ -26,7 +26,7 @@ TEST_CASE("hands: a host that somebody uses: left awake by the next controller, 
   world.check_replays();
 }
 
-TEST_CASE("hands: a VM comes to a host that falls asleep: the host is woken for it") {
+TEST_CASE("manual: a VM comes to a host that falls asleep: the host is woken for it") {
   World world = quiet_world(1);
   REQUIRE(asleep(world));
   world.sim().lose(world.vm_at("a"));  // the models allow no VM on a sleeping host
@@ -39,7 +39,7 @@ TEST_CASE("hands: a VM comes to a host that falls asleep: the host is woken for 
   CHECK(world.pool().vms.at(vm_id("a")).actor.host() == HostId{"s1"});
 }
 
-TEST_CASE("hands: a person has finished with a host: it sleeps at once") {
+TEST_CASE("manual: a person has finished with a host: it sleeps at once") {
   World world = world_of_people();
   world.come_up("s1");
   world.run(10s);
@@ -49,7 +49,7 @@ TEST_CASE("hands: a person has finished with a host: it sleeps at once") {
   world.check_replays();
 }
 
-TEST_CASE("hands: a maintenance with an end, also if another controller runs by then") {
+TEST_CASE("manual: a maintenance with an end, also if another controller runs by then") {
   World world = world_of_people();
   world.come_up("s1");
   world.run(10s);
@@ -67,7 +67,7 @@ TEST_CASE("hands: a maintenance with an end, also if another controller runs by 
   world.check_replays();
 }
 
-TEST_CASE("hands: a drill that is asked for does not wait until the host is left alone") {
+TEST_CASE("manual: a requested wake test does not wait until the host is left alone") {
   World world = world_of_people();
   world.come_up("s1");
   world.run(10s);
@@ -76,7 +76,7 @@ TEST_CASE("hands: a drill that is asked for does not wait until the host is left
       world.run_until([&] { return world.count("s1", ReasonCode::wake_test_passed) == 1; }, 1min));
 }
 
-TEST_CASE("hands: a wake test waits for its turn, and somebody wakes the host: no test") {
+TEST_CASE("manual: a wake test waits for its turn, and somebody wakes the host: no test") {
   World world = quiet_world(2);
   Settings settings = world.settings();
   settings.hold_manual = settings.power.manual_grace = 10min;
@@ -91,7 +91,7 @@ TEST_CASE("hands: a wake test waits for its turn, and somebody wakes the host: n
   CHECK(world.state("s2") == HostState::awake);
 }
 
-TEST_CASE("hands: somebody works at a terminal: asked again after a while, no failure") {
+TEST_CASE("manual: somebody works at a terminal: asked again after a while, no failure") {
   World world = world_of_people();
   world.host("s1").refuses = ports::RefusalKind::person;
   world.come_up("s1");
@@ -103,7 +103,7 @@ TEST_CASE("hands: somebody works at a terminal: asked again after a while, no fa
   CHECK(world.run_until([&] { return asleep(world); }, 10min));
 }
 
-TEST_CASE("hands: somebody migrates a VM just before nemuri does: it was migrated, not stopped") {
+TEST_CASE("manual: somebody migrates a VM just before nemuri does: it was migrated, not stopped") {
   World world = with_active_vm();
   world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.pool().migration_of(vm_id("a")) != nullptr; }));
@@ -112,14 +112,14 @@ TEST_CASE("hands: somebody migrates a VM just before nemuri does: it was migrate
   CHECK(world.pool().inventory.at(vm_id("a")).left_home);
 }
 
-TEST_CASE("hands: a move of ours is no sign of a person") {
+TEST_CASE("manual: a move of ours is no sign of a person") {
   World world = with_active_vm();
   world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }, 2min));
   CHECK(world.run_until([&] { return asleep(world); }, 1min));
 }
 
-TEST_CASE("hands: the record of a host with many definitions is written late, but completely") {
+TEST_CASE("manual: the record of a host with many definitions is written late, but completely") {
   World world = quiet_world(1);
   for (int n = 0; n < 500; ++n)
     world.define("v" + std::to_string(n), "wh1");
@@ -132,7 +132,7 @@ TEST_CASE("hands: the record of a host with many definitions is written late, bu
   world.check_replays();
 }
 
-TEST_CASE("hands: Redis was away: the maintenance of a host that never slept is saved again") {
+TEST_CASE("manual: Redis was away: the maintenance of a host that never slept is saved again") {
   World world = quiet_world(1);
   world.give(input::MaintenanceAsked{{"wh1"}, true});
   world.run(1s);
@@ -143,7 +143,7 @@ TEST_CASE("hands: Redis was away: the maintenance of a host that never slept is 
   CHECK(world.saved_record("wh1").record.in_maintenance());
 }
 
-TEST_CASE("hands: a host in maintenance is removed from conf.yaml: its VMs still leave") {
+TEST_CASE("manual: a host in maintenance is removed from conf.yaml: its VMs still leave") {
   World world = with_active_vm();  // on s1, the last host
   Settings settings = world.settings();
   settings.hosts.pop_back();
@@ -154,7 +154,7 @@ TEST_CASE("hands: a host in maintenance is removed from conf.yaml: its VMs still
 }
 
 TEST_CASE(
-    "hands: a VM is saved on its target before nemuri ends the migration: the host stays up") {
+    "manual: a VM is saved on its target before nemuri ends the migration: the host stays up") {
   World world = world_of_people();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));

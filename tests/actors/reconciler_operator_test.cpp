@@ -94,7 +94,7 @@ TEST_CASE("reconciler: stopped while it waits for a ticket, or has one: nobody w
   }
 }
 
-TEST_CASE("reconciler: load comes back while it waits for a ticket: withdraws, the desk knows") {
+TEST_CASE("reconciler: load comes back while it waits for a ticket: withdraws, the target knows") {
   World world = two_active(30s);
   REQUIRE(world.run_until([&] { return world.seen("wh1").admission.waiting() == 1; }));
   const std::string waiting = in_state(world, VmState::asking);

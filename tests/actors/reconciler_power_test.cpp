@@ -45,7 +45,8 @@ void boots_when_woken(World& world) {
 
 }  // namespace
 
-TEST_CASE("drill: a fresh pool: each empty host shows that it wakes, one at a time, then sleeps") {
+TEST_CASE(
+    "wake test: a fresh pool: each empty host shows that it wakes, one at a time, then sleeps") {
   World world = with_vm(proving(3));
   std::size_t most_before_all_passed = 0;
   REQUIRE(world.run_until(
@@ -70,7 +71,7 @@ TEST_CASE("drill: a fresh pool: each empty host shows that it wakes, one at a ti
   world.check_replays();
 }
 
-TEST_CASE("drill: what is kept of an earlier controller counts: no drill") {
+TEST_CASE("wake test: what is kept of an earlier controller counts: no test") {
   World world = with_vm(proving(2));
   REQUIRE(world.run_until(
       [&] {
@@ -87,7 +88,8 @@ TEST_CASE("drill: what is kept of an earlier controller counts: no drill") {
   CHECK(world.count("s2", ReasonCode::wake_test_started) == 0);
 }
 
-TEST_CASE("drill: it does not wake: faulty, and never put to sleep for good; the next one's turn") {
+TEST_CASE(
+    "wake test: it does not wake: faulty, and never put to sleep for good; the next one's turn") {
   World world = with_vm(proving(2));
   world.fail("s1", FaultKind::wake_never);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::faulty; }, 10min));
@@ -100,7 +102,8 @@ TEST_CASE("drill: it does not wake: faulty, and never put to sleep for good; the
       5min));
 }
 
-TEST_CASE("drill: a VM that needs the host meanwhile: it is woken for it, which proves as much") {
+TEST_CASE(
+    "wake test: a VM that needs the host meanwhile: it is woken for it, which proves as much") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   world.load("a", 950);
@@ -108,7 +111,8 @@ TEST_CASE("drill: a VM that needs the host meanwhile: it is woken for it, which 
   CHECK(world.seen("s1").actor.record().proven(world.now(), world.settings().power));
 }
 
-TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who can't says why") {
+TEST_CASE(
+    "wake test: asked for by an operator: proven or not, awake or asleep; who can't says why") {
   Settings settings = proving(2);
   settings.power.wake_test = WakeTestMode::off;
   World world = with_vm(settings);
@@ -129,7 +133,7 @@ TEST_CASE("drill: asked for by an operator: proven or not, awake or asleep; who 
       5min));
 }
 
-TEST_CASE("drill: an operator can ask for it on the reserve, which is awake again afterwards") {
+TEST_CASE("wake test: an operator can ask for it on the reserve, which is awake again afterwards") {
   Settings settings = proving(1);
   settings.power.wake_test = WakeTestMode::off;
   settings.power.reserve = 1;
@@ -143,7 +147,7 @@ TEST_CASE("drill: an operator can ask for it on the reserve, which is awake agai
   CHECK(world.state("s1") == HostState::awake);
 }
 
-TEST_CASE("drill: a maintenance ends it, so that the next host is tested") {
+TEST_CASE("wake test: a maintenance ends it, so that the next host is tested") {
   World world = with_vm(proving(2));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   world.give(input::MaintenanceAsked{{"s1"}, true});
@@ -152,7 +156,7 @@ TEST_CASE("drill: a maintenance ends it, so that the next host is tested") {
   CHECK(world.count("s1", ReasonCode::wake_test_impossible) == 1);
 }
 
-TEST_CASE("drill: a pause ends the wait for it, but a start on another host does not") {
+TEST_CASE("wake test: a pause ends the wait for it, but a start on another host does not") {
   World world = with_vm(proving(2));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   world.give(input::WakeTestAsked{{{"s2"}}});
@@ -169,7 +173,7 @@ TEST_CASE("drill: a pause ends the wait for it, but a start on another host does
   CHECK(world.count("s2", ReasonCode::wake_test_impossible) == 1);
 }
 
-TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled again at once") {
+TEST_CASE("wake test: it comes up in another boot: no proof, told, and not tested again at once") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
   boots_when_woken(world);
@@ -183,7 +187,7 @@ TEST_CASE("drill: it comes up in another boot: no proof, told, and not drilled a
       world.run_until([&] { return world.count("s1", ReasonCode::wake_test_passed) == 1; }, 60s));
 }
 
-TEST_CASE("drill: it wakes too early: no proof, it stays awake, and the next host is tested") {
+TEST_CASE("wake test: it wakes too early: no proof, it stays awake, and the next host is tested") {
   World world = with_vm(proving(2));
   const auto& s1 = world.sim().hosts()[world.host_at("s1")];
   REQUIRE(world.run_until([&] { return s1.power == drivers::sim::HostPower::asleep; }, 60s));

@@ -7,7 +7,7 @@
 
 namespace people {
 
-TEST_CASE("hands: a VM is shut off: its host is left awake, and status says how to start it") {
+TEST_CASE("manual: a VM is shut off: its host is left awake, and status says how to start it") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1min);
@@ -35,7 +35,7 @@ TEST_CASE("hands: a VM is shut off: its host is left awake, and status says how 
   CHECK(status(world)["shut_off"].empty());
 }
 
-TEST_CASE("hands: two hosts define a VM: status names the last one, and the operator decides") {
+TEST_CASE("manual: two hosts define a VM: status names the last one, and the operator decides") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -57,7 +57,7 @@ TEST_CASE("hands: two hosts define a VM: status names the last one, and the oper
 }
 
 // So a definition that is not marked after the migration has appeared since.
-TEST_CASE("hands: when a migration begins, the definitions on other hosts are marked as old") {
+TEST_CASE("manual: when a migration begins, the definitions on other hosts are marked as old") {
   World world = with_active_vm();  // on s1
   world.define("a", "wh1");
   world.give(input::DomainEvent{{{"wh1"}, vm_id("a"), ports::DomainEvent::changed}});
@@ -70,7 +70,7 @@ TEST_CASE("hands: when a migration begins, the definitions on other hosts are ma
   CHECK(world.place("a") == "s1");
 }
 
-TEST_CASE("hands: a VM that is shut off on a sleeping host: known, also to the next controller") {
+TEST_CASE("manual: a VM that is shut off on a sleeping host: known, also to the next controller") {
   World world = with_active_vm(Duration{});
   world.shut_off("a");
   REQUIRE(world.run_until([&] { return asleep(world); }));
@@ -85,7 +85,8 @@ TEST_CASE("hands: a VM that is shut off on a sleeping host: known, also to the n
   world.check_replays();
 }
 
-TEST_CASE("hands: shut off on a host that sleeps: the next controller prefers it to an older one") {
+TEST_CASE(
+    "manual: shut off on a host that sleeps: the next controller prefers it to an older one") {
   World world = with_active_vm(10s);
   world.shut_off("a");
   world.run(1s);
@@ -102,7 +103,7 @@ TEST_CASE("hands: shut off on a host that sleeps: the next controller prefers it
   CHECK(off[0]["host"] == "wh1");
 }
 
-TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken first") {
+TEST_CASE("manual: an operator starts a VM on a sleeping host: the host is woken first") {
   World world = with_active_vm(Duration{});
   world.shut_off("a");
   REQUIRE(world.run_until([&] { return asleep(world); }));
@@ -163,7 +164,7 @@ TEST_CASE("hands: an operator starts a VM on a sleeping host: the host is woken 
   world.check_replays();
 }
 
-TEST_CASE("hands: a host is woken and does not answer: it may be on, so no VM is started") {
+TEST_CASE("manual: a host is woken and does not answer: it may be on, so no VM is started") {
   World world = world_of_people();
   world.shut_off("a");  // on wh1
   world.fail("s1", FaultKind::wake_never);
@@ -192,7 +193,7 @@ TEST_CASE("hands: a host is woken and does not answer: it may be on, so no VM is
   CHECK(world.run_until([&] { return world.place("a") == "wh1"; }, 10s));
 }
 
-TEST_CASE("hands: an operator starts a VM while another host wakes: started when it answers") {
+TEST_CASE("manual: an operator starts a VM while another host wakes: started when it answers") {
   World world = world_of_people();
   world.shut_off("a");  // on wh1
   world.give(input::HostWanted{{"s1"}});
@@ -202,7 +203,7 @@ TEST_CASE("hands: an operator starts a VM while another host wakes: started when
   CHECK(world.state("s1") == HostState::awake);
 }
 
-TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it for a VM") {
+TEST_CASE("manual: a host in maintenance is switched off just when nemuri asks it for a VM") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -216,7 +217,7 @@ TEST_CASE("hands: a host in maintenance is switched off just when nemuri asks it
   CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
 }
 
-TEST_CASE("hands: a host in maintenance falls silent with a VM: not started twice, by nobody") {
+TEST_CASE("manual: a host in maintenance falls silent with a VM: not started twice, by nobody") {
   World world = with_active_vm();
   world.give(input::MaintenanceAsked{{"s1"}, true});
   world.run(200ms);
@@ -232,7 +233,7 @@ TEST_CASE("hands: a host in maintenance falls silent with a VM: not started twic
   CHECK(why_not_create(world.pool(), vm_id("new"), "a").find("on s1") != std::string::npos);
 }
 
-TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
+TEST_CASE("manual: saved memory that is old: the next controller knows, too") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -244,7 +245,7 @@ TEST_CASE("hands: saved memory that is old: the next controller knows, too") {
   CHECK(world.saved_copy("a", "s1").saved == SavedMemory::outdated);
 }
 
-TEST_CASE("hands: a VM has saved memory: only its owner knows whether it is old") {
+TEST_CASE("manual: a VM has saved memory: only its owner knows whether it is old") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -253,7 +254,7 @@ TEST_CASE("hands: a VM has saved memory: only its owner knows whether it is old"
   CHECK_FALSE(status(world)["shut_off"][0].contains("start"));
 }
 
-TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is old") {
+TEST_CASE("manual: saved unseen, and run elsewhere meanwhile: the saved memory is old") {
   World world = with_active_vm();
   world.cut_off("s1");
   world.run(15s);
@@ -270,7 +271,7 @@ TEST_CASE("hands: saved unseen, and run elsewhere meanwhile: the saved memory is
   CHECK_FALSE(world.saved_copy("a", "s1").saved);
 }
 
-TEST_CASE("hands: a VM that is shut off has the name from the host where it ran last") {
+TEST_CASE("manual: a VM that is shut off has the name from the host where it ran last") {
   World world = quiet_world();  // on wh1
   world.shut_off("a");
   world.run(1s);
@@ -283,13 +284,13 @@ TEST_CASE("hands: a VM that is shut off has the name from the host where it ran 
   CHECK(world.pool().name_of_vm(vm_id("a")) == "new");
 }
 
-TEST_CASE("hands: migrated away unseen: the VM did not end on its source") {
+TEST_CASE("manual: migrated away unseen: the VM did not end on its source") {
   World world = with_active_vm();
   world.give(memory_on_s1(ports::ShutoffReason::migrated));
   CHECK(world.saved_copy("a", "s1").last_end < 0);
 }
 
-TEST_CASE("hands: old saved memory was removed, which libvirt does not report: started") {
+TEST_CASE("manual: old saved memory was removed, which libvirt does not report: started") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -302,7 +303,7 @@ TEST_CASE("hands: old saved memory was removed, which libvirt does not report: s
   CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
 }
 
-TEST_CASE("hands: libvirt needs long for a start: that is no failure, unless it never ends") {
+TEST_CASE("manual: libvirt needs long for a start: that is no failure, unless it never ends") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -326,7 +327,7 @@ TEST_CASE("hands: libvirt needs long for a start: that is no failure, unless it 
   world.check_replays();
 }
 
-TEST_CASE("hands: a VM on a host in maintenance is not started") {
+TEST_CASE("manual: a VM on a host in maintenance is not started") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
@@ -341,7 +342,7 @@ TEST_CASE("hands: a VM on a host in maintenance is not started") {
   CHECK(world.acts(ports::DomainAct::start) == 0);
 }
 
-TEST_CASE("hands: an operator starts many VMs at once: libvirt gets one after the other") {
+TEST_CASE("manual: an operator starts many VMs at once: libvirt gets one after the other") {
   World world = with_active_vm();
   for (const char* vm : {"c", "d", "e"})
     world.define(vm, "wh1");
@@ -359,7 +360,7 @@ TEST_CASE("hands: an operator starts many VMs at once: libvirt gets one after th
 }
 
 // Somebody may even have started it there, just as that host fell asleep.
-TEST_CASE("hands: a sleeping host has an old definition of a VM: not started") {
+TEST_CASE("manual: a sleeping host has an old definition of a VM: not started") {
   World world = with_active_vm();
   world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
@@ -375,7 +376,7 @@ TEST_CASE("hands: a sleeping host has an old definition of a VM: not started") {
   CHECK(world.place("a").empty());
 }
 
-TEST_CASE("hands: another host has saved memory of a VM: it is not booted without this memory") {
+TEST_CASE("manual: another host has saved memory of a VM: it is not booted without this memory") {
   World world = with_active_vm();  // on s1
   input::StatusRead unseen_save = memory_on_s1(ports::ShutoffReason::saved);
   unseen_save.host = {"wh1"};
@@ -393,7 +394,7 @@ TEST_CASE("hands: another host has saved memory of a VM: it is not booted withou
   CHECK(status(world)["shut_off"][0].value("why_not", "").starts_with("it is also defined on wh1"));
 }
 
-TEST_CASE("hands: a host was woken by hand, and only its agent answers: its VMs are not started") {
+TEST_CASE("manual: a host was woken by hand, and only its agent answers: its VMs are not started") {
   World world = quiet_world(1);
   world.shut_off("a");
   world.run(1s);

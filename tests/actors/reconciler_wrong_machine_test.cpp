@@ -3,7 +3,7 @@
 
 namespace people {
 
-TEST_CASE("survey: a host shows CPUs of VMs that nobody has: not kept") {
+TEST_CASE("inspection: a host shows CPUs of VMs that nobody has: not kept") {
   World world = quiet_world(1);
   world.run(1s);
   ports::Inspection inspection;
@@ -13,7 +13,7 @@ TEST_CASE("survey: a host shows CPUs of VMs that nobody has: not kept") {
   CHECK(world.pool().cpus.empty());
 }
 
-TEST_CASE("hands: a host claims the boot of one that sleeps: the sleeping one keeps it") {
+TEST_CASE("manual: a host claims the boot of one that sleeps: the sleeping one keeps it") {
   World world = world_of_people();
   world.give(input::HostWanted{{"s1"}});
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
@@ -26,7 +26,7 @@ TEST_CASE("hands: a host claims the boot of one that sleeps: the sleeping one ke
   CHECK(world.count("wh1", ReasonCode::same_machine) == 1);
 }
 
-TEST_CASE("hands: an agent has the name of another host for a while: both hosts are used again") {
+TEST_CASE("manual: an agent has the name of another host for a while: both hosts are used again") {
   World world = quiet_world(1, 2);
   world.come_up("wh2");
   world.add("c", "wh2", 100);
@@ -43,7 +43,7 @@ TEST_CASE("hands: an agent has the name of another host for a while: both hosts 
   CHECK(world.state("wh1") == HostState::awake);
 }
 
-TEST_CASE("hands: a host whose hello names the boot of another host does not count as linked") {
+TEST_CASE("manual: a host whose info names the boot of another host does not count as connected") {
   World world = quiet_world(1);
   ports::HostInfo claim = *world.seen("wh1").actor.info();
   claim.boot = world.seen("s1").actor.info()->boot;
@@ -53,7 +53,7 @@ TEST_CASE("hands: a host whose hello names the boot of another host does not cou
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 5s));
 }
 
-TEST_CASE("hands: an outdated hello has too few cores for the samples: it is read again") {
+TEST_CASE("manual: outdated info has too few cores for the samples: it is read again") {
   World world{pool_of(1, 0)};
   world.hardware("wh1").cores = 4;
   world.hardware("wh1").capacity = {4'000};
@@ -69,7 +69,7 @@ TEST_CASE("hands: an outdated hello has too few cores for the samples: it is rea
   CHECK(world.state("wh1") == HostState::awake);
 }
 
-TEST_CASE("hands: a libvirt_uri leads out of the pool: the VMs of this host do not count as off") {
+TEST_CASE("manual: a libvirt_uri leads out of the pool: the VMs of this host do not count as off") {
   World world = quiet_world(1);
   world.give(input::Connected{{"wh1"}, {}, "a machine outside of the pool"});
   world.run(5s);
@@ -80,7 +80,7 @@ TEST_CASE("hands: a libvirt_uri leads out of the pool: the VMs of this host do n
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::awake; }, 10s));
 }
 
-TEST_CASE("hands: the list of a wrong machine does not replace what is known of a host") {
+TEST_CASE("manual: the list of a wrong machine does not replace what is known of a host") {
   World world = quiet_world(1);
   world.shut_off("a");
   world.run(1s);
@@ -89,7 +89,7 @@ TEST_CASE("hands: the list of a wrong machine does not replace what is known of 
   CHECK(world.copy("a", "wh1").is_shut_off());
 }
 
-TEST_CASE("hands: another agent said goodbye under the name of a host: its samples correct this") {
+TEST_CASE("manual: another agent said goodbye under the name of a host: its samples correct this") {
   World world = world_of_people();
   world.give(input::HostWanted{{"s1"}});
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
@@ -100,7 +100,8 @@ TEST_CASE("hands: another agent said goodbye under the name of a host: its sampl
   CHECK(world.state("s1") == HostState::awake);
 }
 
-TEST_CASE("hands: an agent on another machine says hello while the host is linked: left alone") {
+TEST_CASE(
+    "manual: an agent on another machine sends info while the host is connected: left alone") {
   World world = quiet_world(1);
   ports::HostInfo copy = *world.seen("wh1").actor.info();
   copy.facts->machine = "a machine with a copy of agent.ini";

@@ -23,7 +23,7 @@ constexpr auto kCame = DomainState::running_postcopy_failed;
 
 }  // namespace
 
-TEST_CASE("clearing: what is left at either end goes, then it is started; what comes up is let") {
+TEST_CASE("restart: what is left at either end goes, then it is started; what comes up is let") {
   Restart restarting = ready_one();
   CHECK(restarting.polled(kLeft, kCame) == Steps{destroy_at_source, destroy_at_target});
   CHECK(restarting.polled(kGone, kCame) == Steps{destroy_at_target});
@@ -31,7 +31,7 @@ TEST_CASE("clearing: what is left at either end goes, then it is started; what c
   CHECK(restarting.polled(DomainState::paused_migrating, kGone).empty());
 }
 
-TEST_CASE("clearing: it is started a second time only if libvirt did not answer") {
+TEST_CASE("restart: it is started a second time only if libvirt did not answer") {
   Restart restarting = ready_one();
   restarting.polled(kLeft, kGone);
   restarting.destroyed({});
@@ -51,13 +51,13 @@ TEST_CASE("clearing: it is started a second time only if libvirt did not answer"
                                       ports::ShutoffReason::destroyed));
 }
 
-TEST_CASE("clearing: what runs whole is not destroyed") {
+TEST_CASE("restart: what runs whole is not destroyed") {
   for (const auto whole :
        {DomainState::running, DomainState::running_migrated, DomainState::paused})
     CHECK(ready_one().polled(whole, kCame) == Steps{destroy_at_target});
 }
 
-TEST_CASE("clearing: given up after so many tries, of which one that was never ordered is none") {
+TEST_CASE("restart: given up after so many tries, of which one that was never ordered is none") {
   Restart restarting = ready_one();
   for (int look = 0; look < 20; ++look) {
     CHECK(restarting.polled(kLeft, kGone) == Steps{destroy_at_source});

@@ -205,7 +205,7 @@ TEST_CASE("vm: where no threshold is set, it never asks, until one is") {
   CHECK(to(life.uses(1)) == asking);
 }
 
-TEST_CASE("vm: asking: the desk where it waits is remembered") {
+TEST_CASE("vm: asking: the host where it waits is remembered") {
   Life life = asking_vm();
   CHECK(life.actor.asks_at());
   CHECK(to(life.on(Queued{kOther, Motive::idle, {}})) == asking);
@@ -264,7 +264,7 @@ TEST_CASE("vm: moved by somebody else: it is where libvirt says, and held there"
   }
 }
 
-TEST_CASE("vm: seen on both ends of its own migration: no news") {
+TEST_CASE("vm: seen on both ends of its own migration: no event") {
   Life life = moving_vm();
   CHECK_FALSE(life.on(Placed{kOther, kAny}));
   CHECK(life.actor.host() == kHome);

@@ -7,7 +7,7 @@ using actors::ports::AgentState;
 using actors::ports::CommandKind;
 using Texts = std::vector<std::string>;
 
-TEST_CASE("agent: suspend: accepted, down, acknowledged, command, hello anew, resumed") {
+TEST_CASE("agent: suspend: accepted, down, acknowledged, command, info anew, resumed") {
   Bench bench;
   write_script(bench.folder.file("suspend"),
                drivers::redis::installed_variant() + "-cli -s " + bench.server.socket_path() +

@@ -16,7 +16,7 @@ bool no_gap(std::vector<actors::ports::HostSample> samples, std::int64_t first) 
 
 }  // namespace
 
-TEST_CASE("agent: start: hello with what the host is, then samples without a gap") {
+TEST_CASE("agent: start: info with what the host is, then samples without a gap") {
   Bench bench;
   bench.libvirt.create("web1");
   REQUIRE(bench.start_and_wait());
@@ -45,7 +45,7 @@ TEST_CASE("agent: start: hello with what the host is, then samples without a gap
   CHECK(times[5] <= Duration{130});
 }
 
-TEST_CASE("agent: a VM that gets a NAT network at its next start: the hello says so") {
+TEST_CASE("agent: a VM that gets a NAT network at its next start: the info says so") {
   Bench bench;
   virDomainPtr domain = bench.libvirt.define("web1", "");
   REQUIRE(virDomainCreate(domain) == 0);
@@ -73,7 +73,7 @@ TEST_CASE("agent: a VM comes and goes: the inventory follows, with a higher revi
   CHECK(bench.controller.wait([&] { return bench.controller.info()->vms.empty(); }));
 }
 
-TEST_CASE("agent: a fact of the host changes, and no VM does: a new hello reports it") {
+TEST_CASE("agent: a fact of the host changes, and no VM does: new info reports it") {
   Bench bench;
   bench.settings.inventory_every = Duration{200};
   bench.settings.qemu_conf = bench.folder.file("qemu.conf");
@@ -82,7 +82,7 @@ TEST_CASE("agent: a fact of the host changes, and no VM does: a new hello report
   CHECK(bench.controller.wait([&] { return bench.controller.info()->facts->qemu_user == "vms"; }));
 }
 
-TEST_CASE("agent: libvirt not there: no hello, no samples") {
+TEST_CASE("agent: libvirt not there: no info, no samples") {
   Bench bench;
   bench.settings.libvirt = "test:///nonexistent.xml";
   bench.start();
@@ -91,7 +91,7 @@ TEST_CASE("agent: libvirt not there: no hello, no samples") {
   CHECK(bench.controller.samples().empty());
 }
 
-TEST_CASE("agent: Redis gone for five seconds: no second is lost, and the hello is written again") {
+TEST_CASE("agent: Redis gone for five seconds: no second is lost, and the info is written again") {
   Bench bench;
   bench.settings.interval = Duration{200};  // at 100 ms, 60 samples would not last for the outage
   REQUIRE(bench.start_and_wait());

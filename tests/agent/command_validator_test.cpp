@@ -15,24 +15,24 @@ AgentCommand command(std::int64_t epoch) {
 
 }  // namespace
 
-TEST_CASE("order gate: this boot, in time, newest epoch: counts") {
+TEST_CASE("command validator: this boot, in time, newest epoch: counts") {
   CommandValidator gate{{"boot-a"}};
   CHECK(!gate.check(command(3), Duration{10'000}));
   CHECK(gate.epoch() == 3);
 }
 
-TEST_CASE("order gate: another boot's: does not count") {
+TEST_CASE("command validator: another boot's: does not count") {
   CommandValidator gate{{"boot-b"}};
   CHECK(gate.check(command(3), Duration{0})->find("boot-a") != std::string::npos);
 }
 
-TEST_CASE("order gate: expired: does not count, but its epoch is remembered") {
+TEST_CASE("command validator: expired: does not count, but its epoch is remembered") {
   CommandValidator gate{{"boot-a"}};
   CHECK(gate.check(command(3), Duration{10'001}));
   CHECK(gate.epoch() == 3);
 }
 
-TEST_CASE("order gate: an older controller's: does not count") {
+TEST_CASE("command validator: an older controller's: does not count") {
   CommandValidator gate{{"boot-a"}};
   gate.heard(7);
   CHECK(gate.check(command(6), Duration{0})->find("newer controller") != std::string::npos);

@@ -265,7 +265,7 @@ TEST_CASE("look: libvirt has been busy with a job for 12 s: that is a migration,
   CHECK(look.value().job == actors::ports::Job::migration);
 }
 
-TEST_CASE("false host: its 400 VMs have long definitions: the survey stays below 4 MiB") {
+TEST_CASE("false host: its 400 VMs have long definitions: the inspection stays below 4 MiB") {
   const auto vms_inspected = [](char letter) {
     const std::string name(250, letter);
     std::string xml = fmt::format(

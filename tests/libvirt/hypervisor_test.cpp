@@ -255,7 +255,7 @@ TEST_CASE_FIXTURE(Connected, "hypervisor: a look tells memory that libvirt keeps
   somebody.on_vm(virDomainCreate);
 }
 
-TEST_CASE("hypervisor: guests that change while links are made: no news is lost or comes before") {
+TEST_CASE("hypervisor: guests that change while it connects: no event is lost or comes before") {
   World world;
   for (int round = 0; round < 20; ++round) {
     Heard heard;
@@ -543,7 +543,7 @@ TEST_CASE_FIXTURE(Connected,
   CHECK_FALSE(inspection.fits[0].why.empty());
 }
 
-TEST_CASE("survey: no link: unreachable, and the reason why there is none is kept") {
+TEST_CASE("inspection: no connection: unreachable, and the reason why there is none is kept") {
   World world;
   Heard heard;
   Hypervisor hypervisor{world.loop, {}, heard};

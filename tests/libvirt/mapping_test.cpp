@@ -92,7 +92,7 @@ const std::vector<StateRow> kStates{
 
 }  // namespace
 
-TEST_CASE("libvirt: a lifecycle event: news in our words") {
+TEST_CASE("libvirt: a lifecycle event: put in our words") {
   for (const EventRow& row : kEvents) {
     CAPTURE(row.event);
     CAPTURE(row.detail);

@@ -41,30 +41,30 @@ bool alive(int pid) {
 
 }  // namespace
 
-TEST_CASE("exec way: the command ends well: the request went out") {
+TEST_CASE("exec driver: the command ends well: the request went out") {
   CHECK(Fixture{shell("exit 0")}.wake().ok());
 }
 
-TEST_CASE("exec way: the command fails: refused, in its own words") {
+TEST_CASE("exec driver: the command fails: refused, in its own words") {
   const auto result = Fixture{shell("echo BMC does not answer >&2; exit 1")}.wake();
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
   CHECK(result.error().detail == "wake command sh: exit status 1: BMC does not answer");
 }
 
-TEST_CASE("exec way: the command hangs: it may have done its work") {
+TEST_CASE("exec driver: the command hangs: it may have done its work") {
   Fixture fixture{shell("exec sleep 1000", "exec sleep 1000"), 100ms};
   CHECK(fixture.wake().error().code == Errc::outcome_unknown);
   CHECK(fixture.read().error().code == Errc::unreachable);
 }
 
-TEST_CASE("exec way: no such command: refused") {
+TEST_CASE("exec driver: no such command: refused") {
   Fixture fixture{{.wake = {"/nowhere/wake"}, .read = {"/nowhere/read"}}};
   CHECK(fixture.wake().error().code == Errc::refused);
   CHECK(fixture.read().error().code == Errc::refused);
 }
 
-TEST_CASE("exec way: power states: as printed, anything else is malformed") {
+TEST_CASE("exec driver: power states: as printed, anything else is malformed") {
   CHECK_FALSE(Fixture{shell("true")}.way.reads());
   CHECK(Fixture{shell("true", "echo on")}.read().value() == Power::on);
   CHECK(Fixture{shell("true", "printf 'asleep \\r\\n'")}.read().value() == Power::asleep);
@@ -74,7 +74,7 @@ TEST_CASE("exec way: power states: as printed, anything else is malformed") {
   CHECK(Fixture{shell("true", "echo on; exit 1")}.read().error().code == Errc::refused);
 }
 
-TEST_CASE("exec way: it goes while its command runs: that is killed, and nobody is told") {
+TEST_CASE("exec driver: it goes while its command runs: that is killed, and nobody is told") {
   const TempFolder folder;
   const std::string file = folder.path / "pid";
   RunningLoop running;

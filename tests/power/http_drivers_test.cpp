@@ -6,8 +6,8 @@ using reactor::Errc;
 using reactor::Result;
 using reactor::Unit;
 
-TEST_CASE_TEMPLATE("http ways: TLS: by its key; without it not even the password goes out", Fixture,
-                   AmtFixture, RedfishFixture) {
+TEST_CASE_TEMPLATE("http drivers: TLS: by its key; without it not even the password goes out",
+                   Fixture, AmtFixture, RedfishFixture) {
   const Double bmc{Fixture::kDouble, Certificates::get().shown("selfsigned")};
   Fixture fixture{bmc};
   const auto refused = fixture.wake();
@@ -20,7 +20,7 @@ TEST_CASE_TEMPLATE("http ways: TLS: by its key; without it not even the password
   CHECK(fixture.wake().ok());
 }
 
-TEST_CASE_TEMPLATE("http ways: a password file that is not there: refused, nothing is sent",
+TEST_CASE_TEMPLATE("http drivers: a password file that is not there: refused, nothing is sent",
                    Fixture, AmtFixture, RedfishFixture) {
   const Double bmc{Fixture::kDouble};
   Fixture fixture{bmc};
@@ -31,7 +31,7 @@ TEST_CASE_TEMPLATE("http ways: a password file that is not there: refused, nothi
   CHECK(bmc.log("connection").empty());
 }
 
-TEST_CASE_TEMPLATE("http ways: two at once, beside one that is dead", Fixture, AmtFixture,
+TEST_CASE_TEMPLATE("http drivers: two at once, beside one that is dead", Fixture, AmtFixture,
                    RedfishFixture) {
   const Double one{Fixture::kDouble}, two{Fixture::kDouble};
   const Double dead{Fixture::kDouble, {"--silent", "60"}};
@@ -51,8 +51,8 @@ TEST_CASE_TEMPLATE("http ways: two at once, beside one that is dead", Fixture, A
   CHECK(ended == 2);
 }
 
-TEST_CASE_TEMPLATE("http ways: a way that goes with a call in flight: dropped at once", Fixture,
-                   AmtFixture, RedfishFixture) {
+TEST_CASE_TEMPLATE("http drivers: a driver that goes with a call in flight: dropped at once",
+                   Fixture, AmtFixture, RedfishFixture) {
   const Double bmc{Fixture::kDouble, {"--silent", "60"}};
   Fixture fixture{bmc};
   int called = 0;

@@ -82,7 +82,7 @@ bool is_served(Caller& caller) {
 
 }  // namespace
 
-TEST_CASE("gate: commands are read correctly, however their bytes are split") {
+TEST_CASE("proxy: commands are read correctly, however their bytes are split") {
   const Commands sent{{"PING"}, {"HSET", "", "*1\r\n$4\r\n", std::string(40, '\0')}, {"TIME"}};
   std::string bytes;
   for (const Words& command : sent)

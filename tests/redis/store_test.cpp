@@ -6,7 +6,7 @@
 
 using namespace redis_tests;
 
-TEST_CASE("stream: Redis is there: leading, samples and replies come, journal and orders go") {
+TEST_CASE("store: Redis is there: leading, samples and replies come, journal and commands go") {
   StoreBench bench;
   bench.lead();
   const Reconciler& reconciler = bench.reconciler;
@@ -32,7 +32,7 @@ TEST_CASE("stream: Redis is there: leading, samples and replies come, journal an
   CHECK(decode_command(as_value(given[0].fields)).value().kind == CommandKind::identify);
 }
 
-TEST_CASE("stream: snapshots are saved unchanged, up to a limit for each source") {
+TEST_CASE("store: snapshots are saved unchanged, up to a limit for each source") {
   using actors::ports::VmSnapshots;
   StoreBench bench;
   VmSnapshots snapshots{{.name = "a", .xml = "<a b=\"ä\">\n\t\\</a>", .current = true}};
@@ -54,7 +54,7 @@ TEST_CASE("stream: snapshots are saved unchanged, up to a limit for each source"
 }
 
 TEST_CASE(
-    "stream: definitions and hellos: kept, dropped, read; a host that never spoke is refused") {
+    "store: definitions and hellos: kept, dropped, read; a host that never spoke is refused") {
   StoreBench bench;
   RedisStore& stream = bench.lead();
   SavedMigration move;
@@ -87,7 +87,7 @@ TEST_CASE(
   CHECK(info(kHost).error().detail.find("state") != std::string::npos);
 }
 
-TEST_CASE("stream: moves: kept with their definitions, marked, read by the next one, dropped") {
+TEST_CASE("store: moves: kept with their definitions, marked, read by the next one, dropped") {
   StoreBench bench;
   using Moves = std::vector<SavedMigration>;
   const auto read = [&] { return tables::moves(bench.loaded(Table::migrations)); };
@@ -127,7 +127,7 @@ TEST_CASE("stream: moves: kept with their definitions, marked, read by the next 
   CHECK_FALSE(bench.keep(move).ok());
 }
 
-TEST_CASE("stream: a controller restarts: it has the window of samples at once") {
+TEST_CASE("store: a controller restarts: it has the window of samples at once") {
   StoreBench bench;
   bench.say_at((std::time(nullptr) - 60) * 1'000, 1);
   for (std::int64_t seq = 2; seq < 252; ++seq)
@@ -142,7 +142,7 @@ TEST_CASE("stream: a controller restarts: it has the window of samples at once")
   CHECK(reconciler.out_of_turn == 0);
 }
 
-TEST_CASE("stream: a new entry with an old id is read, so a host cannot hide it") {
+TEST_CASE("store: a new entry with an old id is read, so a host cannot hide it") {
   StoreBench bench;
   bench.lead();
   bench.say(1, kOther);
@@ -151,7 +151,7 @@ TEST_CASE("stream: a new entry with an old id is read, so a host cannot hide it"
   CHECK(bench.has_samples(2));
 }
 
-TEST_CASE("stream: Redis absent at start, killed, back: blind with the reason, then goes on") {
+TEST_CASE("store: Redis absent at start, killed, back: blind with the reason, then goes on") {
   StoreBench bench{{"--appendonly", "yes", "--appendfsync", "always"}};
   bench.server.kill();
   bench.start();
@@ -176,7 +176,7 @@ TEST_CASE("stream: Redis absent at start, killed, back: blind with the reason, t
   CHECK(reconciler.out_of_turn == 0);
 }
 
-TEST_CASE("stream: Redis comes back empty: new entries are read although their ids may be lower") {
+TEST_CASE("store: Redis comes back empty: new entries are read although their ids may be lower") {
   StoreBench bench;
   bench.say_at((std::time(nullptr) + 3'600) * 1'000, 1);  // its clock was wrong
   bench.start();
@@ -189,7 +189,7 @@ TEST_CASE("stream: Redis comes back empty: new entries are read although their i
   }));
 }
 
-TEST_CASE("stream: hosts: batches in the order of names; only what is said of itself") {
+TEST_CASE("store: hosts: batches in the order of names; only what is said of itself") {
   StoreBench bench;
   bench.say(1, kOther);
   bench.say(1);
@@ -212,7 +212,7 @@ TEST_CASE("stream: hosts: batches in the order of names; only what is said of it
 }
 
 // What a host can do with XADD alone: an id that none can follow, and MAXLEN 0.
-TEST_CASE("stream: a host breaks its stream: others are heard; it is named, and begun anew") {
+TEST_CASE("store: a host breaks its stream: others are heard; it is named, and begun anew") {
   StoreBench bench;
   bench.lead();
   bench.say(1);
@@ -237,7 +237,7 @@ TEST_CASE("stream: a host breaks its stream: others are heard; it is named, and 
   CHECK(reconciler.blinds.size() <= 1);  // at the start
 }
 
-TEST_CASE("stream: a host writes far too much: others are heard meanwhile, and it is deleted") {
+TEST_CASE("store: a host writes far too much: others are heard meanwhile, and it is deleted") {
   StoreBench bench;
   StoreSettings settings = bench.settings();
   settings.redis.keep_bytes = 1 << 20;
@@ -263,7 +263,7 @@ TEST_CASE("stream: a host writes far too much: others are heard meanwhile, and i
   CHECK(bench.ask({"EXISTS", kKeys.stats(kOther)}).value().integer == 1);
 }
 
-TEST_CASE("stream: entries that are far too long are deleted, also if no answer could hold them") {
+TEST_CASE("store: entries that are far too long are deleted, also if no answer could hold them") {
   for (const Fields& entry :
        {Fields(20'000, {"a", "a"}), Fields{{"a", std::string(3 << 20, 'a')}}}) {
     StoreBench bench;
@@ -281,7 +281,7 @@ TEST_CASE("stream: entries that are far too long are deleted, also if no answer 
   }
 }
 
-TEST_CASE("stream: Redis is full: hosts can't write, but journal, orders and the lease go on") {
+TEST_CASE("store: Redis is full: hosts can't write, but journal, commands and the lease go on") {
   StoreBench bench;
   REQUIRE(bench.ask({"CONFIG", "SET", "maxmemory", "1"}).ok());
   CHECK_FALSE(bench.ask(xadd(kKeys.stats(kHost), 100, encode_stats(sample(1)))).ok());
@@ -296,7 +296,7 @@ TEST_CASE("stream: Redis is full: hosts can't write, but journal, orders and the
   CHECK(bench.reconciler.sees);
 }
 
-TEST_CASE("stream: a host's hash of 9 MB: not read, and the controller goes on") {
+TEST_CASE("store: a host's hash of 9 MB: not read, and the controller goes on") {
   StoreBench bench;
   RedisStore& stream = bench.lead();
   const std::vector<std::string> words{"HSET", kKeys.host(kHost), "vms",
@@ -309,7 +309,7 @@ TEST_CASE("stream: a host's hash of 9 MB: not read, and the controller goes on")
   bench.lead();
 }
 
-TEST_CASE("stream: a long hash is not read again at once, also if it is malformed") {
+TEST_CASE("store: a long hash is not read again at once, also if it is malformed") {
   StoreBench bench;
   RedisStore& stream = bench.lead();
   const auto error_of = [&](const HostId& host) {
@@ -323,7 +323,7 @@ TEST_CASE("stream: a long hash is not read again at once, also if it is malforme
   CHECK(error_of(kOther) == Errc::malformed);
 }
 
-TEST_CASE("stream: Redis becomes a replica: blind with its words") {
+TEST_CASE("store: Redis becomes a replica: blind with its words") {
   StoreBench bench;
   bench.lead();
   REQUIRE(bench.ask({"REPLICAOF", "127.0.0.1", "1"}).ok());
@@ -331,7 +331,7 @@ TEST_CASE("stream: Redis becomes a replica: blind with its words") {
   CHECK_FALSE(bench.reconciler.sees);
 }
 
-TEST_CASE("stream: garbage entries: counted as malformed, the good ones come") {
+TEST_CASE("store: garbage entries: counted as malformed, the good ones come") {
   StoreBench bench;
   bench.lead();
   Fields old = encode_stats(sample(1)), twice = encode_stats(sample(1)), huge = twice;
@@ -349,7 +349,7 @@ TEST_CASE("stream: garbage entries: counted as malformed, the good ones come") {
   CHECK(bench.reconciler.sees);
 }
 
-TEST_CASE("stream: a host's stream is no stream: it is deleted, and the host is heard again") {
+TEST_CASE("store: a host's stream is no stream: it is deleted, and the host is heard again") {
   StoreBench bench;
   REQUIRE(bench.ask({"SET", kKeys.stats(kHost), "junk"}).ok());
   bench.start();
@@ -359,7 +359,7 @@ TEST_CASE("stream: a host's stream is no stream: it is deleted, and the host is 
   CHECK(bench.has_samples(1));
 }
 
-TEST_CASE("stream: a host's data is deleted during a read: its next entry is read") {
+TEST_CASE("store: a host's data is deleted during a read: its next entry is read") {
   StoreBench bench;
   const std::string key = kKeys.stats(kHost);
   Connection& connection = bench.connection;
@@ -379,7 +379,7 @@ TEST_CASE("stream: a host's data is deleted during a read: its next entry is rea
   CHECK(bench.has_samples(2));
 }
 
-TEST_CASE("stream: a host's data is deleted again and again: that is reported once") {
+TEST_CASE("store: a host's data is deleted again and again: that is reported once") {
   StoreBench bench;
   bench.lead();
   for (int i = 0; i < 3; ++i) {
@@ -390,7 +390,7 @@ TEST_CASE("stream: a host's data is deleted again and again: that is reported on
   CHECK(bench.reconciler.deletions.size() == 1);
 }
 
-TEST_CASE("stream: it leads only when the tables are loaded; new hosts wait for their records") {
+TEST_CASE("store: it leads only when the tables are loaded; new hosts wait for their records") {
   StoreBench bench;
   REQUIRE(bench
               .ask({"MSET", kKeys.moves(), "no hash", kKeys.wakes({"h3"}), "three",
@@ -411,7 +411,7 @@ TEST_CASE("stream: it leads only when the tables are loaded; new hosts wait for 
   CHECK(bench.until([&] { return records["h4"] == "four"; }));
 }
 
-TEST_CASE("stream: a state that is longer than a command of Redis is written, and read again") {
+TEST_CASE("store: a state that is longer than a command of Redis is written, and read again") {
   StoreBench bench{{"--proto-max-bulk-len", "1mb"}};
   bench.lead();
   std::string state;
@@ -424,7 +424,7 @@ TEST_CASE("stream: a state that is longer than a command of Redis is written, an
   CHECK_FALSE(expand_state(saved.substr(0, saved.size() / 2)).ok());
 }
 
-TEST_CASE("stream: an entry that is too long even then becomes a gap") {
+TEST_CASE("store: an entry that is too long even then becomes a gap") {
   const Fields fields = actors::to_fields({.run = "1", .turn = 7, .state = std::string(200, 'x')});
   const actors::JournalEntry gap = actors::read_entry(fit_entry(fields, 100)).value();
   CHECK(gap.kind == actors::EntryKind::gap);

@@ -283,7 +283,7 @@ TEST_CASE("stats: 20 000 mutations: malformed or in bounds, never worse") {
   CHECK(good > 100);
 }
 
-TEST_CASE("order: written and read back: the same") {
+TEST_CASE("command: written and read back: the same") {
   AgentCommand command;
   command.kind = CommandKind::cancel;
   command.boot.text = "b1";
@@ -376,7 +376,7 @@ TEST_CASE("reply: resumed from a sleep nobody ordered: no order in it") {
   CHECK_FALSE(decode_reply(as_value(encode_reply(reply))).ok());
 }
 
-TEST_CASE("hello: written and read back: the same, with 4096 VMs too") {
+TEST_CASE("host info: written and read back: the same, with 4096 VMs too") {
   for (const int vms : {0, 1, 4'096}) {
     HostInfo info = info_of(vms);
     if (vms == 1) info.vms[0].unmovable = "has a PCI device of the host";
@@ -392,7 +392,7 @@ TEST_CASE("hello: written and read back: the same, with 4096 VMs too") {
   }
 }
 
-TEST_CASE("hello: never said: refused; garbage: malformed, and the error says where") {
+TEST_CASE("host info: never said: refused; garbage: malformed, and the error says where") {
   CHECK(decode_info(as_value({})).error().code == Errc::refused);
   CHECK(decode_info(as_value(encode_info(info_of(4'097)))).error().code == Errc::malformed);
   const std::string vm = R"({"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1})";
@@ -437,7 +437,8 @@ TEST_CASE("hello: never said: refused; garbage: malformed, and the error says wh
 }
 
 // Hosts are upgraded one by one, before or after the controller.
-TEST_CASE("hello: of another version: fields nobody knows are passed over, facts only if need be") {
+TEST_CASE(
+    "host info: of another version: fields nobody knows are passed over, facts only if need be") {
   const std::string vm =
       R"([{"vm":")" + uuid(1) + R"(","name":"a","vcpus":1,"max_memory_kib":1,"colour":"red"}])";
   for (const char* facts :

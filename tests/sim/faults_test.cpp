@@ -76,7 +76,7 @@ TEST_CASE("faults: an idle host's figures hardly move: believed all the same") {
                   "host wh awake -> unreachable"));
 }
 
-TEST_CASE("faults: an agent dies: its host is silent till its successor says hello") {
+TEST_CASE("faults: an agent dies: its host is unreachable till its successor sends info") {
   const std::string tail = tail_with("  - {kind: agent_dead, host: srv, at: 20s, until: 30s}");
   INFO(tail);
   CHECK(has(tail, "host srv awake -> unreachable"));

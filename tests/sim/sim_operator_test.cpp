@@ -57,7 +57,7 @@ class Run {
   Simulation run_;
 };
 
-TEST_CASE("hands: the referee notices a printed command that destroys the only copy of a VM") {
+TEST_CASE("manual: the referee notices a printed command that destroys the only copy of a VM") {
   const auto scenario =
       std::get<Scenario>(read_scenario(kWorld + std::string{"{kind: pause, vm: it, at: 5s}"}));
   reactor::VirtualLoop loop;
@@ -74,7 +74,7 @@ TEST_CASE("hands: the referee notices a printed command that destroys the only c
   CHECK(referee.broken().size() == 1);
 }
 
-TEST_CASE("hands: a VM that its owner paused stays paused where it is, and moves once it runs") {
+TEST_CASE("manual: a VM that its owner paused stays paused where it is, and moves once it runs") {
   for (const char* at : {"5s", "9500ms"}) {  // also as its migration begins
     Run paused{std::string{"{kind: pause, vm: it, at: "} + at + "}"};
     INFO(paused.tail);
@@ -87,7 +87,7 @@ TEST_CASE("hands: a VM that its owner paused stays paused where it is, and moves
   }
 }
 
-TEST_CASE("hands: a VM that is destroyed on its source after the switch ends on its target, too") {
+TEST_CASE("manual: a VM that is destroyed on its source after the switch ends on its target, too") {
   Run run{"{kind: destroy_source, vm: it, at: 9500ms}"};
   INFO(run.tail);
   CHECK(run.well());
@@ -95,7 +95,7 @@ TEST_CASE("hands: a VM that is destroyed on its source after the switch ends on 
   CHECK(actors::ports::is_gone(run.look("wh").state));
 }
 
-TEST_CASE("hands: a VM that somebody ended stays so; once he starts it, it moves again") {
+TEST_CASE("manual: a VM that somebody ended stays so; once he starts it, it moves again") {
   const std::pair<const char*, ShutoffReason> kinds[] = {{"save", ShutoffReason::saved},
                                                          {"shut_down", ShutoffReason::shut_down},
                                                          {"destroy", ShutoffReason::destroyed}};
@@ -115,7 +115,7 @@ TEST_CASE("hands: a VM that somebody ended stays so; once he starts it, it moves
 }
 
 // At 10.8 s it runs on `wh`, and half of its memory has come.
-TEST_CASE("hands: destroyed in the middle of a migration: no loss, and not started anew") {
+TEST_CASE("manual: destroyed in the middle of a migration: no loss, and not started anew") {
   for (const char* at : {"9500ms", "10800ms"}) {
     Run run{std::string{"{kind: destroy, vm: it, at: "} + at +
             "}\nconf: {migration: {on_lost: restart}}"};
@@ -126,7 +126,7 @@ TEST_CASE("hands: destroyed in the middle of a migration: no loss, and not start
 }
 
 // nemuri is about to migrate it, too, and is refused.
-TEST_CASE("hands: migrated to a third host and shut down there: no loss, and not started anew") {
+TEST_CASE("manual: migrated to a third host and shut down there: no loss, and not started anew") {
   Run run{
       "{kind: migrate, vm: it, to: other, at: 9030ms}\n"
       "  - {kind: shut_down, vm: it, at: 11600ms}\n"
@@ -136,7 +136,7 @@ TEST_CASE("hands: migrated to a third host and shut down there: no loss, and not
   CHECK(run.look("other").shutoff == ShutoffReason::shut_down);
 }
 
-TEST_CASE("hands: somebody migrates a VM: nemuri knows where it is, and may move it later") {
+TEST_CASE("manual: somebody migrates a VM: nemuri knows where it is, and may move it later") {
   for (const char* kind : {"migrate", "migrate_bare"}) {
     Run run{std::string{"{vm: it, to: other, at: 5s, kind: "} + kind + "}"};
     INFO(run.tail);
@@ -146,7 +146,7 @@ TEST_CASE("hands: somebody migrates a VM: nemuri knows where it is, and may move
 }
 
 // libvirt refuses to resume it until it has arrived.
-TEST_CASE("hands: migrated while it is paused, and resumed meanwhile: it runs") {
+TEST_CASE("manual: migrated while it is paused, and resumed meanwhile: it runs") {
   Run run{
       "{kind: pause, vm: it, at: 5s, until: 9500ms}\n"
       "  - {kind: migrate, vm: it, to: other, at: 9s}"};
@@ -155,14 +155,14 @@ TEST_CASE("hands: migrated while it is paused, and resumed meanwhile: it runs") 
   CHECK(run.look("wh").state == DomainState::running_migrated);
 }
 
-TEST_CASE("hands: a backup is at work: the VM moves once it is over") {
+TEST_CASE("manual: a backup is at work: the VM moves once it is over") {
   Run run{"{kind: job, vm: it, at: 5s, until: 40s}"};
   INFO(run.tail);
   CHECK(run.well());
   CHECK(run.look("wh").state == DomainState::running_migrated);
 }
 
-TEST_CASE("hands: shut down, undefined, and defined and started on another host") {
+TEST_CASE("manual: shut down, undefined, and defined and started on another host") {
   Run run{"{kind: undefine, vm: it, to: other, at: 5s, until: 20s}"};
   INFO(run.tail);
   CHECK(run.well());

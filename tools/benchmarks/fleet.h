@@ -11,7 +11,7 @@ using drivers::sim::Duration;
 
 inline constexpr std::int64_t kGib = 1 << 20;  ///< in KiB
 
-/// Mostly idle, sometimes busy, for five minutes each, as PlanetLab's VMs are: 12 % of a core on
+/// Mostly idle, sometimes busy, for 5 min each, like PlanetLab's VMs: 12 % of a core on
 /// average.
 inline drivers::sim::LoadModes load() {
   constexpr drivers::sim::Ucores kPercent = 10'000;

@@ -1,4 +1,4 @@
-// What one VM sample costs on its way in: RESP through hiredis' reader, the decoder, the
+// The cost of reading a VM sample: RESP through hiredis' reader, the decoder, the
 // reconciler.
 //
 // Process CPU per VM sample (items); a batch is 100 hosts of 20 VMs, as one XREAD gives them.

@@ -1,5 +1,4 @@
-// What `pack` needs to plan for 1 000 equal hosts with 10 000 VMs, when one host in a hundred is
-// full.
+// What `pack` needs to plan for 1 000 equal hosts with 10 000 VMs, when 1 % of the hosts are full.
 //
 // An item is one plan, of process CPU. "relieve" is the plan of a turn in which these hosts
 // changed. "empty" also looks for hosts whose VMs all fit elsewhere, which happens once a minute.

@@ -6,7 +6,7 @@
 
 namespace command_line {
 
-/// Adds `nemuri agent`. It also reads options from a file, so its callback may throw a
+/// Adds `nemuri agent`. Its callback reads an options file, so it may throw
 /// CLI::ParseError.
 void add_agent(CLI::App& app, int& exit_code);
 

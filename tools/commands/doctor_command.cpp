@@ -1,4 +1,4 @@
-// nemuri doctor: checks whether every VM can migrate to every host. If not, says why and what to
+// nemuri doctor: can every VM migrate to every host? If not, says why and what to
 // do.
 
 #include <algorithm>

@@ -97,7 +97,7 @@ void print_hosts(const std::map<std::string, Joules>& hosts) {
                share(joules.metered_ms, joules.covered_ms));
 }
 
-// Prints the energy that each VM added to the idle power of its hosts, the largest first.
+// Prints the energy that each VM added to its hosts' idle power, the largest first.
 void print_vms(const std::map<std::string, Joules>& vms, const drivers::EnergySettings& settings) {
   std::vector<std::pair<std::int64_t, std::string>> most;
   std::int64_t all = 0;

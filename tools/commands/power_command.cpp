@@ -15,7 +15,7 @@ using actors::Json;
 
 namespace {
 
-/// Asks the controller for drills (sleep and wake tests). Returns the hosts that it will test.
+/// Asks the controller for wake tests. Returns the hosts that it will test.
 /// Errors: unreachable, refused.
 reactor::Result<std::set<std::string>> ask_for_wake_tests(const TestOptions& options) {
   const auto answer =
@@ -25,7 +25,7 @@ reactor::Result<std::set<std::string>> ask_for_wake_tests(const TestOptions& opt
   return answer.value()["hosts"].get<std::set<std::string>>();
 }
 
-/// The result of a drill in a line of the tail. True: passed. False: failed or was not possible.
+/// The result of a wake test in a tail line. True: passed. False: failed or was not possible.
 /// None: the line has no result.
 std::optional<bool> outcome(const Json& line) {
   const std::string code = line["reason"].value("code", ""), to = line.value("to", "");

@@ -66,7 +66,7 @@ void Waking::next() {
               [this](const Result<Unit>& result) { answered(result); });
 }
 
-// Tries the next way after any error, even outcome_unknown: a second wake request does no harm.
+// Tries the next method after any error, even outcome_unknown: a second wake request does no harm.
 void Waking::answered(const Result<Unit>& result) {
   const std::string kind{drivers::kind_of(power_.wake[place_++])};
   if (!result.ok()) {
@@ -128,7 +128,7 @@ std::string unknown_host(const WakeOptions& options, const Loaded& config) {
   return {};
 }
 
-/// Wakes the hosts. Returns the number of hosts for which every way failed.
+/// Wakes the hosts. Returns the number of hosts for which every method failed.
 std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId>& hosts,
                  reactor::Duration watch) {
   reactor::Loop loop;

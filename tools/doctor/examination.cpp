@@ -152,7 +152,7 @@ void Examination::connected(const HostId& name, actors::ports::HostDomains look)
   inspect(host);
 }
 
-// Nothing to do: if the link breaks, the calls to this host report the error.
+// Nothing to do: if the connection breaks, the calls to this host report the error.
 void Examination::disconnected(const HostId& /*host*/, std::string /*why*/) {}
 
 // Tests the first and the last migration port. Nothing listens there before a migration, so a

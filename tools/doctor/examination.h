@@ -1,6 +1,5 @@
 // Examines a whole pool once, without its controller: first the agents' hashes in Redis, then
-// libvirt on every host, then the VMs' resources. It changes no VM, and every wait has a time
-// limit.
+// libvirt on every host, then the VMs' resources. It changes no VM, and all waits time out.
 #pragma once
 
 #include <functional>
@@ -26,13 +25,13 @@ class Examination final : private actors::ports::HypervisorListener {
               const reactor::Result<drivers::redis::Endpoint>& redis, reactor::Duration limit);
 
   /// `done` runs once, on the loop. Each of these steps can take up to `limit`: reading Redis,
-  /// connecting to libvirt, the survey, and comparing CPUs.
+  /// connecting to libvirt, the inspection, and comparing CPUs.
   void begin(Subjects subjects, std::function<void(PoolSeen)> done);
 
  private:
   void connected(const actors::HostId& name, actors::ports::HostDomains look) override;
   void disconnected(const actors::HostId& host, std::string why) override;
-  void domain_event(actors::ports::EventReport /*news*/) override {}
+  void domain_event(actors::ports::EventReport /*event*/) override {}
   void stats(actors::ports::MigrationStats /*stats*/) override {}
 
   void agents_said(AgentsSaid said);

@@ -54,7 +54,7 @@ void RedisProbe::heard_sample(const HostId& host, const Result<const redisReply*
   answered();
 }
 
-// The order has the epoch that the agent knows, so that it neither yields to a controller nor
+// The command has the epoch that the agent knows, so that it neither yields to a controller nor
 // replaces one.
 void RedisProbe::probe(const actors::ports::HostInfo& host, actors::ports::Probe probe,
                        const Probed& done) {

@@ -58,7 +58,7 @@ ManualAction deed(Random random, Duration at, const Scenario& scenario) {
   return out;
 }
 
-// Somebody migrates a VM and then stops it, at about the time when a fault hides this from the
+// Somebody migrates a VM and stops it, about when a fault hides this from the
 // controller.
 void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
                       std::vector<ManualAction>& deeds) {
@@ -79,8 +79,7 @@ void add_unseen_deeds(Random random, const Scenario& scenario, Duration calm,
   deeds.push_back({kStops.at(place(random, kStops.size())), vm, 0, stop});
 }
 
-// These deeds need a postcopy, so they seldom happen. They do not keep other deeds away from the
-// VM.
+// These deeds need a postcopy, so they seldom happen. They block no other deeds on the VM.
 ManualAction late_destroy(ManualActionKind kind, Random random, const Scenario& scenario,
                           Duration calm) {
   return {.kind = kind,

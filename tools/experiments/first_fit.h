@@ -1,6 +1,6 @@
 // First Fit: each VM goes to the first host that has room for it. Pure.
 //
-// The baseline `ideal` uses it to find how many hosts are needed if moves take no time (paper
+// The baseline `ideal` uses it to count the hosts needed if moves take no time (paper
 // §IV-C).
 #pragma once
 

@@ -60,8 +60,7 @@ void Recorder::look_at_host(std::size_t place, std::int64_t ms) {
 }
 
 // Domains keep their order in the host's list, and new ones are added at its end. So this goes
-// through the old and the new list only once. It misses a domain that came and went within the
-// second.
+// through the old and the new list only once. It misses a domain that came and went meanwhile.
 void Recorder::look_at_vms(std::size_t place, std::int64_t ms) {
   const Host& host = world_.hosts()[place];
   HostSecond& out = second_.hosts[place];

@@ -56,7 +56,7 @@ bool Referee::in_use(std::size_t host) const {
 }
 
 // True if the controller may not know that the host is in use: somebody else migrates a VM to it,
-// its libvirt cannot be reached, or all its domains are very new. Then an order to sleep is no
+// its libvirt cannot be reached, or all its domains are very new. Then a command to sleep is no
 // error, and the agent refuses it.
 bool Referee::just_begun(std::size_t host) const {
   const Host& there = models_.world().hosts()[host];

@@ -8,8 +8,7 @@
 
 namespace sim_tool {
 
-/// Calls `work(i)` for each i below `count`, at most `at_once` at a time, and returns when all have
-/// ended.
+/// Calls `work(i)` for each i below `count`, at most `at_once` at a time, and waits for all.
 template <class Result>
 std::vector<Result> in_order(std::size_t count, int at_once,
                              const std::function<Result(std::size_t)>& work) {

@@ -115,8 +115,7 @@ report::Mode mode_of(const Plan& plan, RunKind kind, std::vector<RunResult>& res
   return out;
 }
 
-// `rows`: the figures of `results`, compared with the baselines. Moves the recordings out of
-// `results`.
+// `rows`: the figures of `results`, compared with the baselines. Moves their recordings out.
 report::Report report_of(const Plan& plan, std::vector<RunResult>& results,
                          const std::vector<RunSummary>& rows) {
   report::Report out{.scenario = plan.scenario.name,

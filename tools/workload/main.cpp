@@ -1,4 +1,4 @@
-// The only program of a lab guest, so it runs as process 1. It takes orders on the second serial
+// The only program of a lab guest, so it runs as process 1. It takes commands on the second serial
 // port, one per line: load PERCENT MIB_PER_S [MIB] | stat | verify | ping WORD | off
 // The kernel's command line sets SEED. For a disk and a network card: ADDRESS, PEER and IO_RATE.
 #include <arpa/inet.h>
@@ -73,7 +73,7 @@ int open_port() {
   return port;
 }
 
-// Reads one order, without its newline. Empty: no order has arrived.
+// Reads one command, without its newline. Empty: no command has arrived.
 std::string read_order(int port) {
   std::array<char, 256> line;
   const ssize_t size = read(port, line.data(), line.size());

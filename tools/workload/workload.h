@@ -58,13 +58,13 @@ class Worker {
  public:
   Worker(Memory& memory, unsigned long seed) : memory_(memory), random_(seed) {}
 
-  /// Carries out an order, and returns "ok ..." or "err ...".
+  /// Carries out a command, and returns "ok ..." or "err ...".
   std::string answer(const std::string& order, double now_s);
 
   /// Does the next task if it is due. Returns false if no task is due.
   bool work(double now_s);
 
-  /// Sleeps until the next task, or until `port` has an order, but 1 s at most.
+  /// Sleeps until the next task, or until `port` has a command, but 1 s at most.
   void sleep(int port);
 
  private:

@@ -1,5 +1,5 @@
 // Reads decimal numbers of scenario files, such as "0.05%" of a core and "89.4W". conf.yaml has
-// only whole numbers, but the paper's idle VMs use less than a thousandth of a core. Results are
+// only whole numbers, but the paper's idle VMs use under 0.001 cores. Results are
 // integers.
 #pragma once
 
