@@ -45,13 +45,13 @@ void Migration::conclude(const reactor::Error& error, Turn& turn) {
 void Migration::conclude_from_poll(Turn& turn) {
   const DomainState from = source(), to = target();
   const bool restarting = is<phase::Restarting>();
-  const auto started_on = restarting ? std::nullopt : evidence_.started_on;
+  const auto& started_on = evidence_.started_on;
   const bool under_way = !restarting && (call_ == Call::running || evidence_.source.job);
   const bool paused = from == DomainState::paused_migrating && !evidence_.switched() &&
                       !evidence_.target.handover_at;
   if (found_ == Found::nowhere && (is_part(from) || is_part(to))) found_ = Found::under_way;
   turn.polled = false;
-  if (runs_here(to) && is_gone(from) && started_on != End::target) {
+  if (runs_here(to) && is_gone(from) && (restarting || started_on != End::target)) {
     // The answers may overtake the event with the statistics.
     if (stats_ || found_ != Found::begun || confirmed(Suspicion::arrived, turn)) arrive(turn);
   } else if ((runs_here(from) || paused) && is_gone(to) && !under_way) {
