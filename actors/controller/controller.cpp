@@ -103,17 +103,17 @@ void Controller::keep_state(EntryKind kind) {
 // Effects with consequences, except an abort, wait until the turn is in the journal. If the journal
 // cannot be written, they are not carried out.
 void Controller::keep(JournalEntry entry) {
-  std::vector<Effect> gated;
+  std::vector<Effect> deferred;
   for (const Effect& effect : entry.effects)
-    waits_for_journal(effect) ? gated.push_back(effect) : carry(effect);
-  if (setup_.journaled) return write(to_fields(std::move(entry)), std::move(gated));
-  if (!gated.empty()) write({}, std::move(gated));
+    waits_for_journal(effect) ? deferred.push_back(effect) : carry(effect);
+  if (setup_.journaled) return write(to_fields(std::move(entry)), std::move(deferred));
+  if (!deferred.empty()) write({}, std::move(deferred));
 }
 
-void Controller::write(ports::JournalFields fields, std::vector<Effect> gated) {
+void Controller::write(ports::JournalFields fields, std::vector<Effect> deferred) {
   const auto entry = unconfirmed_.insert(unconfirmed_.end(), std::move(fields));
-  auto release = in_run([this, gated = std::move(gated)](const Result<StreamId>& result) {
-    for (const Effect& effect : gated)
+  auto release = in_run([this, deferred = std::move(deferred)](const Result<StreamId>& result) {
+    for (const Effect& effect : deferred)
       result.ok() ? carry(effect) : report(effect, input::Failure{Errc::busy, detail_of(result)});
   });
   auto done = [this, entry, release = std::move(release)](const Result<StreamId>& result) {

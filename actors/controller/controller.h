@@ -99,7 +99,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void put(Input input);
   void keep(JournalEntry entry);
   void keep_state(EntryKind kind);
-  void write(ports::JournalFields fields, std::vector<Effect> gated);
+  void write(ports::JournalFields fields, std::vector<Effect> deferred);
   void keep_for_later(ports::JournalFields fields);
   void write_backlog();
   void commit(

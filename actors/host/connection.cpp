@@ -27,7 +27,7 @@ bool HostActor::take(const HostTurn& turn, const ports::HostSample& sample, Host
   };
   const auto before = fault();
   const auto verdict = guard_.judge(turn.now, sample, info_ ? info_->cores : std::nullopt);
-  if (fault() != before) tell(turn, Doubted{guard_.wrong()});
+  if (fault() != before) tell(turn, SamplesIgnored{guard_.wrong()});
   if (verdict == anew) load.forget();
   const bool taken = (verdict == good || verdict == anew) &&
                      load.take(turn.now, sample, turn.settings, info_ ? info_->capacity : Mcores{});

@@ -64,7 +64,7 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
   tell(turn, Connected{connected()});
   if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
-    tell(turn, SaidDown{});
+    tell(turn, ReportedDown{});
   tell(turn, needed(turn, demand));
   report_idle(turn, demand.may_act && demand.vms == 0);
 
@@ -208,7 +208,7 @@ void HostActor::wake_failed(const HostTurn& turn, std::int64_t attempt, std::str
 
 // An unknown power state causes a wake, and a dry run wakes no host.
 void HostActor::power_read(const HostTurn& turn, std::optional<ports::Power> power) {
-  if (power || !turn.settings.dry_run) tell(turn, PowerSaid{power});
+  if (power || !turn.settings.dry_run) tell(turn, PowerRead{power});
 }
 
 void HostActor::use(const HostTurn& turn, ManualUse how) {

@@ -124,7 +124,7 @@ void PowerMachine::note(const Turn& turn) {
                           wake_test_ = needed.wake_test;
                           reserve_ = needed.reserve;
                         },
-                        [&](const Doubted& doubted) { doubt_ = doubted.why; },
+                        [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
                         [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
              turn.event);
 }
@@ -161,8 +161,8 @@ bool PowerMachine::heard(const Turn& turn) const {
 PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
   if (heard(turn))
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
-  if (turn.get<SaidDown>()) return Step{asleep, {.code = reported_down}};
-  const auto* said = turn.get<PowerSaid>();
+  if (turn.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
+  const auto* said = turn.get<PowerRead>();
   if (said && !said->power) return wake_unseen(turn);
   if (said && said->power != ports::Power::on) return Step{asleep, {.code = power_asleep}};
   const Instant asked = asked_power_ ? std::max(*asked_power_, since_) : since_;
@@ -225,7 +225,7 @@ PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
   const Duration limit = turn.settings.unreachable_after;
   const Duration silence = turn.now - std::max(sampled_.value_or(since_), since_);
   const Duration disconnected = turn.now - std::max(disconnected_at_.value_or(since_), since_);
-  if (silence >= limit && doubt_) return Step{unreachable, *doubt_};
+  if (silence >= limit && sample_fault_) return Step{unreachable, *sample_fault_};
   if (silence >= limit)
     return Step{unreachable, {.code = no_sample, .values = {silence.count(), limit.count()}}};
   if (!connected_ && disconnected >= limit)
@@ -280,7 +280,7 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
 // Asleep means: the agent said goodbye, the host is unreachable, and `suspend.verify` is satisfied.
 PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
-  if (const auto* said = turn.get<PowerSaid>())
+  if (const auto* said = turn.get<PowerRead>())
     return said->power && sleeps(*said->power, turn.config.verify) ? fell_asleep(turn) : Next{};
   const Instant quiet_since = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
   if (turn.now - quiet_since < turn.settings.unreachable_after) return {};
@@ -345,7 +345,7 @@ std::optional<Instant> PowerMachine::due(const HostConfig& config,
     case awake:
       return std::min(missing_at(settings),
                       may_suspend_ ? idle_at(config, settings) : Instant::max());
-    case suspending: return std::min(until_, proof_at(settings));
+    case suspending: return std::min(until_, verify_at(settings));
     case waking: return std::min(until_, waking_.due(settings));
     case faulty: return until_;
   }
@@ -369,7 +369,7 @@ Instant PowerMachine::idle_at(const HostConfig& config, const PowerSettings& set
                   manual_use_ && !wake_test_ ? *manual_use_->clears_at : Instant{});
 }
 
-Instant PowerMachine::proof_at(const PowerSettings& settings) const {
+Instant PowerMachine::verify_at(const PowerSettings& settings) const {
   if (!goodbye_at_) return Instant::max();
   const Instant quiet = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
   return std::max(quiet + settings.unreachable_after,

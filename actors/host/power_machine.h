@@ -10,8 +10,8 @@
 
 namespace actors {
 
-// Events. Needed, Connected, Sampled, Doubted and SaidDown describe a state and may repeat. The
-// others happen once.
+// Events. Needed, Connected, Sampled, SamplesIgnored and ReportedDown describe a state and may
+// repeat. The others happen once.
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
@@ -25,10 +25,10 @@ struct Connected {
 struct Sampled {                         ///< a fresh sample; sent only after the agent's info
   std::optional<reactor::Instant> at{};  ///< when it was taken; none: now
 };
-struct Doubted {  ///< why its samples are ignored (sample_guard.h)
+struct SamplesIgnored {  ///< why its samples are ignored (sample_guard.h)
   std::optional<Reason> why;
 };
-struct SaidDown {};       ///< its agent's last report was that the host goes to sleep
+struct ReportedDown {};   ///< its agent's last report was that the host goes to sleep
 struct CommandAnswered {  ///< the answer of the agent
   ports::ReplyKind kind = ports::ReplyKind::accepted;
   ports::RefusalKind refusal = ports::RefusalKind::none;
@@ -46,12 +46,12 @@ struct ManualUse {    ///< a person or another tool uses the host
   std::optional<reactor::Instant> until{};  ///< end of the use; none: now + power.manual_grace
 };
 struct Released {};  ///< no person needs the host any more, so a failed wake is not repeated
-struct PowerSaid {
+struct PowerRead {
   std::optional<ports::Power> power;  ///< none: not known
 };
 using HostEvent =
-    std::variant<Needed, Connected, Sampled, Doubted, SaidDown, CommandAnswered, CommandLost,
-                 WakeFailed, ManualUse, Released, PowerSaid, reactor::Tick>;
+    std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown, CommandAnswered,
+                 CommandLost, WakeFailed, ManualUse, Released, PowerRead, reactor::Tick>;
 
 enum class HostState { unreachable, awake, suspending, asleep, waking, faulty };
 constexpr auto names(HostState) {
@@ -120,7 +120,7 @@ class PowerMachine {
     archive("failures", self.failures_)("waking", self.waking_)("goodbye_at", self.goodbye_at_);
     archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
     archive("stranger", self.stranger_)("drill", self.wake_test_)("reserve", self.reserve_);
-    archive("doubt", self.doubt_)("hand", self.manual_use_)("refused", self.refused_);
+    archive("doubt", self.sample_fault_)("hand", self.manual_use_)("refused", self.refused_);
     archive("wanted", self.wanted_);
   }
 
@@ -154,7 +154,7 @@ class PowerMachine {
   bool heard(const Turn& turn) const;
   reactor::Instant unneeded_at(const HostConfig& config, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
-  reactor::Instant proof_at(const PowerSettings& settings) const;
+  reactor::Instant verify_at(const PowerSettings& settings) const;
 
   HostState state_ = HostState::unreachable;
   reactor::Instant since_{};                 ///< when the current state began
@@ -166,8 +166,8 @@ class PowerMachine {
   std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
   bool may_suspend_ = false;
   bool stranger_ = false, wake_test_ = false, reserve_ = false;
-  std::optional<Reason> doubt_;  ///< why its samples are ignored
-  std::int64_t failures_ = 0;    ///< failures in a row
+  std::optional<Reason> sample_fault_;  ///< why its samples are ignored
+  std::int64_t failures_ = 0;           ///< failures in a row
   Waking waking_;
   bool refused_ = false;                        ///< see refused_sleep()
   bool down_ = false;                           ///< was `asleep`, and has not been `awake` since

@@ -37,7 +37,7 @@ void HostRecord::woke(Instant now, const HostConfig& config, std::int64_t method
   if (resumed) woke_at_ = now;
   count(true);
   took_.add(took);
-  had_turns(config, method);
+  count_tries(config, method);
   WakeMethodRecord& record = of(config, method);
   ++record.woke;
   record.took.add(by_method);
@@ -45,7 +45,7 @@ void HostRecord::woke(Instant now, const HostConfig& config, std::int64_t method
 
 void HostRecord::failed(const HostConfig& config, std::int64_t method) {
   count(false);
-  had_turns(config, method);
+  count_tries(config, method);
 }
 
 void HostRecord::count(bool good) {
@@ -55,7 +55,7 @@ void HostRecord::count(bool good) {
   last_ += good ? '+' : '-';
 }
 
-void HostRecord::had_turns(const HostConfig& config, std::int64_t method) {
+void HostRecord::count_tries(const HostConfig& config, std::int64_t method) {
   for (std::int64_t i = 0; i <= method; ++i)
     ++of(config, i).tried;
 }

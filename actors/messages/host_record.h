@@ -101,7 +101,7 @@ class HostRecord {
 
  private:
   void count(bool good);
-  void had_turns(const HostConfig& config, std::int64_t method);
+  void count_tries(const HostConfig& config, std::int64_t method);
   WakeMethodRecord& of(const HostConfig& config, std::int64_t method);
 
   std::optional<reactor::Instant> woke_at_;

@@ -178,7 +178,7 @@ class Migration {
   void keep_to_limit(phase::Copying& copying, ports::MigrationMode mode, Turn& turn);
   void take_answers(Recovery& recovery, Turn& turn);
   void take_step(const Recovery& recovery, RecoveryStep step, Turn& turn);
-  void restart(Restart& restart, Turn& turn);
+  void go_on(Restart& restart, Turn& turn);
   void take_step(RestartStep step, Turn& turn);
 
   // outcome.cpp

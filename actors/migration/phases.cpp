@@ -107,7 +107,7 @@ void Migration::step(phase::Recovering& recovery, Turn& turn) {
 // After a failed resume the migration may still continue. After its connection was closed, the
 // target reports the failure. So poll after both answers.
 void Migration::take_answers(Recovery& recovery, Turn& turn) {
-  if (const auto* sent = turn.get<CloseSent>()) recovery.ordered(sent->command);
+  if (const auto* sent = turn.get<CloseSent>()) recovery.command_sent(sent->command);
   if (const auto* resume = turn.get<ResumeEnded>()) {
     poll_soon(turn);
     if (!resume->error || !recovery.resuming()) return;
@@ -118,7 +118,7 @@ void Migration::take_answers(Recovery& recovery, Turn& turn) {
   const auto* agent = turn.get<CloseAnswered>();
   if (!agent || recovery.progresses() || (agent->answered && recovery.is_old(agent->command)))
     return;
-  if (agent->why_not && recovery.orders() > 0 && !recovery.operator_told())
+  if (agent->why_not && recovery.commands() > 0 && !recovery.operator_told())
     report({Code::not_ended, {}, plan_.target.text, *agent->why_not}, turn);
   agent->answered ? recovery.answered(!agent->why_not) : recovery.command_not_sent();
   poll_soon(turn);
@@ -141,7 +141,7 @@ void Migration::take_step(const Recovery& recovery, RecoveryStep step, Turn& tur
       return turn.ask(MigrationEffect::resume);
     case RecoveryStep::end_incoming:
     case RecoveryStep::pause_and_end:
-      if (recovery.orders() == 1) say(Code::half_open_ended, waited);
+      if (recovery.commands() == 1) say(Code::half_open_ended, waited);
       turn.ask(MigrationEffect::end_incoming);
       if (step == RecoveryStep::pause_and_end) turn.ask(MigrationEffect::pause_source);
   }
@@ -178,13 +178,13 @@ void Migration::step(phase::Restarting& restarting, Turn& turn) {
     steps.found_definition();
     poll_soon(turn);
   }
-  if (turn.polled) restart(steps, turn);
+  if (turn.polled) go_on(steps, turn);
 }
 
 // Continues the restart, unless a person has intervened. One sign of a person: the VM was started
 // and then shut down. Another sign: the VM ran on the target and its definition is gone there,
 // because nemuri removes no definition.
-void Migration::restart(Restart& restart, Turn& turn) {
+void Migration::go_on(Restart& restart, Turn& turn) {
   const HostEvidence& there = evidence_.target;
   const bool starts_there = target() == DomainState::paused_migrating && !there.job;
   const DomainState from = source(), to = starts_there ? DomainState::paused : target();

@@ -131,7 +131,7 @@ RecoveryStep Recovery::end_half_open(Instant now, const MigrationSettings& setti
   if (now < due || !may_end) return RecoveryStep::wait;
   half_open_.commanded_at = now;
   half_open_.refused = false;
-  ++half_open_.orders;
+  ++half_open_.commands;
   note_command(now, settings);
   return how;
 }

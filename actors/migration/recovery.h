@@ -54,7 +54,7 @@ class Recovery {
   /// Resuming failed. `begun`: the call reached libvirt, so this attempt counts.
   void failed(reactor::Instant now, const MigrationSettings& settings, bool begun);
   /// Remembers the id of the command to close the connection.
-  void ordered(const CommandId& command) { command_ = command; }
+  void command_sent(const CommandId& command) { command_ = command; }
   /// True if this is an older command, whose answer does not matter.
   bool is_old(const CommandId& command) const { return command_ && *command_ != command; }
   /// The agent answered the command. `ended`: it closed the connection.
@@ -74,7 +74,7 @@ class Recovery {
     return now - half_open_.since.value_or(now);
   }
   /// How often the target's agent was told to close the connection.
-  std::int64_t orders() const { return half_open_.orders; }
+  std::int64_t commands() const { return half_open_.commands; }
   bool operator_told() const { return half_open_.told; }
 
   static void fields(auto& archive, auto& self) {
@@ -93,12 +93,12 @@ class Recovery {
   struct HalfOpen {
     std::optional<reactor::Instant> since;         ///< none: the target does not wait
     std::optional<reactor::Instant> commanded_at;  ///< when its agent was last told to disconnect
-    std::int64_t orders = 0;
+    std::int64_t commands = 0;
     bool refused = false;  ///< the agent refused, or the command was lost
     bool resumed = false;  ///< a resume has been tried during this wait
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
-      archive("since", self.since)("ordered_at", self.commanded_at)("orders", self.orders);
+      archive("since", self.since)("ordered_at", self.commanded_at)("commands", self.commands);
       archive("refused", self.refused)("resumed", self.resumed)("told", self.told);
     }
   };

@@ -85,7 +85,7 @@ void VmCommands::go_on(Host& host) {
   const std::map<VmId, Start> all = host.to_start;
   for (const auto& [vm, start] : all)
     if (start.step > StartStep::ordered) {
-      look_if_started(host, vm, start);
+      check_started(host, vm, start);
     } else if (!is_starting(host)) {
       step(host, vm, host.to_start.at(vm));
     } else if (start.step == StartStep::checked) {
@@ -176,7 +176,7 @@ void VmCommands::answered(Host& host, const VmId& vm,
   context_.may_run(vm, host);
 }
 
-void VmCommands::look_if_started(Host& host, const VmId& vm, const Start& start) {
+void VmCommands::check_started(Host& host, const VmId& vm, const Start& start) {
   if (host.use.residents.contains(vm)) {
     say(host, vm, {.code = ReasonCode::start_done});
     host.to_start.erase(vm);

@@ -29,7 +29,7 @@ class VmCommands {
   void wait_for_room(Host& host, const VmId& vm, Start& start);
   void command(const Host& host, const VmId& vm, Start& start);
   void answered(Host& host, const VmId& vm, const std::optional<input::Failure>& failure);
-  void look_if_started(Host& host, const VmId& vm, const Start& start);
+  void check_started(Host& host, const VmId& vm, const Start& start);
   void refuse(Host& host, const VmId& vm, std::string why);
   void say(const Host& host, const VmId& vm, Reason reason);
 

@@ -25,9 +25,9 @@ TEST_CASE("host: suspending: verified by a command: its power is asked once a se
   life.on(kGoodbye);
   CHECK(life.after(3s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
   CHECK(life.after(900ms, Tick{}).effects.empty());
-  CHECK_FALSE(life.on(PowerSaid{Power::on}).change);
+  CHECK_FALSE(life.on(PowerRead{Power::on}).change);
   CHECK(life.after(100ms, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
-  CHECK(why(life.on(PowerSaid{Power::asleep})) == ReasonCode::confirmed_asleep);
+  CHECK(why(life.on(PowerRead{Power::asleep})) == ReasonCode::confirmed_asleep);
 }
 
 TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
@@ -36,19 +36,19 @@ TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
     life.plan.verify = verify;
     life.on(kGoodbye);
     life.after(3s, Tick{});
-    CHECK(life.on(PowerSaid{Power::off}).change.has_value() == (verify == SuspendCheck::s3));
+    CHECK(life.on(PowerRead{Power::off}).change.has_value() == (verify == SuspendCheck::s3));
   }
 }
 
 TEST_CASE("host: silent: it is off: as good as asleep, it may be woken") {
   HostLife life;
   life.after(10s, Tick{});
-  CHECK(life.on(PowerSaid{Power::off}).change->to == asleep);
+  CHECK(life.on(PowerRead{Power::off}).change->to == asleep);
 }
 
 TEST_CASE("host: suspending: a power read without goodbye proves nothing") {
   HostLife life = suspending_host();
-  CHECK_FALSE(life.on(PowerSaid{Power::asleep}).change);
+  CHECK_FALSE(life.on(PowerRead{Power::asleep}).change);
 }
 
 TEST_CASE("host: suspending: in use after all, or nobody can tell: awake, asked again after 10 s") {

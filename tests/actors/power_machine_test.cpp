@@ -14,7 +14,7 @@ TEST_CASE("host: heard first: awake only when libvirt answers too") {
 
 TEST_CASE("host: silent: its hash says that it went down: asleep") {
   HostLife life;
-  CHECK(why(life.on(SaidDown{})) == ReasonCode::reported_down);
+  CHECK(why(life.on(ReportedDown{})) == ReasonCode::reported_down);
   CHECK(life.actor.state() == asleep);
 }
 
@@ -23,27 +23,27 @@ TEST_CASE("host: silent: its power says that it sleeps: asleep; its hash may be 
   life.on(Tick{});
   CHECK(life.after(9s, Tick{}).effects.empty());
   CHECK(life.after(1s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
-  CHECK_FALSE(life.on(PowerSaid{ports::Power::on}).change);
+  CHECK_FALSE(life.on(PowerRead{ports::Power::on}).change);
   CHECK(life.after(9s, Tick{}).effects.empty());
   CHECK(life.after(1s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
-  CHECK(life.on(PowerSaid{ports::Power::asleep}).change->to == asleep);
+  CHECK(life.on(PowerRead{ports::Power::asleep}).change->to == asleep);
 }
 
 TEST_CASE("host: silent: nobody can tell whether it sleeps: each wake method is tried once") {
   HostLife life;
   life.plan.wake_methods = {"wol", "ipmi"};
   life.after(10s, Tick{});
-  const HostOutcome out = life.on(PowerSaid{});
+  const HostOutcome out = life.on(PowerRead{});
   CHECK(why(out) == ReasonCode::host_unseen);
   CHECK(out.effects == std::vector<HostEffect>{Wake{0, 0}});
-  CHECK(life.after(10s, PowerSaid{}).effects == std::vector<HostEffect>{Wake{1, 1}});
-  CHECK(life.after(10s, PowerSaid{}).effects.empty());
+  CHECK(life.after(10s, PowerRead{}).effects == std::vector<HostEffect>{Wake{1, 1}});
+  CHECK(life.after(10s, PowerRead{}).effects.empty());
 }
 
 TEST_CASE("host: asleep: one that was never heard is woken to say what it has") {
   HostLife life;
   life.after(10s, Tick{});
-  life.on(PowerSaid{ports::Power::asleep});
+  life.on(PowerRead{ports::Power::asleep});
   CHECK_FALSE(life.on(Needed{.vms = 0}).change);
   CHECK(life.on(Needed{.vms = 0, .stranger = true}).change->to == waking);
 }
@@ -63,10 +63,10 @@ TEST_CASE("host: awake: no sample for three seconds, or no libvirt: silent") {
 TEST_CASE("host: awake: its samples are not believed: silent in its time, and why") {
   HostLife life = awake_host();
   const Reason zero{.code = ReasonCode::samples_zero};
-  CHECK_FALSE(life.on(Doubted{zero}).change);
+  CHECK_FALSE(life.on(SamplesIgnored{zero}).change);
   CHECK_FALSE(life.after(2'999ms, Tick{}).change);
   CHECK(life.after(1ms, Tick{}).change->reason == zero);
-  CHECK_FALSE(life.on(Doubted{}).change);
+  CHECK_FALSE(life.on(SamplesIgnored{}).change);
   CHECK(life.on(Sampled{}).change->to == awake);
   CHECK(why(life.after(3s, Tick{})) == ReasonCode::no_sample);
 }
@@ -112,7 +112,7 @@ TEST_CASE("host: awake: empty for long enough: waits for the turn's word on its 
   life.on(kNobody);
   CHECK(life.after(2s, Sampled{}).effects.empty());
   CHECK(life.on(Connected{true}).effects.empty());
-  CHECK(life.on(PowerSaid{}).effects.empty());
+  CHECK(life.on(PowerRead{}).effects.empty());
   CHECK(life.on(Tick{}).effects.empty());
   CHECK(life.on(kOne).effects.empty());
 }
@@ -142,9 +142,9 @@ TEST_CASE(
 
 TEST_CASE("host: waking: a BMC says on, another one off: only its agent's info counts") {
   HostLife life = waking_host();
-  CHECK_FALSE(life.after(5s, PowerSaid{Power::on}).change);
-  CHECK_FALSE(life.on(PowerSaid{Power::off}).change);
-  CHECK(why(life.after(175s, PowerSaid{Power::on})) == ReasonCode::wake_timed_out);
+  CHECK_FALSE(life.after(5s, PowerRead{Power::on}).change);
+  CHECK_FALSE(life.on(PowerRead{Power::off}).change);
+  CHECK(why(life.after(175s, PowerRead{Power::on})) == ReasonCode::wake_timed_out);
 }
 
 TEST_CASE(
@@ -258,18 +258,18 @@ HostEvent any_event(Dice& dice) {
     case 1: return kNobody;
     case 2: return Connected{dice.one_in(2)};
     case 3: return Sampled{};
-    case 4: return SaidDown{};
+    case 4: return ReportedDown{};
     case 5: return kGoodbye;
     case 6:
       return CommandAnswered{
           static_cast<ReplyKind>(dice.roll(4)), static_cast<RefusalKind>(dice.roll(6)), {}};
     case 7: return CommandLost{"gone"};
-    case 8: return PowerSaid{static_cast<Power>(dice.roll(3))};
-    case 11: return PowerSaid{};
+    case 8: return PowerRead{static_cast<Power>(dice.roll(3))};
+    case 11: return PowerRead{};
     case 12: return ManualUse{"by a test"};
     case 9:
-      return Doubted{dice.one_in(2) ? std::optional{Reason{.code = ReasonCode::samples_zero}}
-                                    : std::nullopt};
+      return SamplesIgnored{dice.one_in(2) ? std::optional{Reason{.code = ReasonCode::samples_zero}}
+                                           : std::nullopt};
     default: return Tick{};
   }
 }

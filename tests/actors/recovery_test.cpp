@@ -138,7 +138,7 @@ TEST_CASE("recovery: the agent's end of the connection helps nothing: a person i
   CHECK(life.after(19s, kSourceFailed, kRuns) == wait);
   CHECK(life.after(1s, kSourceFailed, kRuns) == tell_half_open);
   CHECK(life.after(0s, kSourceFailed, kRuns) == pause_and_end);  // it may have been away
-  CHECK(life.recovery.orders() == 2);
+  CHECK(life.recovery.commands() == 2);
   CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
   CHECK(life.after(3s, kSourceFailed, kTargetFailed) == wait);
   life.recovery.answered(true);
@@ -202,7 +202,7 @@ TEST_CASE("recovery: half open once more after a resume: all of it once more") {
   for (int i = 0; i < 2; ++i) {
     CHECK(life.after(20s, kSourceFailed, kRuns) == pause_source);
     CHECK(life.after(20s, kSourceFailed, kRuns) == pause_and_end);
-    CHECK(life.recovery.orders() == 1);
+    CHECK(life.recovery.commands() == 1);
     CHECK(life.after(20s, kSourceFailed, kRuns) == tell_half_open);
     CHECK(life.after(20s, kSourceFailed, kTargetFailed) == resume);
     life.fail();
@@ -272,7 +272,7 @@ TEST_CASE("recovery: a resume is refused: the agent ends what the target holds o
     CHECK(life.after(0s, kSourceFailed, kTargetFailed) == resume);
     life.fail();
     CHECK(life.after(1s, kSourceFailed, kTargetFailed) == end_incoming);
-    CHECK(life.recovery.orders() == 0);  // nothing is wrong with it that anybody knows
+    CHECK(life.recovery.commands() == 0);  // nothing is wrong with it that anybody knows
     CHECK(life.after(18s, kSourceFailed, kTargetFailed) == wait);
     life.recovery.answered(ended);
     CHECK(life.after(0s, kSourceFailed, kTargetFailed) == resume);
