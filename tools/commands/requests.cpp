@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "actors/controller/tables.h"
+#include "actors/pool/doubt.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
