@@ -85,7 +85,7 @@ using Writes = std::vector<Write>;
 struct Leadership {
   std::int64_t epoch = 0;
   Tables tables{};         ///< without `definitions` and `snapshots`, which are long
-  bool other_led = false;  ///< the last leader was another process
+  bool other_led = false;  ///< the last leader was another controller
 };
 
 class StoreListener {

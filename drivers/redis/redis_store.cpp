@@ -223,11 +223,13 @@ void RedisStore::loaded(const std::vector<Value>& items) {
   for (const HostId& host : settings_.hosts)
     if (const Value& record = *item++; record.kind == Value::Kind::text)
       lead.tables[Table::hosts][host.text] = record.text;
-  lead.other_led = !item->text.empty() && item->text != settings_.lease_value;
+  // An earlier process with our name is no other leader: Redis has then returned with old data.
+  const std::string name = settings_.lease_value.substr(0, settings_.lease_value.find(' '));
+  lead.other_led = !item->text.empty() && item->text != name;
   if (records_wanted_) std::exchange(records_wanted_, {})(lead.tables[Table::hosts]);
   if (std::exchange(leading_, true)) return;
   said_.clear();
-  run({{"SET", settings_.keys.leader(), settings_.lease_value}});
+  run({{"SET", settings_.keys.leader(), name}});
   if (lead.other_led) reader_.forget_positions();
   listener_.leading(std::move(lead));
   tell_deleted();
