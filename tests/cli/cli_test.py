@@ -176,9 +176,10 @@ class Controller(unittest.TestCase):
             redis = int(text.read())
         os.kill(redis, signal.SIGSTOP)
         self.until(lambda: self.status()["state"] == "blind")
-        for command in (["pause"], ["maintenance", "--no-wait", "s1"]):  # they could not be saved
-            self.assertIn("nemuri cannot", nemuri(*command, "--socket", self.socket).stderr)
-        os.kill(redis, signal.SIGCONT)
+        with subprocess.Popen([NEMURI, "pool", "resume", "--socket", self.socket]) as waits:
+            self.assertIn("nemuri cannot", nemuri("maintenance", "--no-wait", "s1", "--socket", self.socket).stderr)
+            os.kill(redis, signal.SIGCONT)
+        self.assertEqual(waits.returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
 
     def end(self, process):

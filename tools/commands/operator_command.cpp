@@ -190,7 +190,14 @@ int let_sleep(const HostOptions& options) {
   return options.no_wait ? 0 : wait_until_done("sleep", options, awake_of, departures);
 }
 
+// Only a controller that leads can save a pause. Scripts must not fail because it has just started.
 int pause(const std::string& socket, bool on, std::int64_t ms) {
+  constexpr int kSecondsToWait = 30;
+  for (int second = 0; second < kSecondsToWait; ++second) {
+    const auto status = ask(command_socket(socket), {{"op", "status"}, {"hosts", Json::array()}});
+    if (!status.ok() || status.value().value("state", "") != "blind") break;
+    std::this_thread::sleep_for(std::chrono::seconds{1});
+  }
   Json request{{"op", "pause"}, {"on", on}};
   if (ms > 0) request["time_ms"] = ms;
   const auto answer = ask(command_socket(socket), request);
