@@ -123,7 +123,7 @@ ROW(below_return_threshold, "used {0m} over {1d}, below the return threshold of 
 ROW(above_return_threshold, "uses {0m}, no longer below the return threshold of {1m}"),
 ROW(nowhere_to_go, "no host has room for it; tries again every {0d}"),
 ROW(no_slot, "waits until other migrations have ended (migration.max_parallel)"),
-ROW(queue_emptied, "stays, because nemuri starts no migration now; see nemuri status"),
+ROW(slot_timed_out, "stays, because it got no migration slot in {0d}; see nemuri status"),
 ROW(moved_in, "migrated to {about} in {1d}, with {0d} downtime"),
 ROW(migration_failed, "migration failed, so it stays on {about}: {detail}"),
 ROW(moved_by_operator, "you or another program started it on {about}, or migrated it there"),

@@ -40,7 +40,10 @@ bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
 // Calls off the queued moves of a drain if another VM can no longer leave the host, for example
 // because its owner has paused it.
 void call_off_drains(const Pool& pool, const Scope& scope, std::vector<Proposal>& out) {
-  for (const VmId& vm : leaving(pool, scope, VmState::asking)) {
+  std::set<VmId> queued = leaving(pool, scope, VmState::asking);
+  for (const VmId& vm : leaving(pool, scope, VmState::waiting))
+    if (pool.vms.at(vm).actor.slot() == Slot::awaited) queued.insert(vm);
+  for (const VmId& vm : queued) {
     const Host& host = pool.hosts.at(pool.vms.at(vm).actor.host());
     const auto stays = std::ranges::find_if(host.use.residents, [&](const VmId& other) {
       return pool.in_state(VmState::unmanaged).contains(other);

@@ -51,7 +51,7 @@ std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::
     const VmActor& vm = pool.vms.at(id).actor;
     const auto to = pool.hosts.find(vm.target());
     const bool ready = to != pool.hosts.end() && to->second.actor.state() == HostState::awake;
-    if (vm.motive() != Motive::overload || ready) continue;
+    if (vm.motive() != Motive::overload || (ready && vm.slot() != Slot::awaited)) continue;
     const Host& source = pool.hosts.at(vm.host());
     const auto pct = pool.load_pct(source);
     if (pct && *pct < limit_pct && !pool.short_of_memory(source))

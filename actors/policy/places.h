@@ -17,7 +17,7 @@ std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& 
 /// The VMs in this state that want to leave a host of the scope.
 std::set<VmId> leaving(const Pool& pool, const Scope& scope, VmState state);
 
-/// Calls off the moves of VMs that wait for a host to wake, if the load of their own host has
+/// Calls off the moves of VMs that wait for a wake or a slot, if the load of their own host has
 /// fallen below the limit.
 std::vector<Proposal> needless_moves(const Pool& pool, const Scope& scope, std::int64_t limit_pct);
 

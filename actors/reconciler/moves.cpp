@@ -190,10 +190,15 @@ bool Moves::take_slot(const VmId& id, const VmActor& vm, bool first_in_line) {
   return vm.slot() == Slot::held;
 }
 
-void Moves::empty_queue() {
+// Migrations that hang keep their slots. The VM's cool-down lets its target sleep again.
+void Moves::expire_queue() {
+  constexpr Duration kLongestWait{600'000};
   if (pool_.slots(Slot::awaited) == 0) return;
-  for (const VmId& id : std::set{pool_.waiting()})
-    if (pool_.vms.at(id).actor.slot() == Slot::awaited) vms_.tell(id, Refused{{queue_emptied}});
+  for (const VmId& id : std::vector(pool_.waiting().begin(), pool_.waiting().end())) {
+    const VmActor& vm = pool_.vms.at(id).actor;
+    if (vm.slot() == Slot::awaited && context_.now - vm.since() >= kLongestWait)
+      vms_.tell(id, MoveFailed{{slot_timed_out, {kLongestWait.count()}}});
+  }
 }
 
 // Checks again that the VM may move: much may have changed since the target admitted it.

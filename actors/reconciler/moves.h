@@ -32,8 +32,8 @@ class Moves {
   void follow_all(const std::vector<Proposal>& proposals);
   /// Looks at all waiting VMs in a tick. In other turns, only at those that come to a changed host.
   void start_ready(bool tick);
-  /// Calls off the moves that wait for a slot, because the pool may start nothing now.
-  void empty_queue();
+  /// Calls off the moves that have waited too long for a slot.
+  void expire_queue();
   void choose_reserve();
 
   static void fields(auto& archive, auto& self) {

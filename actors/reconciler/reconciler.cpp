@@ -76,6 +76,7 @@ void Reconciler::reconcile() {
     migrations_.tick();
     restorer_.tick();
     vms_.tick();
+    moves_.expire_queue();
   }
   discovery_.review_operations();
   moves_.set_terms();
@@ -83,7 +84,7 @@ void Reconciler::reconcile() {
   guard_.wait_for_hosts();
   guard_.end_pause();
   if (guard_.may_act()) moves_.plan();
-  guard_.may_act() ? moves_.start_ready(ticked_) : moves_.empty_queue();
+  if (guard_.may_act()) moves_.start_ready(ticked_);
   moves_.choose_reserve();
   hosts_.note_changed_copies();
   for (Host* host : context_.queue.take_hosts())

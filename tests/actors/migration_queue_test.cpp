@@ -56,9 +56,12 @@ TEST_CASE("migration queue: a broken postcopy is resumed while all slots are tak
   CHECK(world.run_until([&] { return world.place("v0") == "wh4"; }, 1min));
 }
 
-TEST_CASE("migration queue: a pause empties it") {
+TEST_CASE("migration queue: a VM gives its ticket back after ten minutes") {
   World world = all_move(2, 2, 1);
   world.give(input::PauseAsked{true, {}});
-  CHECK(world.vm_state("v1") == VmState::resting);
+  world.run(9min);
+  CHECK(world.vm_state("v1") == VmState::waiting);
+  world.run(1min);
+  CHECK(world.count("v1", ReasonCode::slot_timed_out) == 1);
   CHECK(world.seen("wh4").admission.tickets_out() == 0);
 }

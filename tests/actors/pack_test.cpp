@@ -432,3 +432,14 @@ TEST_CASE(
   host.actor.maintain(bench.turn(), true, {});
   CHECK(bench.plan().empty());
 }
+
+TEST_CASE("pack: the overload ends while its VM waits for a migration slot: the VM stays") {
+  Bench bench{std::make_unique<Pack>()};
+  bench.add(kFirst);
+  bench.add(kSecond);
+  bench.vm("a", kFirst, 100);
+  bench.leave("a", kSecond);
+  CHECK(bench.plan().empty());
+  bench.tell("a", Scheduled{Reason{}});
+  CHECK(only<Stay>(bench.plan()).why.code == ReasonCode::load_fell);
+}
