@@ -100,7 +100,6 @@ ROW(host_tried_again, "gets a new check of its storage and networks when a VM ne
 ROW(wake_failed, "wake by {about} failed: {words}"),
 ROW(wake_timed_out, "did not wake in time ({0n failure}): {detail}"),
 ROW(backoff_over, "the pause after {0n failure} is over"),
-ROW(announced_suspend, "its agent reports that the host goes to sleep"),
 
 // VM.
 ROW(first_seen, "found on {about}"),

@@ -101,8 +101,6 @@ class PowerMachine {
                                       const PowerSettings& settings) const;
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
-  /// The agent said goodbye. From now on, samples count only after new host info.
-  bool announced_suspend() const { return goodbye_at_.has_value(); }
   /// The host stays awake until this time, because a person uses it.
   reactor::Instant used_until() const {
     return manual_use_ ? *manual_use_->clears_at : reactor::Instant{};

@@ -1,6 +1,7 @@
 #include "actors/reconciler/hosts.h"
 
 #include "actors/pool/doubt.h"
+#include "reactor/invariant.h"
 
 namespace actors {
 
@@ -57,6 +58,8 @@ void Hosts::reconcile(Host& host) {
                       !guard_.why_blind(),   guard_.may_act(),
                       host.reserve,          !in_wake_test_};
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
+  if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)
+    INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());
   if (usable() != before) context_.touch_use(host);
   if (actor.must_save(context_.now)) actor.save(turn(), pool_.inventory.saved(host.name()));
   guard_.count(host);

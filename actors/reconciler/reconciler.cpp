@@ -32,7 +32,8 @@ Reconciler::Reconciler(Settings settings) {
   hosts_.configure({});
 }
 
-// Gives the input to each part that has a take() for it.
+// Gives the input to each part that has a take() for it. The order matters: the guard must lead
+// before hosts load their records, and a connection must be accepted before its domains count.
 void Reconciler::route(const auto& input) {
   const auto offer = [&](auto&... parts) {
     static_assert((Takes<decltype(parts), decltype(input)> || ...), "no part takes this input");
@@ -60,16 +61,18 @@ void Reconciler::route(const input::AlertDone& input) {
 Turn Reconciler::turn(Instant now, const std::vector<Input>& inputs) {
   context_.queue.begin(context_.now = now);
   ticked_ = false;
+  const std::int64_t before = context_.room_changes;
   for (const Input& input : inputs)
     std::visit([this](const auto& known) { route(known); }, input);
-  reconcile();
+  reconcile(context_.room_changes != before);
   for (Alert& alert : alerts_.on(now, context_.pool.settings.alerts, context_.out.changes))
     context_.ask(effect::SendAlert{std::move(alert)});
   return std::exchange(context_.out, {});
 }
 
 // Hosts come last, so that no host goes to sleep that a VM has just chosen.
-void Reconciler::reconcile() {
+// `changed`: the inputs were more than samples.
+void Reconciler::reconcile(bool changed) {
   for (const HostId& host : hosts_.drop_removed())
     alerts_.dropped(host);
   if (ticked_) {
@@ -78,7 +81,7 @@ void Reconciler::reconcile() {
     vms_.tick();
     moves_.expire_queue();
   }
-  discovery_.review_operations();
+  if (ticked_ || changed) discovery_.review_operations();
   moves_.set_terms();
   vms_.measure_hosts();
   guard_.wait_for_hosts();

@@ -45,7 +45,7 @@ class Reconciler {
   void route(const input::NewSettings& input);
   void route(const input::AlertDone& input);
   void route(const input::Ticked&) { ticked_ = true; }
-  void reconcile();
+  void reconcile(bool changed);
   void reconcile(Host& host);
 
   // Each part uses only the parts above it.

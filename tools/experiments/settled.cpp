@@ -23,6 +23,7 @@ class Look {
       : world_(models.world()), models_(models), reconciler_(reconciler), now_(now) {}
 
   std::vector<std::string> run() {
+    if (!reconciler_.pool().consistent()) wrong("inconsistent", "the pool");
     if (reconciler_.blind()) wrong("blind", *reconciler_.why_blind());
     if (reconciler_.why_held()) wrong("held", to_text(*reconciler_.why_held()));
     for (const auto& [id, migration] : reconciler_.pool().migrations)
