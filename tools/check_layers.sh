@@ -35,12 +35,12 @@ room vm
 room host messages
 room migration inventory
 below='inventory messages vm host migration'
-room pool $below
-room policy $below pool
-room reconciler $below pool policy
-room energy $below pool
-room controller $below pool policy reconciler energy
-room views $below pool policy reconciler energy controller
+room pool "$below"
+room policy "$below" pool
+room reconciler "$below" pool policy
+room energy "$below" pool
+room controller "$below" pool policy reconciler energy
+room views "$below" pool policy reconciler energy controller
 # Only one class tells each kind of actor, so that no change misses the tail or an index.
 forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms::tell() or Migrations::tell()' \
   '^actors/reconciler/(vms|migrations)\.cpp:'
