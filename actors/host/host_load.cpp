@@ -157,10 +157,10 @@ Kib HostLoad::memory(const VmId& vm) const {
   return load ? load->memory : Kib{};
 }
 
-Kib HostLoad::memory(const std::set<VmId>& vms) const {
+Kib HostLoad::memory(const std::vector<VmId>& sorted) const {
   Kib sum;
   auto load = vms_.begin();
-  for (const VmId& vm : vms) {
+  for (const VmId& vm : sorted) {
     while (load != vms_.end() && load->vm < vm)
       ++load;
     if (load != vms_.end() && load->vm == vm) sum = sum + load->memory;

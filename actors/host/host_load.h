@@ -5,8 +5,6 @@
 // Source: design.md §1, §5 "Time"; bench.md (predicted slot).
 #pragma once
 
-#include <set>
-
 #include "actors/ports/facts.h"
 #include "actors/settings.h"
 
@@ -55,7 +53,7 @@ class HostLoad {
   /// Memory in use in the last sample, by the whole host or by some VMs.
   Kib memory() const { return memory_; }
   Kib memory(const VmId& vm) const;
-  Kib memory(const std::set<VmId>& vms) const;
+  Kib memory(const std::vector<VmId>& sorted) const;
   /// What everything except the VMs uses. It is the lower value of the last two samples, because
   /// one sample can still count the memory of a VM that has just left.
   Kib memory_of_programs() const { return programs_.value_or(Kib{}); }

@@ -68,7 +68,7 @@ reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
   constexpr Duration kEachGib{1'000};
   constexpr std::int64_t kGib = 1 << 20;
   reactor::Instant last_came{};
-  for (const VmId& vm : host.use.residents)
+  for (const VmId& vm : host.use.sorted)
     last_came = std::max(last_came, pool.vms.at(vm).actor.free_at() - host.terms.stay.hold);
   const Duration wake = host.actor.record().percentile(50).value_or(Duration{});
   return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * wake;

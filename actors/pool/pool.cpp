@@ -60,7 +60,7 @@ preflight::HostSide side_of(const Host& host) {
 /// unknown: a VM has just left, or the host has just woken. None: a VM was measured too briefly.
 std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
   Mcores sum;
-  for (const VmId& vm : host.use.residents) {
+  for (const VmId& vm : host.use.sorted) {
     const auto average = host.load.average(vm, pool.settings);
     if (!average && host.admission.state_of(vm) != RequestState::settling) return std::nullopt;
     sum = sum + average.value_or(Mcores{});
@@ -187,9 +187,9 @@ Kib Pool::memory_of(const Host& host) const {
   }
   const bool overcommits = settings.memory_overcommit_pct > 100;
   Kib measured = overcommits ? host.load.memory_of_programs() : beyond_reserve(host);
-  if (overcommits || measured > Kib{}) measured = measured + host.load.memory(host.use.residents);
+  if (overcommits || measured > Kib{}) measured = measured + host.load.memory(host.use.sorted);
   if (!overcommits) return others + std::max(host.use.memory, measured);
-  for (const VmId& vm : host.use.residents)
+  for (const VmId& vm : host.use.sorted)
     running = running + memory_of(vm);
   return others + std::max(running, measured);
 }
@@ -327,6 +327,8 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   Host* host = find(place.host);
   if (!host) return;
   in(host->use.residents, id);
+  const auto at = std::ranges::lower_bound(host->use.sorted, id);
+  indexed ? host->use.sorted.insert(at, id) : host->use.sorted.erase(at);
   in(host->use.names, std::pair{place.name, id});
   host->use.memory.count += indexed ? place.memory.count : -place.memory.count;
   if (place.state == VmState::asking || comes(place.state)) in(host->use.leaving, id);

@@ -16,12 +16,14 @@
 #include "actors/pool/rule_groups.h"
 #include "actors/ports/store.h"
 #include "actors/vm/vm_actor.h"
+#include "reactor/cached_map.h"
 
 namespace actors {
 
 /// VMs on a host, or moving to it.
 struct Occupancy {
   std::set<VmId> residents;
+  std::vector<VmId> sorted;   ///< the residents again; a set is too slow to read for each sample
   std::set<VmId> listening;   ///< VMs whose actors want to know their average load
   std::set<VmId> leaving;     ///< residents that ask for another host, wait for it, or move there
   std::set<VmId> coming;      ///< VMs that move to it or wait for it
@@ -183,6 +185,13 @@ bool has_label(const Vm& vm, std::string_view label);
 /// True if a start or a migration allocates all memory of the VM.
 bool fills_memory(const Vm& vm);
 
+inline std::uint64_t hash_of(const HostId& host) {
+  return std::hash<std::string>{}(host.text);
+}
+inline std::uint64_t hash_of(const VmId& vm) {
+  return vm.low();
+}
+
 struct Pool {
   Pool() = default;
   Pool(Pool&&) = default;
@@ -192,8 +201,8 @@ struct Pool {
   ~Pool() = default;
 
   Settings settings;
-  std::map<HostId, Host> hosts;
-  std::map<VmId, Vm> vms;
+  reactor::CachedMap<HostId, Host> hosts;
+  reactor::CachedMap<VmId, Vm> vms;
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
@@ -201,7 +210,7 @@ struct Pool {
   RuleGroups rules;  ///< see use() and regroup()
 
   static void fields(auto& archive, auto& self) {
-    archive("settings", self.settings)("hosts", self.hosts)("vms", self.vms);
+    archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
     archive("cpus", self.cpus)("migrations", self.migrations);
     archive("restores", self.restores)("rules", self.rules);
     Inventory::fields(archive, self.inventory);
