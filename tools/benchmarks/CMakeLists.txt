@@ -9,5 +9,8 @@ endfunction()
 
 nemuri_benchmark(ingest_bench drivers_redis)
 nemuri_benchmark(sim_bench experiments)
+if(benchmark_FOUND)
+  target_sources(sim_bench PRIVATE ${CMAKE_SOURCE_DIR}/drivers/redis/long_entries.cpp)
+endif()
 nemuri_benchmark(replay_bench experiments)
 nemuri_benchmark(plan_bench experiments views)

@@ -8,6 +8,7 @@
 #include <fstream>
 
 #include "actors/controller/replay.h"
+#include "drivers/redis/long_entries.h"
 #include "tools/benchmarks/fleet.h"
 #include "tools/experiments/experiment.h"
 
@@ -69,6 +70,7 @@ void replay(benchmark::State& state, std::vector<Written> journal) {
   actors::Replay again;
   for (Written& written : journal) {
     auto entry = actors::read_entry(written.fields).value();
+    if (entry.state) entry.state = drivers::redis::expand_state(*entry.state).value();
     auto samples = written.samples.begin();
     for (actors::Input& input : entry.inputs)
       if (auto* stats = std::get_if<actors::input::Stats>(&input))
@@ -86,17 +88,17 @@ void snapshots(benchmark::State& state) {
   scenario.settings.snapshot_every = 10s;
   std::vector<Written> journal;
   const auto keep = [&](const SimStore& stream, const SimStore::Entry& stored) {
+    const auto fields = drivers::redis::fit_entry(stored.second);
     const auto is = [&](const char* kind) {
-      return std::ranges::count(stored.second, std::pair<std::string, std::string>{"kind", kind}) >
-             0;
+      return std::ranges::count(fields, std::pair<std::string, std::string>{"kind", kind}) > 0;
     };
-    if (is("gap")) state.SkipWithError("an entry is too long for Redis");
+    state.counters["entries_too_long"] += is("gap") ? 1 : 0;
     if (journal.empty() && !is("snapshot")) return;
-    journal.push_back({stored.second});
+    journal.push_back({fields});
     if (is("snapshot"))
-      state.counters["snapshot_bytes"] = static_cast<double>(stored.second.back().second.size());
+      state.counters["snapshot_bytes"] = static_cast<double>(fields.back().second.size());
     if (!is("turn")) return;
-    const auto entry = actors::read_entry(stored.second).value();
+    const auto entry = actors::read_entry(fields).value();
     for (const actors::Input& input : entry.inputs)
       if (const auto* stats = std::get_if<actors::input::Stats>(&input))
         journal.back().samples.push_back(stream.samples(stats->host, stats->first, stats->last));
