@@ -24,30 +24,38 @@ using reactor::Result;
 
 namespace {
 
-std::string run_of(const actors::ports::JournalFields& fields) {
+std::string field_of(const actors::ports::JournalFields& fields, std::string_view wanted) {
   for (const auto& [name, text] : fields)
-    if (name == "run") return text;
+    if (name == wanted) return text;
   return {};
 }
 
 // Reads the entries of the last run, or of all runs. Sorts them by run and turn, because some may
 // have been written late, after Redis was unreachable.
-// Parses only what is needed, because the runs of an earlier version have other inputs and effects.
 Result<std::vector<JournalEntry>> read_runs(JournalSource& source, const ReplayOptions& options) {
   auto entries = source.entries();
   if (!entries.ok()) return entries.error();
-  const std::string last = entries.value().empty() ? "" : run_of(entries.value().back());
+  const std::string last = entries.value().empty() ? "" : field_of(entries.value().back(), "run");
   const auto is_unused = [&](const auto& field) {
     return options.tail && (field.first == "inputs" || field.first == "effects");
   };
   std::vector<JournalEntry> out;
-  for (auto& fields : std::move(entries).value()) {
-    if (!options.all_runs && !options.tail && run_of(fields) != last) continue;
+  std::size_t old = 0;
+  auto all = std::move(entries).value();
+  for (auto& fields : all) {
+    if (!options.all_runs && !options.tail && field_of(fields, "run") != last) continue;
+    if (field_of(fields, "v") == "1") {
+      ++old;
+      continue;
+    }
     std::erase_if(fields, is_unused);
     auto entry = actors::read_entry(std::exchange(fields, {}));
     if (!entry.ok()) return entry.error();
     out.push_back(std::move(entry).value());
   }
+  if (old > 0)
+    fmt::print(stderr,
+               "nemuri replay: skipped {} entries that an earlier version of nemuri wrote\n", old);
   std::ranges::stable_sort(out, {}, [](const JournalEntry& e) { return std::pair{e.run, e.turn}; });
   return out;
 }
