@@ -55,7 +55,7 @@ void PoolGuard::take(const input::Leading& event) {
   context_.epoch = std::max(context_.epoch, event.epoch);
   const PoolState from = state();
   blind_.reset();
-  if (event.pause) {
+  if (event.pause && !paused_) {
     paused_ = event.pause->on;
     paused_until_ = event.pause->until;
   } else {

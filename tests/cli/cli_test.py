@@ -298,7 +298,7 @@ class Controller(unittest.TestCase):
         self.until(lambda: self.status()["state"] == "leading")
 
     def test_the_pause_file_of_an_earlier_version_moves_into_redis(self):
-        os.mkdir(self.state, 0o700)
+        self.end(self.start())  # Redis now says that there is no pause, as after a downgrade
         with open(f"{self.state}/pause", "w", encoding="utf-8") as out:
             out.write("until resumed")
         for _ in range(2):

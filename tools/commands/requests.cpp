@@ -239,7 +239,7 @@ Requests::Answer Requests::pause(const Request& request) {
   return Json{{"type", "pause"}};
 }
 
-// Continues the pause of an earlier version. If the store knows of a pause or its end, that wins.
+// Continues the pause of an earlier version. The next pause or resume deletes its file.
 void Requests::continue_pause() {
   const auto text = drivers::redis::read_small_file(pause_file_);
   if (!text.ok()) return drivers::log::error("{}", text.error().detail);
