@@ -31,7 +31,7 @@ std::vector<Rule> of_loads(const actors::Settings& s) {
            "must not be shorter than the window, because measuring starts again when a VM arrives; "
            "0s switches it off"},
           {{"hold.warehouse", "window"},
-           s.hold_warehouse.count() != 0 && s.hold_warehouse < s.window,
+           s.policy == "paper2011" && s.hold_warehouse.count() != 0 && s.hold_warehouse < s.window,
            "must not be shorter than the window, because measuring starts again when a VM arrives; "
            "0s switches it off"}};
 }
