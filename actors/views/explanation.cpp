@@ -154,13 +154,15 @@ class Explanation {
 
   std::string about_residents(const Host& host) const {
     if (host.use.residents.empty()) return {};
-    if (pool_.settings.power.failover_hosts == 0) return "; these are here:";
+    if (pool_.settings.power.failover_hosts == 0 || host.actor.in_maintenance())
+      return "; these are here:";
     return "; they leave only if enough memory stays awake for power.failover_hosts:";
   }
 
   std::optional<Why> why_fixed(const VmActor& vm) const {
     if (const auto why = why_none_leaves(pool_, vm.host())) return to_text(*why);
-    if (!vm.target().text.empty()) return "moves to " + vm.target().text;
+    if (!vm.target().text.empty() && vm.slot() != Slot::awaited)
+      return "moves to " + vm.target().text;
     if (const auto why = vm.waits(now_)) return *why;
     return vm.fixed(now_);
   }
