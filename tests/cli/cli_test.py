@@ -46,6 +46,14 @@ class Usage(unittest.TestCase):
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, f"(?s)is now `nemuri pool {word}`.*/nonexistent")
 
+    def test_replay_skips_the_entries_of_an_earlier_version(self):
+        with open(os.path.join(os.path.dirname(__file__), "../fuzz/corpus/journal/turns"), encoding="utf-8") as new, \
+                tempfile.NamedTemporaryFile("w") as both:
+            print('{"journal":{"v":"1","kind":"turn","changes":"[1]"}}', new.read(), sep="\n", end="", file=both, flush=True)
+            done = nemuri("replay", "--file", both.name, "--tail")
+        self.assertIn("an earlier version", done.stderr)
+        self.assertIn("leading", done.stdout)
+
     def test_version(self):
         done = nemuri("version")
         self.assertEqual(done.returncode, 0)
