@@ -387,7 +387,7 @@ void Controller::carry_out(const effect::SendAlert& effect) {
                reporter(effect));
 }
 
-ports::Done<Unit> Controller::reporter(Effect effect) {
+ports::Done<Unit> Controller::reporter(const Effect& effect) {
   return in_run([this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); });
 }
 

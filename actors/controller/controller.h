@@ -119,7 +119,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void carry_out(const effect::RestartVm& effect);
   void carry_out(const effect::SendCommand& effect);
   void carry_out(const effect::SendAlert& effect);
-  ports::Done<reactor::Unit> reporter(Effect effect);
+  ports::Done<reactor::Unit> reporter(const Effect& effect);
   void report(const Effect& effect, const std::optional<input::Failure>& failure);
 
   // These are in snapshot_transfer.cpp.

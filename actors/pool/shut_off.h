@@ -39,6 +39,6 @@ std::string why_not_stop(const Pool& pool, const VmId& vm);
 std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& name);
 
 /// The advice about an incomplete copy that no migration explains.
-Reason why_alone(const Pool& pool, const Host& host, const VmId& vm);
+Reason why_alone(const Pool& pool, const Host& host, const VmId& id);
 
 }  // namespace actors

@@ -44,7 +44,7 @@ class Migrations {
   void tell(const MigrationId& id, const MigrationEvent& event);
   /// Does nothing unless the host is an end of the VM's followed migration.
   void tell(const HostId& host, const VmId& vm, const MigrationEvent& event);
-  void act(const Migration& migration, MigrationEffect effect);
+  void act(const Migration& migration, MigrationEffect what);
   std::vector<HostId> others(const MigrationPlan& plan) const;
   void finish(const Migration& migration, Reason why);
   void close_operation(const Migration& migration);

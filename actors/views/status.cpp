@@ -207,6 +207,7 @@ Json alert_status(Instant now, const Alert& alert) {
 std::vector<InactiveVm> inactive_vms(const Pool& pool) {
   std::vector<InactiveVm> out;
   const std::map<VmId, Defined> defined = shut_off(pool);
+  out.reserve(defined.size());
   for (const auto& [vm, where] : defined)
     out.push_back({vm, pool.name_of_vm(vm), where.last->name(), where});
   for (const auto& [id, host] : pool.hosts)

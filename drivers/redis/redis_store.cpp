@@ -249,7 +249,7 @@ void RedisStore::run(Commands commands, ReplyDone done) {
 
 // Holding the lease is not enough: until leading(), the listener's data may be outdated.
 template <class T>
-void RedisStore::write(Commands commands, Done<T> done) {
+void RedisStore::write(Commands&& commands, Done<T> done) {
   if (!leading_)
     return loop_.post([done] { done(Error{Errc::unreachable, "this controller does not lead"}); });
   run(std::move(commands), [this, done = std::move(done)](const Result<Value>& reply) {

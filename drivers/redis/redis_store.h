@@ -63,7 +63,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   std::string obstacle() const;
   void run(Commands commands, ReplyDone done = [](const auto&) {});
   template <class T>
-  void write(Commands commands, actors::ports::Done<T> done);
+  void write(Commands&& commands, actors::ports::Done<T> done);
   void deleted(const actors::HostId& host, const std::string& why);
   void flooded(const actors::HostId& host);
   void tell_deleted();

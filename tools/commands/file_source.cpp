@@ -98,7 +98,8 @@ Result<Unit> save(JournalSource& source, const std::string& path) {
   const auto entries = source.entries();
   if (!entries.ok()) return entries.error();
   std::ofstream out{path};
-  for (JournalFields fields : entries.value()) {
+  for (const JournalFields& stored : entries.value()) {
+    JournalFields fields = stored;  // NOLINT(performance-unnecessary-copy-initialization)
     for (auto& [name, text] : fields) {
       if (name != "state") continue;
       auto state = drivers::redis::expand_state(std::move(text));

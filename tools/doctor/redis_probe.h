@@ -31,7 +31,7 @@ class RedisProbe {
   void probe(const actors::ports::HostInfo& host, actors::ports::Probe probe, const Probed& done);
 
  private:
-  void await_reply(const actors::HostId& host, const std::string& order, reactor::Instant until,
+  void await_reply(const actors::HostId& host, const std::string& command, reactor::Instant until,
                    const Probed& done);
   void ask();
   void info_received(const actors::HostId& host,
