@@ -30,8 +30,11 @@ bool Moves::use_policy() {
   return policy_ != nullptr;
 }
 
+// Inputs come before the turn measures its hosts, and the target may have changed in the last one.
 void Moves::take(const input::MoveAsked& event) {
   if (!pool_.vms.contains(event.vm)) return;
+  if (const Host* target = pool_.find(event.to))
+    vms_.tell_admission(event.to, pool_.measure(*target));
   vms_.tell_admission(
       event.to,
       Asked{event.vm, pool_.need_of(event.vm), Motive::asked, {.code = moved_by_command}});

@@ -65,3 +65,22 @@ TEST_CASE("migration queue: a VM gives its ticket back after ten minutes") {
   CHECK(world.count("v1", ReasonCode::slot_timed_out) == 1);
   CHECK(world.seen("wh4").admission.tickets_out() == 0);
 }
+
+TEST_CASE("migrate: the target has begun to answer in the turn before the command") {
+  World world = all_move(1, 1, 1);
+  REQUIRE(world.run_until([&] { return world.place("v0") == "wh2" && world.parked("v0"); }));
+  world.fail("wh1", FaultKind::agent_silent);
+  REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::unreachable; }));
+  world.run(1s);
+  const auto reconciler = Reconciler::restore(world.reconciler().snapshot()).value();
+  const Host& host = reconciler->pool().hosts.at({"wh1"});
+  const ports::HostSample sample{.boot = host.actor.boot(),
+                                 .revision = host.load.revision(),
+                                 .t = 1'000h,
+                                 .dt = 1s,
+                                 .use = {{1}, {1}}};
+  reconciler->turn(world.now(), {input::Stats{.host = host.name(), .samples = {sample}}});
+  REQUIRE(host.actor.state() == HostState::awake);
+  reconciler->turn(world.now(), {input::MoveAsked{vm_id("v0"), host.name()}});
+  CHECK(reconciler->pool().vms.at(vm_id("v0")).actor.state() == VmState::waiting);
+}
