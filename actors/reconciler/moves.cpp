@@ -159,19 +159,20 @@ void Moves::choose_reserve() {
       context_.touch(host);
 }
 
-// The strongest motive comes first, then the VM that has waited longest.
+// The oldest ticket comes first. A stronger motive gives only a head start, so that no VM starves.
 void Moves::start_ready(bool tick) {
   if (pool_.waiting().empty()) return;
-  std::set<std::tuple<Motive, reactor::Instant, VmId>> line;
+  constexpr Duration kHeadStart{30'000};
+  std::set<std::pair<reactor::Instant, VmId>> line;
   const auto add = [&](const std::set<VmId>& vms) {
     for (const VmId& id : vms)
       if (const VmActor& vm = pool_.vms.at(id).actor; vm.state() == VmState::waiting)
-        line.emplace(vm.motive(), vm.since(), id);
+        line.emplace(vm.since() + kHeadStart * static_cast<int>(vm.motive()), id);
   };
   if (tick) add(pool_.waiting());
   for (const Host* host : context_.queue.hosts())
     add(host->use.coming);
-  for (const auto& [motive, since, id] : line) {
+  for (const auto& [rank, id] : line) {
     const VmActor& vm = pool_.vms.at(id).actor;
     if (vm.state() != VmState::waiting) continue;
     const Host& target = pool_.hosts.at(vm.target());

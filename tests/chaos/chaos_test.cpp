@@ -112,6 +112,10 @@ TEST_CASE("chaos: Redis forgets a broken migration: the next controller asks the
     CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
 }
 
+TEST_CASE("chaos: overloads keep the only migration slot busy: a drain still gets its turn") {
+  CHECK(joined(run_chaos({66'715, 12}).unsettled) == "");
+}
+
 TEST_CASE("chaos: the same seed: the same journal, to the byte; another one: another") {
   std::set<std::uint64_t> hashes;
   for (std::int64_t number = 1; number <= 10; ++number) {
