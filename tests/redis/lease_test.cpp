@@ -34,6 +34,7 @@ TEST_CASE("lease: the same controller restarted: takes over at once, the old pro
   REQUIRE(bench.until([&] { return after.sees; }));
   CHECK(watch.had() < Duration{1'000});
   CHECK(after.epochs == std::vector<std::int64_t>{2});
+  CHECK_FALSE(after.last.other_led);
   CHECK(bench.append({{"a", "b"}}, &old).error().code == Errc::unreachable);
 }
 
@@ -123,7 +124,8 @@ TEST_CASE("lease: back after another leader: told so, with its records and the l
   bench.say(1);
   REQUIRE(bench.has_samples(1));
   Reconciler second;
-  RedisStore other{bench.loop, bench.settings("c1 2"), second};
+  REQUIRE(bench.ask({"SET", kKeys.lease(), "c2 1"}).ok());
+  RedisStore other{bench.loop, bench.settings("c2 2"), second};
   REQUIRE(bench.until([&] { return second.sees; }));
   other.commit({{Table::hosts, "h1", "newer"}}, [](const auto&) {});
   other.stop([] {});
