@@ -189,7 +189,7 @@ void wakes(Text text) {
   const actors::Duration ahead{1'700'000'000'000};
   const auto record = actors::SavedHost::read(text, ahead);
   if (!record) return;
-  record->grade();
+  record->record.grade();
   INVARIANT(actors::SavedHost::read(record->to_text(ahead), ahead));
 }
 
