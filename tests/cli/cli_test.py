@@ -52,7 +52,7 @@ class Usage(unittest.TestCase):
             print('{"journal":{"v":"1","kind":"turn","changes":"[1]"}}', new.read(), sep="\n", end="", file=both, flush=True)
             done = nemuri("replay", "--file", both.name, "--tail")
         self.assertIn("an earlier version", done.stderr)
-        self.assertIn("leading", done.stdout)
+        self.assertIn("waking -> awake", done.stdout)
 
     def test_version(self):
         done = nemuri("version")
