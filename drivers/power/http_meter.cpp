@@ -1,6 +1,7 @@
 // Reads watts from a URL: of a smart plug, a PDU, or an exporter for Prometheus.
 #include <utility>
 
+#include "drivers/power/http_client.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/power/secret.h"
 #include "drivers/power/threaded_driver.h"

@@ -3,7 +3,7 @@
 #include "drivers/power/exec_driver.h"
 #include "drivers/power/ipmi_driver.h"
 #include "drivers/power/ipmitool_driver.h"
-#include "drivers/power/threaded_driver.h"
+#include "drivers/power/redfish_driver.h"
 
 namespace drivers::power {
 
@@ -25,6 +25,9 @@ struct Maker {
       return std::make_unique<IpmitoolDriver>(loop, settings);
     if (ipmi == nullptr) ipmi = std::make_unique<IpmiLibrary>(loop);
     return std::make_unique<IpmiDriver>(loop, *ipmi, settings);
+  }
+  Made operator()(const RedfishSettings& settings) const {
+    return std::make_unique<RedfishDriver>(loop, settings);
   }
   template <class Settings>
   Made operator()(const Settings& settings) const {

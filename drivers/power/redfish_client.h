@@ -1,0 +1,56 @@
+// One conversation with a BMC over Redfish. The client blocks: use a thread.
+//
+// The client logs out at its end, because a BMC allows only a few sessions. If the BMC has no free
+// session, we use Basic authentication.
+#pragma once
+
+#include <chrono>
+#include <optional>
+
+#include "drivers/power/http_client.h"
+#include "drivers/power/redfish.h"
+#include "drivers/settings.h"
+
+namespace drivers::power {
+
+/// None: the BMC accepted the request.
+std::optional<reactor::Error> fault_of(const reactor::Result<HttpAnswer>& result);
+/// Turns outcome_unknown into unreachable, because a login or a read cannot change the host.
+reactor::Error fault_of_a_look(reactor::Error error);
+
+class RedfishClient {
+ public:
+  RedfishClient(const RedfishSettings& settings, HttpClient& http, const std::stop_token& stop)
+      : settings_(settings),
+        stop_(stop),
+        http_(http),
+        deadline_(std::chrono::steady_clock::now() + settings.limit - logout_limit()) {}
+  ~RedfishClient() { log_out(); }
+  RedfishClient(const RedfishClient&) = delete;
+  RedfishClient& operator=(const RedfishClient&) = delete;
+
+  /// Opens a session, or falls back to Basic authentication. Never retries a refused password.
+  std::optional<reactor::Error> log_in();
+  /// Sends the password with each request instead of taking a session.
+  std::optional<reactor::Error> log_in_without_session();
+  reactor::Result<HttpAnswer> ask(HttpRequest::Method method, const std::string& path,
+                                  const std::string& body = {});
+  reactor::Result<redfish::System> look();
+  /// The time until the deadline. Zero if a stop was requested.
+  reactor::Duration time_left() const;
+
+ private:
+  std::optional<reactor::Error> take_session(const reactor::Result<HttpAnswer>& result,
+                                             const std::string& password);
+  void log_out();
+  reactor::Duration logout_limit() const { return settings_.limit / 10; }
+
+  const RedfishSettings& settings_;
+  const std::stop_token& stop_;
+  HttpClient& http_;
+  std::chrono::steady_clock::time_point deadline_;  ///< only the logout may end later
+  std::string token_, session_;                     ///< token and path of the session
+  HttpLogin login_;                                 ///< for BMCs without a free session
+};
+
+}  // namespace drivers::power

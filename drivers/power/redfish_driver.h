@@ -1,0 +1,37 @@
+// Wakes a host, reads its power state and measures its watts by Redfish. Each call runs in a
+// thread.
+#pragma once
+
+#include "drivers/power/redfish_client.h"
+#include "drivers/power/threaded_driver.h"
+
+namespace drivers::power {
+
+class RedfishDriver final : public PowerDriver {
+ public:
+  RedfishDriver(reactor::Loop& loop, RedfishSettings settings)
+      : settings_(std::move(settings)), call_(loop) {}
+
+  void wake(Done<reactor::Unit> done) override;
+  bool reads() const override { return true; }
+  void read(Done<Power> done) override;
+  bool measures() const override { return true; }
+  void measure(Done<Milliwatts> done) override;
+
+ private:
+  reactor::Result<reactor::Unit> wake_host(const Stop& stop);
+  reactor::Result<Power> read_power(const Stop& stop);
+  reactor::Result<Milliwatts> read_watts(const Stop& stop);
+  reactor::Error named(const reactor::Error& error) const;
+
+  const RedfishSettings settings_;
+  /// This connection stays open, because a TLS handshake costs much more than a reading.
+  std::optional<HttpClient> meter_http_;
+  std::string meter_;  ///< path that gave the last reading; empty: not known
+  reactor::Result<reactor::Unit> woken_ = no_thread();
+  reactor::Result<Power> power_ = no_thread();
+  reactor::Result<Milliwatts> reading_ = no_thread();
+  ThreadCall call_;  ///< last member: its thread uses the others
+};
+
+}  // namespace drivers::power
