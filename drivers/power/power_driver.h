@@ -26,7 +26,8 @@ class PowerDriver {
   PowerDriver(const PowerDriver&) = delete;
   PowerDriver& operator=(const PowerDriver&) = delete;
 
-  /// Asks the host to wake; harmless if it is awake. Success: the request was sent.
+  /// Asks the host to wake; harmless if it is awake. Success: the request was sent, or the host
+  /// reads on, even if the request was refused.
   /// Errors: refused (the text says what to do), unreachable (no answer, nothing was done),
   /// outcome_unknown (no answer, but it may have been done).
   virtual void wake(Done<reactor::Unit> done) = 0;

@@ -1,10 +1,11 @@
 // Wakes a host by its BMC, with ComputerSystem.Reset of Redfish.
 //
-// Some BMCs accept On but ignore it while the host is switching off. So nemuri reads the state
-// back, and repeats On after each third of the time limit until the state is On. A BMC may need 11
-// s to report it. The power button (for BMCs without On) is pushed only once in each call, because
-// a second push could shut the host down. Source: docs/power.md, "Redfish".
+// The power state decides whether a wake has worked, not the answer to the request. Some BMCs
+// accept On but ignore it while the host is switching off. Others refuse On because the host is on
+// already. Source: docs/power.md, "Redfish".
 #include "drivers/power/redfish_driver.h"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>
@@ -21,41 +22,94 @@ using reactor::Unit;
 using std::chrono::steady_clock;
 using Method = HttpRequest::Method;
 
-std::string still_reads(const std::string& said, redfish::Request request, int taken) {
-  return std::string{request == redfish::Request::on ? "On" : "PushPowerButton"} + " was taken " +
-         std::to_string(taken) + " times, but PowerState still reads '" + said + "'";
+/// Sends a request to a host that is not on, and reads the state until it is on.
+class PowerOn {
+ public:
+  PowerOn(RedfishClient& bmc, std::string target, redfish::Request request, Duration limit)
+      : bmc_(bmc),
+        target_(std::move(target)),
+        request_(request),
+        between_looks_(limit / 30),
+        between_requests_(limit / 3) {}  // a BMC may need 11 s to report a new state
+
+  Result<Unit> run(const Stop& stop);
+
+ private:
+  void send();
+  bool has_worked(const redfish::System& system) const;
+  bool is_refused() const { return fault_ && fault_->code == Errc::refused; }
+  bool is_hopeless() const;
+  bool should_repeat() const;
+  Error failure(const Result<redfish::System>& system) const;
+
+  RedfishClient& bmc_;
+  const std::string target_;
+  const redfish::Request request_;
+  const Duration between_looks_, between_requests_;
+  steady_clock::time_point wait_until_;  ///< until then, the state may still change
+  int taken_ = 0;                        ///< requests that the BMC accepted, or may have accepted
+  std::optional<Error> fault_;           ///< of the last request
+};
+
+Result<Unit> PowerOn::run(const Stop& stop) {
+  send();
+  std::optional<Result<redfish::System>> system;
+  for (;;) {
+    sleep_for(between_looks_, stop);
+    if (!system || bmc_.time_left() >= between_looks_) system = bmc_.look();
+    if (system->ok() && has_worked(system->value())) return Unit{};
+    if (is_hopeless() || bmc_.time_left() < 2 * between_looks_) return failure(*system);
+    if (system->ok() && should_repeat()) send();
+  }
 }
 
-/// Sends `request` and waits until the BMC reports On. Repeats On, but never the power button. If
-/// the BMC reports no state, one accepted request is enough.
-Result<Unit> push(RedfishClient& bmc, const std::string& target, redfish::Request request,
-                  const RedfishSettings& settings, const Stop& stop) {
-  const Duration between_looks = settings.limit / 30, between_pushes = settings.limit / 3;
-  // A second push could shut the host down, even if the BMC answered the first one with an error.
-  const bool is_button = request != redfish::Request::on;
-  steady_clock::time_point next_push;
-  int taken = 0;  // requests that the BMC accepted, or may have accepted
-  std::optional<Error> not_taken;
-  std::optional<Result<redfish::System>> last;
-  for (bool due = true;;) {
-    if (due) {
-      next_push = steady_clock::now() + between_pushes;
-      not_taken = fault_of(bmc.ask(Method::post, target, redfish::reset_body(request)));
-      if (not_taken && not_taken->code == Errc::refused) return *not_taken;
-      if (!not_taken || not_taken->code == Errc::outcome_unknown) ++taken;
-    }
-    sleep_for(between_looks, stop);  // BMCs need up to 11 s to report a new state
-    if (!last || bmc.time_left() >= between_looks) last = bmc.look();
-    const auto& system = *last;
-    const std::string said = system.ok() ? system.value().said : system.error().detail;
-    const bool on = system.ok() && (said == "On" || said == "PoweringOn" || said.empty());
-    if (on && (taken > 0 || (is_button && !said.empty()))) return Unit{};
-    if (bmc.time_left() < 2 * between_looks) {
-      if (taken == 0) return *not_taken;
-      return Error{Errc::outcome_unknown, system.ok() ? still_reads(said, request, taken) : said};
-    }
-    due = system.ok() && !is_button && steady_clock::now() >= next_push;
+// Status 400 may mean that the host is on already, although PowerState does not show it yet. After
+// other refusals we do not wait, so that the next wake method starts soon.
+void PowerOn::send() {
+  wait_until_ = steady_clock::now() + between_requests_;
+  const auto answer = bmc_.ask(Method::post, target_, redfish::reset_body(request_));
+  fault_ = fault_of(answer);
+  if (!fault_ || fault_->code == Errc::outcome_unknown) ++taken_;
+  if (is_refused() && !(answer.ok() && answer.value().status == 400)) wait_until_ = {};
+}
+
+// If the BMC reports no state, one accepted request is enough.
+bool PowerOn::has_worked(const redfish::System& system) const {
+  return system.said == "On" || system.said == "PoweringOn" || (system.said.empty() && taken_ > 0);
+}
+
+bool PowerOn::is_hopeless() const {
+  return is_refused() && taken_ == 0 && steady_clock::now() >= wait_until_;
+}
+
+// A second push of the button could shut the host down, even if the first one got an error.
+bool PowerOn::should_repeat() const {
+  return request_ == redfish::Request::on && !is_refused() && steady_clock::now() >= wait_until_;
+}
+
+Error PowerOn::failure(const Result<redfish::System>& system) const {
+  if (taken_ == 0) return *fault_;
+  if (!system.ok()) return {Errc::outcome_unknown, system.error().detail};
+  return {Errc::outcome_unknown,
+          fmt::format("{} was taken {} times, but PowerState still reads '{}'",
+                      request_ == redfish::Request::on ? "On" : "PushPowerButton", taken_,
+                      system.value().said)};
+}
+
+Result<redfish::Request> request_for(RedfishClient& bmc, redfish::System system) {
+  if (!system.allowed && !system.action_info.empty()) {
+    const auto info = bmc.ask(Method::get, system.action_info);
+    if (!fault_of(info)) system.allowed = redfish::read_action_info(info.value().body);
   }
+  return redfish::choose(system);
+}
+
+// Some boards report S3 as On. So a host that reads On gets one On, whose answer does not matter.
+Unit wake_from_s3(RedfishClient& bmc, const redfish::System& system) {
+  const auto request = request_for(bmc, system);
+  if (request.ok() && request.value() == redfish::Request::on)
+    static_cast<void>(bmc.ask(Method::post, system.target, redfish::reset_body(request.value())));
+  return {};
 }
 
 }  // namespace
@@ -64,16 +118,14 @@ Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
   HttpClient http{stop};
   RedfishClient bmc{settings_, http, stop};
   if (const auto fault = bmc.log_in()) return *fault;
-  auto looked = bmc.look();
+  const auto looked = bmc.look();
   if (!looked.ok()) return looked.error();
-  redfish::System system = std::move(looked).value();
-  if (!system.allowed && !system.action_info.empty()) {
-    const auto info = bmc.ask(Method::get, system.action_info);
-    if (!fault_of(info)) system.allowed = redfish::read_action_info(info.value().body);
-  }
-  const auto request = redfish::choose(system);
+  const redfish::System& system = looked.value();
+  if (system.said == "PoweringOn") return Unit{};
+  if (system.said == "On") return wake_from_s3(bmc, system);
+  const auto request = request_for(bmc, system);
   if (!request.ok()) return request.error();
-  return push(bmc, system.target, request.value(), settings_, stop);
+  return PowerOn{bmc, system.target, request.value(), settings_.limit}.run(stop);
 }
 
 Result<Power> RedfishDriver::read_power(const Stop& stop) {

@@ -144,6 +144,26 @@ TEST_CASE("redfish: a host that reads On is asked all the same: S3 reads On on s
   CHECK(resets(bmc) == Options{"On"});
 }
 
+TEST_CASE("redfish: a host that reads PoweringOn needs no request") {
+  const Double bmc{"redfish_double.py", {"--state", "PoweringOn"}};
+  CHECK(Fixture{bmc}.wake().ok());
+  CHECK(resets(bmc).empty());
+}
+
+TEST_CASE("redfish: the state decides: a wake has worked, although On was answered with an error") {
+  for (const char* status : {"400", "409", "501"}) {
+    const Double bmc{"redfish_double.py", {"--false-errors", status}};
+    CHECK(Fixture{bmc, kLimit}.wake().ok());
+    CHECK(resets(bmc) == Options{"On"});
+  }
+}
+
+TEST_CASE("redfish: a refused repeat of On does not hide that the first one works") {
+  const Double bmc{"redfish_double.py", {"--refuses-repeats"}};
+  CHECK(Fixture{bmc, 4s}.wake().ok());
+  CHECK(resets(bmc) == Options{"On", "On"});
+}
+
 TEST_CASE("redfish: busy: asked again; refused: not") {
   const Double busy{"redfish_double.py", {"--busy", "1"}};
   CHECK(Fixture{busy, kLimit}.wake().ok());
@@ -172,19 +192,19 @@ TEST_CASE("redfish: no On: the button, on a host that reads Off, once") {
   CHECK(Fixture{dropping, 4s}.wake().error().code == Errc::outcome_unknown);
   CHECK(resets(dropping) == Options{"PushPowerButton"});
   const Double erring{"redfish_double.py",
-                      {"--allowed", "PushPowerButton", "--false-errors", "--late", "1.5"}};
+                      {"--allowed", "PushPowerButton", "--false-errors", "503", "--late", "1.5"}};
   CHECK(Fixture{erring, 4s}.wake().ok());
   CHECK(resets(erring) == Options{"PushPowerButton"});
 }
 
-TEST_CASE("redfish: no On, and the host reads On: its button is not touched") {
-  const Double bmc{"redfish_double.py", {"--allowed", "PushPowerButton", "--state", "On"}};
-  const auto result = Fixture{bmc, kLimit}.wake();
-  REQUIRE_FALSE(result.ok());
-  CHECK(result.error().code == Errc::refused);
-  CHECK(has(result.error().detail, "so it is not pushed"));
-  CHECK(resets(bmc).empty());
-  CHECK(left_no_session(bmc));
+TEST_CASE("redfish: no On: the button is not touched unless the host reads Off") {
+  for (const auto& [state, is_woken] : {std::pair{"On", true}, std::pair{"PoweringOn", true},
+                                        std::pair{"PoweringOff", false}, std::pair{"-", false}}) {
+    const Double bmc{"redfish_double.py", {"--allowed", "PushPowerButton", "--state", state}};
+    CHECK(Fixture{bmc, kLimit}.wake().ok() == is_woken);
+    CHECK(resets(bmc).empty());
+    CHECK(left_no_session(bmc));
+  }
 }
 
 TEST_CASE("redfish: what is allowed stands in an ActionInfo") {

@@ -4,6 +4,14 @@
 Written after what was recorded of two public emulators: sessions answered with 201 or 204, an On
 that shows only seconds later, one answered with 204 that does nothing, 501 for what the hardware
 can't do. It is itself checked by python3-sushy, a client of others: tests/power/redfish_double_test.py.
+
+With --case, it gives the answers of one kind of real BMC (tests/power/redfish_cases). A case has:
+  system      the path of the host. The double adds the PowerState
+  answers     path: body. A last slash of a request does not matter
+  when_off    replaces some of `answers` while the host is off
+  fixed       "METHOD path": [status, body] or [status, body, Location], whoever asks
+  starts      the first PowerState
+  already_on  [status, body]: the answer to a reset while the host is on
 """
 import base64
 import json
@@ -23,14 +31,25 @@ AFTER = {"On": "On", "ForceOn": "On", "ForceOff": "Off", "GracefulShutdown": "Of
 class Bmc:
     def __init__(self, options):
         self.options = options
-        self.state, self.later = options.state, None  # later: (when, state)
+        self.state, self.later = options.case.get("starts", options.state), None  # later: (when, state)
         self.drops, self.busy, self.sessions = options.drops, options.busy, {}
-        self.logins_refused = 0
+        self.was_reset = False
 
     def power_state(self):
         if self.later and time.monotonic() >= self.later[0]:
             self.state, self.later = self.later[1], None
         return self.state
+
+    def answers(self):
+        """The resources of the case."""
+        case, state = self.options.case, self.power_state()
+        out = case["answers"] | (case.get("when_off", {}) if state == "Off" else {})
+        return out | {case["system"]: out[case["system"]] | {"PowerState": state}}
+
+    def target(self):
+        if not self.options.case:
+            return TARGET
+        return self.answers()[self.options.case["system"]]["Actions"]["#ComputerSystem.Reset"]["target"]
 
     def reset(self, kind):
         """HTTP status."""
@@ -44,43 +63,77 @@ class Bmc:
         if self.drops > 0:
             self.drops -= 1
             return 204
+        if self.options.refuses_repeats:
+            return self.refuse_repeat()
         button = kind == "PushPowerButton"
         state = ("Off" if self.power_state() == "On" else "On") if button else AFTER.get(kind)
         if state and self.options.on_status < 300 and self.later is None:
             self.later = (time.monotonic() + self.options.late, state)
-        return 503 if self.options.false_errors else self.options.on_status
+        return self.options.false_errors or self.options.on_status
+
+    def refuse_repeat(self):
+        if not self.was_reset:
+            self.was_reset = True
+            return 204
+        self.state = "On"
+        return 400
 
 
 class Service(double.Handler):
-    def do_GET(self):
-        if self.path.rstrip("/") == ROOT:
-            return self.say(200, self.root())
-        if not self.knows():
-            return self.fail(401, "Base.1.0.NoValidSession", "There is no valid session.")
+    def answers_as_fixed(self):
+        """Notes the request. True: the case has a fixed answer to it, which is now sent."""
+        request = f"{self.command} {self.path}"
+        self.server.note(event="asked", request=request)
+        fixed = self.server.options.case.get("fixed", {}).get(request)
+        if fixed:
+            self.say(fixed[0], fixed[1], [("Location", to) for to in fixed[2:]])
+        self.path = self.path.rstrip("/")
+        return bool(fixed)
+
+    def resource(self):
+        if self.server.options.case:
+            return self.server.bmc.answers().get(self.path)
         resources = {SYSTEM: self.system, ROOT + "/Systems": self.systems,
                      SYSTEM + "/ResetActionInfo": self.action_info,
                      ROOT + "/SessionService": self.session_service,
                      f"{CHASSIS}/{self.server.options.watts_in}": self.watts}
-        if self.path not in resources:
+        return resources[self.path]() if self.path in resources else None
+
+    def do_GET(self):
+        if self.answers_as_fixed():
+            return None
+        if self.path == ROOT:
+            return self.say(200, self.root())
+        if not self.knows():
+            return self.fail(401, "Base.1.0.NoValidSession", "There is no valid session.")
+        resource = self.resource()
+        if resource is None:
             return self.fail(404, "Base.1.0.ResourceMissingAtURI", "No such resource.")
-        return self.say(200, resources[self.path]())
+        return self.say(200, resource)
 
     def do_POST(self):
         body = json.loads(self.body() or b"{}")
+        if self.answers_as_fixed():
+            return None
         if self.path == SESSIONS:
             return self.log_in(body)
         if not self.knows():
             return self.fail(401, "Base.1.0.NoValidSession", "There is no valid session.")
-        if self.path != TARGET:
+        if self.path != self.server.bmc.target().rstrip("/"):
             return self.fail(404, "Base.1.0.ResourceMissingAtURI", "No such resource.")
-        status = self.server.bmc.reset(body.get("ResetType"))
+        refusal = self.server.bmc.power_state() == "On" and self.server.options.case.get("already_on")
+        status = refusal[0] if refusal else self.server.bmc.reset(body.get("ResetType"))
         self.server.note(event="reset", kind=body.get("ResetType"), status=status,
                          token="X-Auth-Token" in self.headers)
+        if refusal:
+            return self.say(*refusal)
         if status in (400, 501, 503):
             return self.fail(status, "Base.1.0.GeneralError", f"{body.get('ResetType')} is not possible.")
         return self.say(status, {})
 
     def do_DELETE(self):
+        if self.answers_as_fixed():
+            return None
         session = self.path.rpartition("/")[2]
         known = self.server.bmc.sessions.get(session) == self.headers.get("X-Auth-Token", "-")
         self.server.note(event="logout", known=known)
@@ -174,7 +227,10 @@ def main():
     parser.add_argument("--late", type=float, default=0.0, help="seconds until a new state shows")
     parser.add_argument("--drops", type=int, default=0, help="resets answered with 204, and forgotten")
     parser.add_argument("--busy", type=int, default=0, help="resets answered with 503")
-    parser.add_argument("--false-errors", action="store_true", help="resets work, but are answered with 503")
+    parser.add_argument("--false-errors", type=int, help="resets work, but are answered with this status")
+    parser.add_argument("--refuses-repeats", action="store_true",
+                        help="the first reset works, but shows only when the second one got 400")
+    parser.add_argument("--case", type=json.loads, default={}, help="JSON: see above")
     parser.add_argument("--on-status", type=int, default=204)
     parser.add_argument("--suspend-status", type=int, default=501)
     options = parser.parse_args()
