@@ -80,16 +80,26 @@ std::int64_t new_id() {
   return steady_clock::now().time_since_epoch().count();
 }
 
+/// Reads the power state within what is left of the time limit.
+bool reads_on(AmtSettings settings, steady_clock::time_point began, const Stop& stop) {
+  settings.limit -= std::chrono::ceil<Duration>(steady_clock::now() - began);
+  const auto power = read_by(settings, stop);
+  return power.ok() && power.value() == Power::on;
+}
+
 }  // namespace
 
-// If an answer was lost or is malformed, the host may already be waking. The ME then refuses the
-// next attempt.
+// The ME refuses to switch on a host that is on, so the power state decides after a refusal. If an
+// answer was lost or is malformed, the host may already be waking.
 Result<Unit> wake_by(const AmtSettings& settings, const Stop& stop) {
+  const auto began = steady_clock::now();
   const auto message = wsman::request_power_state_change(wsman::AskedState::on, new_id());
   bool may_have_worked = false;
   const auto answer = ask(settings, message, stop, may_have_worked);
   auto woken = judge(settings.url, answer, wsman::read_power_state_change);
-  if (woken.ok() || (!may_have_worked && woken.error().code != Errc::malformed)) return woken;
+  const bool is_logged_in = answer.ok() && answer.value().status != kUnauthorized;
+  if (woken.ok() || (is_logged_in && reads_on(settings, began, stop))) return Unit{};
+  if (!may_have_worked && woken.error().code != Errc::malformed) return woken;
   return Error{Errc::outcome_unknown, woken.error().detail};
 }
 

@@ -11,6 +11,15 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
+namespace {
+
+Error refusal_of(std::uint8_t code) {
+  return {Errc::refused,
+          "the BMC refused it, completion code " + std::to_string(code) + " (IPMI 2.0 §5.2)"};
+}
+
+}  // namespace
+
 // IPMI 2.0 table 20-7.
 std::optional<Power> power_of_acpi(std::uint8_t system_state) {
   switch (system_state & 0x7fU) {
@@ -55,10 +64,11 @@ IpmiDriver::IpmiDriver(reactor::Loop& loop, IpmiLibrary& library, IpmiSettings s
                                      " ms; is that its address, and has it IPMI over LAN?"});
       }) {}
 
+// Some BMCs refuse "power up" for a host that is on. So the power state decides after a refusal.
 void IpmiDriver::wake(Done<Unit> done) {
-  begin(IpmiRequest::power_up, [done = std::move(done)](const Outcome& outcome) {
-    if (outcome.ok()) return done(Unit{});
-    done(outcome.error());
+  begin(IpmiRequest::power_up, [this, done = std::move(done)](const Outcome& outcome) {
+    if (outcome.ok() && (!refusal_ || outcome.value().power == Power::on)) return done(Unit{});
+    done(refusal_ ? named(*refusal_) : outcome.error());
   });
 }
 
@@ -80,6 +90,7 @@ void IpmiDriver::begin(IpmiRequest request, Done<Answer> done) {
   request_ = request;
   done_ = std::move(done);
   sent_ = false;
+  refusal_.reset();
   deadline_.start(settings_.limit);
   if (session_) return ask(request);
   begin_.start({});
@@ -128,7 +139,8 @@ void IpmiDriver::replied(const IpmiReply& reply) {
   switch (request_) {
     case IpmiRequest::power_up:
       if (good) return end(Answer{});
-      break;
+      refusal_ = refusal_of(reply.code);
+      return ask(IpmiRequest::acpi_power_state);
     case IpmiRequest::acpi_power_state:
       if (const auto power = power_of_acpi(state)) return end(Answer{.power = *power});
       return ask(IpmiRequest::chassis_status);
@@ -142,17 +154,19 @@ void IpmiDriver::replied(const IpmiReply& reply) {
       if (good) return fail({Errc::unreachable, "the BMC does not measure power now"});
       break;
   }
-  fail({Errc::refused,
-        "the BMC refused it, completion code " + std::to_string(reply.code) + " (IPMI 2.0 §5.2)"});
+  fail(refusal_of(reply.code));
 }
 
 // If a wake request was sent but not answered, the host may be waking.
 void IpmiDriver::fail(Error error) {
   if (error.code == Errc::unreachable && sent_ && request_ == IpmiRequest::power_up)
     error.code = Errc::outcome_unknown;
-  error.detail = "IPMI " + settings_.address + " port " + std::to_string(settings_.port) +
-                 ", user " + settings_.user + ": " + error.detail;
-  end(error);
+  end(named(error));
+}
+
+Error IpmiDriver::named(const Error& error) const {
+  return {error.code, "IPMI " + settings_.address + " port " + std::to_string(settings_.port) +
+                          ", user " + settings_.user + ": " + error.detail};
 }
 
 void IpmiDriver::end(const Outcome& outcome) {

@@ -45,6 +45,7 @@ class IpmiDriver final : public PowerDriver {
   void ask(IpmiRequest request);
   void replied(const IpmiReply& reply);
   void fail(reactor::Error error);
+  reactor::Error named(const reactor::Error& error) const;
   void end(const Outcome& outcome);
 
   reactor::Loop& loop_;
@@ -53,7 +54,8 @@ class IpmiDriver final : public PowerDriver {
   Done<Answer> done_;
   IpmiRequest request_{};
   std::string password_;
-  bool sent_ = false;  ///< the request was sent, not only the login
+  bool sent_ = false;                      ///< the request was sent, not only the login
+  std::optional<reactor::Error> refusal_;  ///< of "power up" in this call
   std::optional<reactor::Resolver> resolver_;
   std::optional<IpmiSession> session_;
   reactor::Timer begin_, deadline_;

@@ -75,7 +75,12 @@ void IpmitoolDriver::wake(Done<Unit> done) {
         if (result.good()) return done(Unit{});
         Error error = error_of(result);
         if (result.timed_out) error.code = Errc::outcome_unknown;
-        done(std::move(error));
+        if (error.code != Errc::refused) return done(std::move(error));
+        // Some BMCs refuse "power on" for a host that is on.
+        read([done, error](const reactor::Result<Power>& power) {
+          if (power.ok() && power.value() == Power::on) return done(Unit{});
+          done(error);
+        });
       });
 }
 

@@ -87,8 +87,8 @@ const char* meaning(std::int64_t return_value) {
     case 5: return "invalid parameter";
     case 6: return "in use: a remote console may be open";
     case 4097:
-      return "invalid state transition: the host is on already, still on its way down, or can't "
-             "be switched on from the state it is in";
+      return "invalid state transition: the host is still on its way down, or can't be switched on "
+             "from the state it is in";
     default: return "not in DSP1027";
   }
 }

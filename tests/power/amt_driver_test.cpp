@@ -74,12 +74,8 @@ TEST_CASE("amt: heard, and not answered: it may have worked") {
 
 TEST_CASE("amt: done, but its answer was lost: the refusal of the second is no refusal") {
   const Double firmware{"amt_double.py", {"--state", "4", "--lose-answers", "1"}};
-  Fixture fixture{firmware, 3s};
-  const auto result = fixture.wake();
-  REQUIRE_FALSE(result.ok());
-  CHECK(result.error().code == Errc::outcome_unknown);
-  CHECK(has(result.error().detail, "4097"));
-  CHECK(fixture.read().value() == Power::on);
+  CHECK(Fixture{firmware, 12s}.wake().ok());
+  CHECK(firmware.log("change").back()["returned"] == 4097);
 }
 
 TEST_CASE("amt: no answer ever comes back: asked a few times, not in a storm") {
@@ -103,9 +99,11 @@ TEST_CASE("amt: a wrong password: tried once, and nothing tells it") {
   CHECK(tried == 1);
 }
 
-TEST_CASE("amt: the host is on already: 4097 in words") {
-  const Double firmware{"amt_double.py", {"--state", "2"}};
-  const auto result = Fixture{firmware}.wake();
+TEST_CASE("amt: 4097 is a success if the host is on, and an error if it sleeps") {
+  const Double on{"amt_double.py", {"--state", "2"}};
+  CHECK(Fixture{on}.wake().ok());
+  const Double asleep{"amt_double.py", {"--state", "4", "--always-return", "4097"}};
+  const auto result = Fixture{asleep}.wake();
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::refused);
   CHECK(has(result.error().detail, "ReturnValue 4097, invalid state transition"));

@@ -162,6 +162,17 @@ TEST_CASE("ipmi: the BMC refuses: refused, with its completion code") {
   CHECK(bmc.power() == "0");
 }
 
+TEST_CASE("ipmi: the BMC refuses, but the host is on: success") {
+  for (const auto knows : {SimBmc::Knows::more, SimBmc::Knows::chassis_only}) {
+    const SimBmc bmc{knows};
+    bmc.put("refuse", "");
+    Fixture fixture;
+    CHECK(fixture.wake(bmc.settings()).ok());
+    bmc.put("power", "3\n");
+    CHECK_FALSE(fixture.wake(bmc.settings()).ok());
+  }
+}
+
 TEST_CASE("ipmi: nobody at its port: unreachable at the limit, whether asked to wake or to read") {
   SimBmc bmc;
   bmc.kill();

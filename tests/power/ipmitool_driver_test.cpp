@@ -62,6 +62,10 @@ TEST_CASE("ipmitool: refused, unreachable, no secret: told apart as far as it te
     return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
   };
   bmc.put("refuse", "");
+  drivers::IpmiSettings patient = bmc.settings();
+  patient.limit = 20s;
+  CHECK(wake(patient).ok());  // because the host is on
+  bmc.put("power", "0\n");
   CHECK(wake(bmc.settings()).error().code == Errc::refused);
   drivers::IpmiSettings no_secret = bmc.settings();
   no_secret.password_file = "/nowhere/password";
