@@ -44,6 +44,12 @@ std::string text(const json& value) {
   return value.is_string() ? value.get<std::string>() : std::string{};
 }
 
+/// The path in {"@odata.id": ...}, or `usual` if there is none.
+std::string linked(const json& value, const std::string& usual = {}) {
+  const std::string path = path_of(text(field(value, "@odata.id")));
+  return path.empty() ? usual : path;
+}
+
 std::optional<Words> words(const json& list) {
   if (!list.is_array()) return std::nullopt;
   Words out;
@@ -73,6 +79,11 @@ std::string message_of(std::string_view body) {
 
 }  // namespace
 
+Root read_root(std::string_view body) {
+  const json all = parse(body);
+  return {linked(field(field(all, "Links"), "Sessions"), "/redfish/v1/SessionService/Sessions")};
+}
+
 Result<System> read_system(std::string_view body) {
   const json all = parse(body);
   if (!all.is_object()) return Error{Errc::malformed, "the answer is not a JSON object"};
@@ -83,7 +94,7 @@ Result<System> read_system(std::string_view body) {
   out.target = path_of(text(field(reset, "target")));
   out.allowed = words(field(reset, kAllowed));
   out.action_info = path_of(text(field(reset, "@Redfish.ActionInfo")));
-  out.chassis = path_of(text(field(first(field(field(all, "Links"), "Chassis")), "@odata.id")));
+  out.chassis = linked(first(field(field(all, "Links"), "Chassis")));
   return out;
 }
 

@@ -17,6 +17,12 @@ namespace drivers::power::redfish {
 /// The only ResetTypes that nemuri can send. All others could cost the host its memory.
 enum class Request { on, push_power_button };
 
+/// The paths that the service root links to. If a link is missing, the path is the usual one.
+struct Root {
+  std::string sessions;
+};
+Root read_root(std::string_view body);
+
 struct System {
   std::string said;                                 ///< the text of PowerState; empty: missing
   std::optional<actors::ports::Power> power;        ///< none: missing or unknown

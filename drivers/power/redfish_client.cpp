@@ -16,7 +16,7 @@ using reactor::Result;
 using std::chrono::steady_clock;
 using Method = HttpRequest::Method;
 
-constexpr const char* kSessions = "/redfish/v1/SessionService/Sessions";
+constexpr int kMostRedirects = 3;
 
 bool is_login_refused(int status) {
   return status == 401 || status == 403;
@@ -32,12 +32,28 @@ bool is_busy(int status) {
   return status == 409 || status == 429 || (status >= 500 && status != 501);
 }
 
+/// The path at which to repeat a request. Empty: the answer is no redirect that we follow.
+std::string redirected(Method method, const std::string& url, const std::string& path,
+                       const HttpAnswer& answer) {
+  const bool keeps_method = answer.status == 307 || answer.status == 308;
+  if (!keeps_method && answer.status != 301 && answer.status != 302) return {};
+  std::string to = redfish::path_of(answer.location);
+  if (to == path || !to.starts_with("/redfish/")) return {};
+  if (to == path + "/" || to + "/" == path) return to;
+  // After a POST, another path may be the result of the request, which must not run twice.
+  const bool is_same_bmc = answer.location == to || answer.location == url + to;
+  return is_same_bmc && (keeps_method || method == Method::get) ? to : "";
+}
+
 }  // namespace
 
 std::optional<Error> fault_of(const Result<HttpAnswer>& result) {
   if (!result.ok()) return result.error();
   const HttpAnswer& answer = result.value();
   if (answer.good()) return std::nullopt;
+  if (answer.status / 100 == 3)
+    return Error{Errc::refused, "the BMC redirects to '" + answer.location.substr(0, 200) +
+                                    "'; check the scheme, host and port in `url`"};
   if (is_login_refused(answer.status))
     return Error{Errc::refused,
                  "login refused (HTTP status " + std::to_string(answer.status) +
@@ -54,11 +70,14 @@ Error fault_of_a_look(Error error) {
 std::optional<Error> RedfishClient::log_in() {
   const auto password = read_secret(settings_.password_file);
   if (!password.ok()) return password.error();
+  const auto links = root();
+  if (!links.ok()) return links.error();
   const nlohmann::json login{{"UserName", settings_.user}, {"Password", password.value()}};
   constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
-  const auto result = ask(Method::post, kSessions, login.dump(-1, ' ', false, kReplace));
-  const auto fault = take_session(result, password.value());
-  return fault ? std::optional{fault_of_a_look(*fault)} : fault;
+  const auto result =
+      ask(Method::post, links.value().sessions, login.dump(-1, ' ', false, kReplace));
+  if (!result.ok()) return fault_of_a_look(result.error());
+  return take_session(result.value(), password.value());
 }
 
 std::optional<Error> RedfishClient::log_in_without_session() {
@@ -68,22 +87,23 @@ std::optional<Error> RedfishClient::log_in_without_session() {
   return std::nullopt;
 }
 
-std::optional<Error> RedfishClient::take_session(const Result<HttpAnswer>& result,
+std::optional<Error> RedfishClient::take_session(const HttpAnswer& answer,
                                                  const std::string& password) {
-  auto fault = fault_of(result);
-  if (!result.ok() || is_login_refused(result.value().status)) return fault;
-  const HttpAnswer& answer = result.value();
-  if (answer.status / 100 == 3)
-    return Error{Errc::refused, "it sends us to '" + answer.location.substr(0, 200) +
-                                    "': if that is right, put it into `url`"};
-  if (fault && !has_no_sessions(answer)) return Error{Errc::unreachable, "login: " + fault->detail};
-  if (!fault && !answer.auth_token.empty()) {
+  if (is_login_refused(answer.status) && !has_no_sessions(answer)) return fault_of(answer);
+  if (answer.good() && !answer.auth_token.empty()) {
     token_ = answer.auth_token;
     session_ = redfish::path_of(answer.location);
   } else {
     login_ = {HttpLogin::Kind::basic, settings_.user, password};
+    sends_password_again_ = !answer.good() && !has_no_sessions(answer);
   }
   return std::nullopt;
+}
+
+Result<redfish::Root> RedfishClient::root() {
+  const auto answer = ask(Method::get, "/redfish/v1/");
+  if (!answer.ok()) return fault_of_a_look(answer.error());
+  return redfish::read_root(answer.value().body);
 }
 
 void RedfishClient::log_out() {
@@ -94,6 +114,17 @@ void RedfishClient::log_out() {
 
 Result<HttpAnswer> RedfishClient::ask(Method method, const std::string& path,
                                       const std::string& body) {
+  std::string at = path;
+  for (int redirects = 0;; ++redirects) {
+    auto result = ask_once(method, at, body);
+    if (!result.ok() || redirects == kMostRedirects) return result;
+    at = redirected(method, settings_.url, at, result.value());
+    if (at.empty()) return result;
+  }
+}
+
+Result<HttpAnswer> RedfishClient::ask_once(Method method, const std::string& path,
+                                           const std::string& body) {
   HttpRequest request;
   request.method = method;
   request.url = settings_.url + path;

@@ -1,7 +1,7 @@
 // One conversation with a BMC over Redfish. The client blocks: use a thread.
 //
-// The client logs out at its end, because a BMC allows only a few sessions. If the BMC has no free
-// session, we use Basic authentication.
+// The client logs out at its end, because a BMC allows only a few sessions. Every request goes to
+// `url` of the settings: of a link or a redirect, the client uses only the path.
 #pragma once
 
 #include <chrono>
@@ -33,6 +33,9 @@ class RedfishClient {
   std::optional<reactor::Error> log_in();
   /// Sends the password with each request instead of taking a session.
   std::optional<reactor::Error> log_in_without_session();
+  /// True if the BMC may have checked the password for a session, and now gets it again by Basic.
+  bool sends_password_again() const { return sends_password_again_; }
+  /// Follows a few redirects within the BMC.
   reactor::Result<HttpAnswer> ask(HttpRequest::Method method, const std::string& path,
                                   const std::string& body = {});
   reactor::Result<redfish::System> look();
@@ -40,8 +43,10 @@ class RedfishClient {
   reactor::Duration time_left() const;
 
  private:
-  std::optional<reactor::Error> take_session(const reactor::Result<HttpAnswer>& result,
-                                             const std::string& password);
+  std::optional<reactor::Error> take_session(const HttpAnswer& answer, const std::string& password);
+  reactor::Result<redfish::Root> root();
+  reactor::Result<HttpAnswer> ask_once(HttpRequest::Method method, const std::string& path,
+                                       const std::string& body);
   void log_out();
   reactor::Duration logout_limit() const { return settings_.limit / 10; }
 
@@ -50,7 +55,8 @@ class RedfishClient {
   HttpClient& http_;
   std::chrono::steady_clock::time_point deadline_;  ///< only the logout may end later
   std::string token_, session_;                     ///< token and path of the session
-  HttpLogin login_;                                 ///< for BMCs without a free session
+  HttpLogin login_;                                 ///< for BMCs that give us no session
+  bool sends_password_again_ = false;
 };
 
 }  // namespace drivers::power

@@ -114,11 +114,21 @@ Unit wake_from_s3(RedfishClient& bmc, const redfish::System& system) {
 
 }  // namespace
 
+// Some BMCs answer a wrong password with 400, and Basic authentication then tries it a second time.
+// To not lock the account faster, the next call repeats the error without asking the BMC.
+Result<redfish::System> RedfishDriver::log_in_and_look(RedfishClient& bmc) {
+  if (const auto refusal = std::exchange(refusal_, {})) return *refusal;
+  if (const auto fault = bmc.log_in()) return *fault;
+  auto system = bmc.look();
+  if (!system.ok() && system.error().code == Errc::refused && bmc.sends_password_again())
+    refusal_ = system.error();
+  return system;
+}
+
 Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
   HttpClient http{stop};
   RedfishClient bmc{settings_, http, stop};
-  if (const auto fault = bmc.log_in()) return *fault;
-  const auto looked = bmc.look();
+  const auto looked = log_in_and_look(bmc);
   if (!looked.ok()) return looked.error();
   const redfish::System& system = looked.value();
   if (system.said == "PoweringOn") return Unit{};
@@ -131,8 +141,7 @@ Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
 Result<Power> RedfishDriver::read_power(const Stop& stop) {
   HttpClient http{stop};
   RedfishClient bmc{settings_, http, stop};
-  if (const auto fault = bmc.log_in()) return *fault;
-  const auto system = bmc.look();
+  const auto system = log_in_and_look(bmc);
   if (!system.ok()) return system.error();
   if (system.value().power) return *system.value().power;
   return Error{Errc::malformed, "PowerState is '" + system.value().said +

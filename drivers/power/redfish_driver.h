@@ -19,12 +19,14 @@ class RedfishDriver final : public PowerDriver {
   void measure(Done<Milliwatts> done) override;
 
  private:
+  reactor::Result<redfish::System> log_in_and_look(RedfishClient& bmc);
   reactor::Result<reactor::Unit> wake_host(const Stop& stop);
   reactor::Result<Power> read_power(const Stop& stop);
   reactor::Result<Milliwatts> read_watts(const Stop& stop);
   reactor::Error named(const reactor::Error& error) const;
 
   const RedfishSettings settings_;
+  std::optional<reactor::Error> refusal_;  ///< the answer to the next wake or read
   /// This connection stays open, because a TLS handshake costs much more than a reading.
   std::optional<HttpClient> meter_http_;
   std::string meter_;  ///< path that gave the last reading; empty: not known

@@ -169,6 +169,7 @@ void power(Text text) {
   drivers::power::reading_in(text, {.json = "/w/0"});
   const auto system = drivers::power::redfish::read_system(text);
   if (system.ok()) drivers::power::redfish::choose(system.value());
+  drivers::power::redfish::read_root(text);
   drivers::power::redfish::read_action_info(text);
   drivers::power::redfish::read_reading(text);
   drivers::power::redfish::explain(400, text);

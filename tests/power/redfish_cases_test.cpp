@@ -7,6 +7,17 @@ using reactor::Errc;
 
 namespace {
 
+const std::string kSessions = "/redfish/v1/SessionService/Sessions";
+const std::string kSystem = "/redfish/v1/Systems/1";
+const std::string kReset = kSystem + "/Actions/ComputerSystem.Reset";
+
+/// The change to a case that makes the BMC answer `request` with `status`.
+std::string fixed(const std::string& request, int status, const std::string& location = "/") {
+  nlohmann::json out;
+  out["fixed"][request] = {status, nullptr, location};
+  return out.dump();
+}
+
 /// The BMC of one case, and a driver for it. `changes` is a JSON merge patch for the case.
 struct Case {
   explicit Case(const std::string& name, const std::string& changes = "{}")
@@ -36,6 +47,63 @@ TEST_CASE("redfish cases: a host that is on is a success at once, whatever the B
     Case it{name};
     CHECK(it.driver.wake().ok());
     CHECK(it.bmc.log("reset").size() == 1);
-    CHECK(it.asked("GET /redfish/v1/Systems/1") == 1);
+    CHECK(it.asked("GET " + kSystem) == 1);
   }
+}
+
+TEST_CASE("redfish cases: a login that is redirected to a slash gets its session") {
+  Case it{"session-redirect"};
+  CHECK(it.driver.wake().ok());
+  CHECK(it.bmc.log("reset").at(0)["token"] == true);
+  CHECK(it.bmc.log("logout").size() == 1);
+}
+
+TEST_CASE("redfish cases: a login that fails without refusing the password is followed by Basic") {
+  for (const std::string& changes : {std::string{"{}"}, fixed("POST " + kSessions, 503),
+                                     fixed("POST " + kSessions, 302, "/login.html")}) {
+    Case it{"session-400", changes};
+    CHECK(it.driver.wake().ok());
+    CHECK(it.bmc.log("reset").at(0)["token"] == false);
+  }
+}
+
+TEST_CASE("redfish cases: after 400, a wrong password is tried once for each wake on average") {
+  Case it{"session-400"};
+  it.driver.secret.write("not-the-one");
+  for (int i = 0; i < 4; ++i)
+    CHECK(has(it.driver.wake().error().detail, "login refused"));
+  CHECK(it.asked("POST " + kSessions) + std::ssize(it.bmc.log("basic")) == 4);
+  it.driver.secret.write("secret");
+  CHECK(it.driver.wake().ok());
+}
+
+TEST_CASE("redfish cases: the login goes where the service root links to") {
+  Case it{"session-400", R"({"fixed": {"GET /redfish/v1/":
+      [200, {"Links": {"Sessions": {"@odata.id": "/redfish/v1/Sessions"}}}],
+      "POST /redfish/v1/Sessions": [405, {}]}})"};
+  CHECK(it.driver.read().ok());
+  CHECK(it.asked("POST /redfish/v1/Sessions") == 1);
+}
+
+TEST_CASE("redfish cases: redirects within the BMC are followed, but not for ever") {
+  Case moved{"session-400", fixed("GET /redfish/v1/Systems/Old", 301, kSystem)};
+  moved.driver.settings.system = "/redfish/v1/Systems/Old";
+  CHECK(moved.driver.read().value() == Power::off);
+  Case circle{"session-400", R"({"fixed": {
+      "GET /redfish/v1/Systems/1": [307, null, "/redfish/v1/Systems/1/"],
+      "GET /redfish/v1/Systems/1/": [307, null, "/redfish/v1/Systems/1"]}})"};
+  CHECK(has(circle.driver.read().error().detail, "the BMC redirects to"));
+  CHECK(circle.asked("GET " + kSystem) == 2);
+}
+
+TEST_CASE("redfish cases: no redirect leads to another machine, or repeats a reset elsewhere") {
+  const Double other{"redfish_double.py"};
+  Case login{"session-400", fixed("POST " + kSessions, 307, other.url() + kSessions + "/")};
+  CHECK(login.driver.read().ok());
+  Case look{"session-redirect", fixed("GET " + kSystem, 307, other.url() + kSystem + "0")};
+  CHECK(has(look.driver.read().error().detail, "the BMC redirects to '" + other.url()));
+  CHECK(other.log("connection").empty());
+  Case reset{"session-redirect", fixed("POST " + kReset, 302, "/redfish/v1/Tasks/1")};
+  CHECK_FALSE(reset.driver.wake().ok());
+  CHECK(reset.asked("POST /redfish/v1/Tasks/1") == 0);
 }

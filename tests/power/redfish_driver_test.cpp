@@ -246,7 +246,7 @@ TEST_CASE("redfish: nobody there, silent, stalled, sent elsewhere") {
   const Double moved{"redfish_double.py", {"--fault", "redirect"}};
   const auto result = Fixture{moved}.wake();
   CHECK(result.error().code == Errc::refused);
-  CHECK(has(result.error().detail, "put it into `url`"));
+  CHECK(has(result.error().detail, "redirects to 'http://127.0.0.1:1/'; check the scheme"));
 }
 
 TEST_CASE("redfish: what comes is no Redfish") {
