@@ -69,11 +69,19 @@ std::string joined(const Words& words) {
   return fmt::format("{}", fmt::join(words, ", ")).substr(0, kLongestWord);
 }
 
+// iLO gives no Message, only the id of a message and its arguments. iLO 4 writes MessageID.
+std::string describe(const json& info) {
+  if (std::string message = text(field(info, "Message")); !message.empty()) return message;
+  const std::string id = text(field(info, "MessageId")) + text(field(info, "MessageID"));
+  const std::string arguments = joined(words(field(info, "MessageArgs")).value_or(Words{}));
+  return id.empty() || arguments.empty() ? id : id + " (" + arguments + ")";
+}
+
 // The first message: {"error": {"@Message.ExtendedInfo": [{"MessageId", "Message"}], "message"}}.
 std::string message_of(std::string_view body) {
   const json all = parse(body);
   const json& error = field(all, "error");
-  const std::string out = text(field(first(field(error, "@Message.ExtendedInfo")), "Message"));
+  const std::string out = describe(first(field(error, "@Message.ExtendedInfo")));
   return (out.empty() ? text(field(error, "message")) : out).substr(0, kLongestWord);
 }
 

@@ -54,10 +54,10 @@ std::optional<Error> fault_of(const Result<HttpAnswer>& result) {
   if (answer.status / 100 == 3)
     return Error{Errc::refused, "the BMC redirects to '" + answer.location.substr(0, 200) +
                                     "'; check the scheme, host and port in `url`"};
-  if (is_login_refused(answer.status))
+  if (answer.status == 401)  // 403 has other causes too, such as a missing licence
     return Error{Errc::refused,
-                 "login refused (HTTP status " + std::to_string(answer.status) +
-                     "): check `user`, `password_file`, and that the account is enabled"};
+                 "login refused (HTTP status 401): check `user`, `password_file`, and that the "
+                 "account is enabled"};
   return Error{is_busy(answer.status) ? Errc::unreachable : Errc::refused,
                redfish::explain(answer.status, answer.body)};
 }

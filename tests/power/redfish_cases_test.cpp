@@ -107,3 +107,11 @@ TEST_CASE("redfish cases: no redirect leads to another machine, or repeats a res
   CHECK_FALSE(reset.driver.wake().ok());
   CHECK(reset.asked("POST /redfish/v1/Tasks/1") == 0);
 }
+
+TEST_CASE("redfish cases: a 403 shows what the BMC said, and does not blame the password") {
+  Case it{"licence-403"};
+  for (const reactor::Error& error : {it.driver.wake().error(), it.driver.measure().error()}) {
+    CHECK(error.code == Errc::refused);
+    CHECK(error.detail.ends_with(": HTTP status 403: This needs a licence."));
+  }
+}

@@ -89,6 +89,9 @@ TEST_CASE("redfish: refusals in the BMC's words") {
   CHECK(explain(400, R"({"error":{"message":"see below","@Message.ExtendedInfo":)"
                      R"([{"MessageId":"X","Message":"The host is busy."}]}})") ==
         "HTTP status 400: The host is busy.");
+  CHECK(explain(400, R"({"error":{"message":"see below","@Message.ExtendedInfo":)"
+                     R"([{"MessageId":"iLO.NotNow","MessageArgs":["Power is on"]}]}})") ==
+        "HTTP status 400: iLO.NotNow (Power is on)");
   CHECK(explain(500, R"({"error":{"message":"see below"}})") == "HTTP status 500: see below");
   for (const char* none : {"", "[]", "<html>", R"({"error":7})"})
     CHECK(explain(404, none) == "HTTP status 404");
