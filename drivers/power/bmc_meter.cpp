@@ -32,6 +32,7 @@ class BmcSource final : public MeterSource {
   // With a wrong password, many attempts could lock the account that also wakes the host.
   reactor::Duration pause_after(const reactor::Error& fault) const {
     constexpr reactor::Duration kLongest{600'000};
+    if (fault.code == reactor::Errc::busy) return {};
     if (fault.code == reactor::Errc::refused) return kLongest;
     return std::clamp(pause_ * 4, first_pause_, kLongest);
   }

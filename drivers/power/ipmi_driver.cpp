@@ -54,6 +54,12 @@ std::optional<Milliwatts> reading_of_dcmi(std::span<const std::uint8_t> answer) 
   return watts > 0 ? std::optional{Milliwatts{watts * kMwPerWatt}} : std::nullopt;
 }
 
+// BMCs use many other codes while the host is off. Source: IPMI 2.0 table 5-2.
+bool never_measures(std::uint8_t code) {
+  constexpr std::uint8_t kUnknownCommand = 0xc1, kNoPrivilege = 0xd4, kDisabled = 0xd6;
+  return code == kUnknownCommand || code == kNoPrivilege || code == kDisabled;
+}
+
 IpmiDriver::IpmiDriver(reactor::Loop& loop, IpmiLibrary& library, IpmiSettings settings)
     : loop_(loop),
       library_(library),
@@ -151,7 +157,7 @@ void IpmiDriver::replied(const IpmiReply& reply) {
     case IpmiRequest::power_reading:
       if (const auto reading = reading_of_dcmi(reply.data); good && reading)
         return end(Answer{.reading = *reading});
-      if (good) return fail({Errc::unreachable, "the BMC does not measure power now"});
+      if (!never_measures(reply.code)) return fail({Errc::busy, kNoWatts});
       break;
   }
   fail(refusal_of(reply.code));
@@ -174,7 +180,8 @@ void IpmiDriver::end(const Outcome& outcome) {
   deadline_.stop();
   password_.clear();
   resolver_.reset();
-  if (!outcome.ok() || request_ != IpmiRequest::power_reading) session_.reset();
+  const bool is_answered = outcome.ok() || outcome.error().code == Errc::busy;
+  if (!is_answered || request_ != IpmiRequest::power_reading) session_.reset();
   const auto done = std::exchange(done_, nullptr);
   done(outcome);
 }

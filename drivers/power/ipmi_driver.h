@@ -20,6 +20,8 @@ namespace drivers::power {
 std::optional<Power> power_of_acpi(std::uint8_t system_state);
 /// Translates the answer to Get Power Reading. None: the BMC does not measure, at least not now.
 std::optional<Milliwatts> reading_of_dcmi(std::span<const std::uint8_t> answer);
+/// True if this completion code of Get Power Reading says that it is useless to ask again soon.
+bool never_measures(std::uint8_t code);
 
 class IpmiDriver final : public PowerDriver {
  public:

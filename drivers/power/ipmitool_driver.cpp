@@ -45,6 +45,15 @@ bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
+// ipmitool prints the completion code of a refused request as "rsp=0xd5".
+bool may_measure_later(const std::string& error) {
+  constexpr std::string_view kCode = "rsp=0x";
+  const std::size_t at = error.find(kCode);
+  if (at == std::string::npos) return false;
+  const auto code = power::bytes_of(error.substr(at + kCode.size(), 2));
+  return !code.empty() && !never_measures(code.front());
+}
+
 }  // namespace
 
 std::vector<std::uint8_t> bytes_of(const std::string& raw_answer) {
@@ -113,9 +122,9 @@ void IpmitoolDriver::measure(Done<Milliwatts> done) {
       {"raw", "0x2c", "0x02", "0xdc", "0x01", "0x00", "0x00"},
       [done](Error error) { done(std::move(error)); },
       [this, done](const ChildResult& result) {
-        if (!result.good()) return done(error_of(result));
+        if (!result.good() && !may_measure_later(result.err)) return done(error_of(result));
         if (const auto reading = reading_of_dcmi(bytes_of(result.out))) return done(*reading);
-        done(Error{Errc::unreachable, "ipmitool: the BMC does not measure power now"});
+        done(Error{Errc::busy, kNoWatts});
       });
 }
 

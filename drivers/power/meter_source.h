@@ -22,6 +22,7 @@ class MeterSource {
 
 /// After an error, waits `pause` before the next request, and longer after each further error, up
 /// to ten minutes. After `refused` (such as a wrong password), waits ten minutes at once.
+/// After `busy`, does not wait.
 std::unique_ptr<MeterSource> bmc_source(reactor::Loop& loop, std::string host,
                                         std::unique_ptr<PowerDriver> bmc, reactor::Duration pause,
                                         MeterSource::Tell tell);

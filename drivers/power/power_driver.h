@@ -19,6 +19,9 @@ using actors::Milliwatts;
 using actors::ports::Done;
 using actors::ports::Power;
 
+inline constexpr const char* kNoWatts =
+    "the BMC gives no watts; if the host is on, add it to `meters` (docs/energy.md)";
+
 class PowerDriver {
  public:
   PowerDriver() = default;
@@ -41,7 +44,8 @@ class PowerDriver {
 
   /// True if this driver can measure how much power the host uses.
   virtual bool measures() const { return false; }
-  /// Call this only if measures() is true. Errors: as read().
+  /// Call this only if measures() is true. Errors: as read(), and busy (the login works, but the
+  /// BMC has no watts now, which is normal while the host is off or boots).
   virtual void measure(Done<Milliwatts> /*done*/) {  // NOLINT(performance-unnecessary-value-param)
     INVARIANT(false);
   }

@@ -168,7 +168,7 @@ Result<Milliwatts> RedfishDriver::read_watts(const Stop& stop) {
     meter_ = resource;
     return *reading;
   }
-  return Error{Errc::unreachable, "the BMC does not measure power now"};
+  return Error{Errc::busy, kNoWatts};
 }
 
 Error RedfishDriver::named(const Error& error) const {

@@ -97,6 +97,10 @@ TEST_CASE("ipmi: power reading: again and again after one login, and a new login
   INFO((first.ok() ? "" : first.error().detail));
   REQUIRE(first.ok());
   CHECK(first.value().count == 300'000);
+  for (const char* none : {"0\n", "-213\n"}) {  // 213: not in this state
+    bmc.put("watts", none);
+    CHECK(measure().error().code == Errc::busy);
+  }
   bmc.put("watts", "47\n");
   CHECK(measure().value().count == 47'000);
   CHECK(relay.logins == 1);
@@ -107,16 +111,13 @@ TEST_CASE("ipmi: power reading: again and again after one login, and a new login
   CHECK(relay.logins == 2);
 }
 
-TEST_CASE("ipmi: power reading: none, where the BMC has no such command or measures nothing") {
+TEST_CASE("ipmi: power reading: none, where the BMC has no such command") {
   Fixture fixture;
   const auto measure = [&](const SimBmc& bmc) {
     IpmiDriver way{fixture.running.loop, fixture.library, bmc.settings()};
     return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
   };
   CHECK(measure(SimBmc{SimBmc::Knows::chassis_only}).error().code == Errc::refused);
-  const SimBmc bmc;
-  bmc.put("watts", "0\n");
-  CHECK(measure(bmc).error().code == Errc::unreachable);
 }
 
 TEST_CASE("ipmi: its address is a name: looked up") {

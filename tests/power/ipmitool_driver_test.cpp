@@ -54,6 +54,20 @@ TEST_CASE("ipmitool: power reading: what its own command prints") {
   CHECK(printed.find(" 300 Watts") != std::string::npos);
 }
 
+TEST_CASE("ipmitool: power reading: none for now, or none ever") {
+  const SimBmc bmc;
+  RunningLoop running;
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.limit = 20s;
+  IpmitoolDriver way{running.loop, settings};
+  for (const auto& [watts, code] : {std::pair{"0", Errc::busy}, std::pair{"-213", Errc::busy},
+                                    std::pair{"-193", Errc::refused}}) {
+    bmc.put("watts", watts);
+    CHECK(answer_of<Milliwatts>(running, [&](auto done) { way.measure(done); }).error().code ==
+          code);
+  }
+}
+
 TEST_CASE("ipmitool: refused, unreachable, no secret: told apart as far as it tells") {
   SimBmc bmc;
   RunningLoop running;

@@ -68,3 +68,15 @@ TEST_CASE("meter: a BMC that fails is asked less and less often, and hardly ever
   CHECK(silent[2] - silent[1] >= kEvery * 4);
   CHECK(refusing.size() == 1);
 }
+
+TEST_CASE("meter: a BMC that has no watts now is asked again without a pause") {
+  RunningLoop running;
+  std::vector<reactor::Instant> asked;
+  const auto bmc = bmc_source(running.loop, "a",
+                              std::make_unique<Told>(running.loop, Error{Errc::busy, "no"}, asked),
+                              Duration{600'000}, [](const auto&, const auto&) {});
+  CHECK(running.until([&] {
+    bmc->ask();
+    return asked.size() >= 3;
+  }));
+}

@@ -115,3 +115,14 @@ TEST_CASE("redfish cases: a 403 shows what the BMC said, and does not blame the 
     CHECK(error.detail.ends_with(": HTTP status 403: This needs a licence."));
   }
 }
+
+TEST_CASE(
+    "redfish cases: no watts while the host is off is no fault, and they come when it is on") {
+  for (const char* changes : {"{}", R"({"when_off": {"/redfish/v1/Chassis/1/Power": false}})"}) {
+    Case it{"no-watts-while-off", changes};
+    CHECK(it.driver.measure().error().code == Errc::busy);
+    CHECK(it.driver.measure().error().code == Errc::busy);
+    CHECK(it.driver.wake().ok());
+    CHECK(it.driver.measure().value().count == 120'000);
+  }
+}

@@ -8,7 +8,7 @@ can't do. It is itself checked by python3-sushy, a client of others: tests/power
 With --case, it gives the answers of one kind of real BMC (tests/power/redfish_cases). A case has:
   system      the path of the host. The double adds the PowerState
   answers     path: body. A last slash of a request does not matter
-  when_off    replaces some of `answers` while the host is off
+  when_off    replaces some of `answers` while the host is off. A body of false gives 404
   fixed       "METHOD path": [status, body] or [status, body, Location], whoever asks
   starts      the first PowerState
   already_on  [status, body]: the answer to a reset while the host is on
@@ -107,7 +107,7 @@ class Service(double.Handler):
         if not self.knows():
             return self.fail(401, "Base.1.0.NoValidSession", "There is no valid session.")
         resource = self.resource()
-        if resource is None:
+        if resource in (None, False):
             return self.fail(404, "Base.1.0.ResourceMissingAtURI", "No such resource.")
         return self.say(200, resource)
 

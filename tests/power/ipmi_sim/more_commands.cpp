@@ -1,6 +1,7 @@
 // A module of ipmi_sim, for two commands that it does not know. They are answered from files in the
 // folder that its option names: Get ACPI Power State (IPMI 2.0 §20.7) from `power` (1 S0, 3 S3,
-// else S5), and Get Power Reading (DCMI 1.5 §6.6.1) from `watts`.
+// else S5), and Get Power Reading (DCMI 1.5 §6.6.1) from `watts`. A negative number there is a
+// completion code.
 #include <cstdio>
 #include <cstring>
 #include <string>
@@ -48,6 +49,11 @@ void power_reading(lmc_data_t*, msg_t* message, unsigned char* reply, unsigned i
   reply[0] = message->cmd == kGetPowerReading ? 0 : kInvalidCommand;
   if (message->cmd != kGetPowerReading) return;
   const int watts = number_in("watts");
+  if (watts < 0) {
+    reply[0] = static_cast<unsigned char>(-watts);
+    *size = 1;
+    return;
+  }
   reply[1] = kDcmi;
   for (int at = 2; at < 10; at += 2) {
     reply[at] = static_cast<unsigned char>(watts % 256);
