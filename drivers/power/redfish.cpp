@@ -65,6 +65,16 @@ std::optional<Power> power_of(std::string_view said) {
   return std::nullopt;
 }
 
+// Cisco writes the number as text. 0 W is a missing reading, because the BMC itself uses power.
+std::optional<Milliwatts> watts(const json& value) {
+  constexpr double kMostWatts = 1e6, kMwPerWatt = 1e3;
+  const json number = value.is_string() ? parse(text(value)) : json{};
+  const json& read = value.is_string() ? number : value;
+  const double count = read.is_number() ? read.get<double>() : 0;
+  if (!(count > 0 && count <= kMostWatts)) return std::nullopt;
+  return Milliwatts{std::llround(count * kMwPerWatt)};
+}
+
 std::string joined(const Words& words) {
   return fmt::format("{}", fmt::join(words, ", ")).substr(0, kLongestWord);
 }
@@ -116,16 +126,31 @@ std::optional<Words> read_action_info(std::string_view body) {
   return std::nullopt;
 }
 
-// Treats 0 W as a missing reading, because the BMC itself always uses some power.
-std::optional<Milliwatts> read_reading(std::string_view body) {
-  constexpr double kMostWatts = 1e6, kMwPerWatt = 1e3;
+// New BMCs report the watts in EnvironmentMetrics, and old ones in Power.
+Chassis read_chassis(const std::string& path, std::string_view body) {
   const json all = parse(body);
-  const json& old = field(first(field(all, "PowerControl")), "PowerConsumedWatts");
-  const json& reading = field(field(all, "PowerWatts"), "Reading");
-  const json& watts = reading.is_number() ? reading : old;
-  const double value = watts.is_number() ? watts.get<double>() : 0;
-  if (!(value > 0 && value <= kMostWatts)) return std::nullopt;
-  return Milliwatts{std::llround(value * kMwPerWatt)};
+  Words links, usual;
+  for (const char* name : {"EnvironmentMetrics", "Power"}) {
+    if (const std::string link = linked(field(all, name)); !link.empty())
+      links.push_back(link);
+    else
+      usual.push_back(path + (path.ends_with('/') ? "" : "/") + name);
+  }
+  Chassis out{links, !links.empty()};
+  out.meters.insert(out.meters.end(), usual.begin(), usual.end());
+  return out;
+}
+
+std::optional<Milliwatts> read_reading(std::string_view body) {
+  const json all = parse(body);
+  if (const auto now = watts(field(field(all, "PowerWatts"), "Reading"))) return now;
+  if (const auto old = watts(field(first(field(all, "PowerControl")), "PowerConsumedWatts")))
+    return old;
+  for (const json& vendor : field(all, "Oem"))  // Fujitsu
+    if (const auto own =
+            watts(field(field(vendor, "ChassisPowerConsumption"), "CurrentPowerConsumptionW")))
+      return own;
+  return std::nullopt;
 }
 
 Result<Request> choose(const System& system) {

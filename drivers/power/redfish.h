@@ -39,6 +39,13 @@ reactor::Result<System> read_system(std::string_view body);
 /// The ResetTypes that an ActionInfo allows. None: it does not list them.
 std::optional<std::vector<std::string>> read_action_info(std::string_view body);
 
+/// Where a chassis may report its watts.
+struct Chassis {
+  std::vector<std::string> meters;  ///< the paths that it links to, then the usual ones
+  bool links_a_meter = false;
+};
+Chassis read_chassis(const std::string& path, std::string_view body);
+
 /// Reads the watts from a chassis' EnvironmentMetrics or old Power resource. None: no valid value.
 std::optional<actors::Milliwatts> read_reading(std::string_view body);
 

@@ -112,6 +112,47 @@ Unit wake_from_s3(RedfishClient& bmc, const redfish::System& system) {
   return {};
 }
 
+/// As RedfishClient::ask(), but 401 is an error: more requests could lock the account.
+Result<HttpAnswer> fetch(RedfishClient& bmc, const std::string& path) {
+  auto answer = bmc.ask(Method::get, path);
+  const auto fault = fault_of(answer);
+  if (fault && (!answer.ok() || answer.value().status == 401)) return fault_of_a_look(*fault);
+  return answer;
+}
+
+/// Moves the path that gives watts to the front. Forgets all paths if none of them answers.
+Result<Milliwatts> ask_meters(RedfishClient& bmc, std::vector<std::string>& meters) {
+  std::vector<std::string> paths = std::exchange(meters, {});
+  std::optional<Error> forbidden;
+  for (std::string& path : paths) {
+    const auto answer = fetch(bmc, path);
+    if (!answer.ok()) return answer.error();
+    if (answer.value().status == 403) forbidden = fault_of(answer);
+    if (!answer.value().good()) continue;
+    const auto reading = redfish::read_reading(answer.value().body);
+    if (reading) std::swap(path, paths.front());
+    meters = paths;
+    if (reading) return *reading;
+  }
+  return meters.empty() && forbidden ? *forbidden : Error{Errc::busy, kNoWatts};
+}
+
+// Asks only the host's first chassis. Another chassis may be a part of the host, such as one GPU.
+Result<Milliwatts> find_meters(RedfishClient& bmc, std::vector<std::string>& meters) {
+  const auto system = bmc.look();
+  if (!system.ok()) return system.error();
+  const Error no_meter{system.value().power == Power::off ? Errc::busy : Errc::unreachable,
+                       kNoWatts};
+  if (system.value().chassis.empty()) return no_meter;
+  const auto answer = fetch(bmc, system.value().chassis);
+  if (!answer.ok()) return answer.error();
+  const auto chassis = redfish::read_chassis(system.value().chassis, answer.value().body);
+  meters = chassis.meters;
+  auto reading = ask_meters(bmc, meters);
+  const bool has_none = meters.empty() && !chassis.links_a_meter;
+  return has_none && reading.error().code == Errc::busy ? no_meter : reading;
+}
+
 }  // namespace
 
 // Some BMCs answer a wrong password with 400, and Basic authentication then tries it a second time.
@@ -148,27 +189,12 @@ Result<Power> RedfishDriver::read_power(const Stop& stop) {
                                     "', not On, PoweringOn, PoweringOff, Off or Paused"};
 }
 
-// New BMCs report the watts in EnvironmentMetrics, and old ones in Power. So we try both.
 Result<Milliwatts> RedfishDriver::read_watts(const Stop& stop) {
   if (!meter_http_) meter_http_.emplace(stop);
   meter_http_->stop_by(stop);
   RedfishClient bmc{settings_, *meter_http_, stop};
   if (const auto fault = bmc.log_in_without_session()) return *fault;
-  std::vector<std::string> resources{std::exchange(meter_, {})};
-  if (resources[0].empty()) {
-    const auto system = bmc.look();
-    if (!system.ok()) return system.error();
-    resources = {system.value().chassis + "/EnvironmentMetrics", system.value().chassis + "/Power"};
-  }
-  for (const std::string& resource : resources) {
-    const auto answer = bmc.ask(Method::get, resource);
-    if (!answer.ok()) return fault_of_a_look(answer.error());
-    const auto reading = redfish::read_reading(answer.value().body);
-    if (!reading) continue;
-    meter_ = resource;
-    return *reading;
-  }
-  return Error{Errc::busy, kNoWatts};
+  return meters_.empty() ? find_meters(bmc, meters_) : ask_meters(bmc, meters_);
 }
 
 Error RedfishDriver::named(const Error& error) const {

@@ -29,7 +29,7 @@ class RedfishDriver final : public PowerDriver {
   std::optional<reactor::Error> refusal_;  ///< the answer to the next wake or read
   /// This connection stays open, because a TLS handshake costs much more than a reading.
   std::optional<HttpClient> meter_http_;
-  std::string meter_;  ///< path that gave the last reading; empty: not known
+  std::vector<std::string> meters_;  ///< paths that may give watts, best first; empty: not known
   reactor::Result<reactor::Unit> woken_ = no_thread();
   reactor::Result<Power> power_ = no_thread();
   reactor::Result<Milliwatts> reading_ = no_thread();

@@ -171,6 +171,7 @@ void power(Text text) {
   if (system.ok()) drivers::power::redfish::choose(system.value());
   drivers::power::redfish::read_root(text);
   drivers::power::redfish::read_action_info(text);
+  drivers::power::redfish::read_chassis("/chassis", text);
   drivers::power::redfish::read_reading(text);
   drivers::power::redfish::explain(400, text);
   drivers::power::wsman::read_power_state(text);

@@ -1,4 +1,5 @@
 // Redfish against the answers of real BMCs in redfish_cases/, and against variants of them.
+#include "drivers/power/meter_source.h"
 #include "tests/power/http_fixture.h"
 
 using namespace drivers::power;
@@ -125,4 +126,49 @@ TEST_CASE(
     CHECK(it.driver.wake().ok());
     CHECK(it.driver.measure().value().count == 120'000);
   }
+}
+
+TEST_CASE("redfish cases: watts behind a slash, as text, or in a vendor's field") {
+  for (const char* name : {"chassis-link-slash", "watts-as-text", "watts-in-oem"}) {
+    Case it{name};
+    CHECK(it.driver.measure().value().count == 120'000);
+    const std::size_t requests = it.bmc.log("asked").size();
+    CHECK(it.driver.measure().value().count == 120'000);
+    CHECK(it.bmc.log("asked").size() == requests + 1);
+  }
+}
+
+TEST_CASE("redfish cases: the watts are where the chassis links to") {
+  Case it{"chassis-link-slash", R"({"answers": {
+      "/redfish/v1/Chassis/1": {"EnvironmentMetrics": {"@odata.id": "/redfish/v1/Elsewhere"}},
+      "/redfish/v1/Elsewhere": {"PowerWatts": {"Reading": 77}}}})"};
+  CHECK(it.driver.measure().value().count == 77'000);
+}
+
+TEST_CASE("redfish cases: a password that becomes wrong is tried once by the meter") {
+  Case it{"no-watts-while-off"};
+  CHECK(it.driver.measure().error().code == Errc::busy);
+  it.driver.secret.write("not-the-one");
+  const std::size_t requests = it.bmc.log("asked").size();
+  CHECK(it.driver.measure().error().code == Errc::refused);
+  CHECK(it.bmc.log("asked").size() == requests + 1);
+}
+
+TEST_CASE("redfish cases: watts in another chassis are not guessed, but `meters` reads them") {
+  Case it{"watts-in-other-chassis", R"({"starts": "On"})"};
+  const reactor::Error error = it.driver.measure().error();
+  CHECK(error.code == Errc::unreachable);  // so that the BMC is asked less often
+  CHECK(has(error.detail, "add it to `meters`"));
+  drivers::MeterSettings meter;
+  meter.url = it.bmc.url() + "/redfish/v1/Chassis/Board/Power";
+  meter.json = "/PowerControl/0/PowerConsumedWatts";
+  meter.user = it.driver.settings.user;
+  meter.password_file = it.driver.settings.password_file;
+  std::unique_ptr<MeterSource> source;
+  const auto reading = answer_of<Milliwatts>(it.driver.running, [&](auto done) {
+    source = http_source(it.driver.running.loop, {meter}, 9s,
+                         [done](const auto&, const auto& got) { done(got); });
+    source->ask();
+  });
+  CHECK(reading.value().count == 120'000);
 }

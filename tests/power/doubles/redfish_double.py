@@ -210,7 +210,8 @@ class Service(double.Handler):
 
     def fail(self, status, code, message):
         self.say(status, {"error": {"code": code, "message": "See @Message.ExtendedInfo.",
-                                    "@Message.ExtendedInfo": [{"MessageId": code, "Message": message}]}})
+                                    "@Message.ExtendedInfo": [{"MessageId": code, "Message": message}]}},
+                 [("WWW-Authenticate", 'Basic realm="bmc"')] if status == 401 else [])
 
     def say(self, status, value, headers=()):
         self.answer(status, "application/json", json.dumps(value).encode(), headers=headers)
