@@ -81,7 +81,6 @@ hosts:
       - wol: {mac: "52:54:00:00:00:10", broadcast: 10.0.0.255}
       - redfish:
           url: https://10.0.1.10
-          system: /redfish/v1/Systems/1
           user: nemuri
           password_file: /etc/nemuri/bmc
           ca_file: /etc/nemuri/bmc-ca.pem

@@ -84,7 +84,7 @@ struct RedfishSettings {
   static constexpr std::string_view kKind = "redfish";
   static constexpr bool kReads = true;
   std::string url;     ///< https://10.0.1.11, without a path
-  std::string system;  ///< the host's path on the BMC, such as /redfish/v1/Systems/1
+  std::string system;  ///< such as /redfish/v1/Systems/1; empty: the BMC's only system
   std::string user, password_file;
   /// `ca_file` replaces the system's CAs. `pin` is the hash of the BMC's key: sha256//BASE64.
   /// With `pin` and no `ca_file`, only the key is checked.

@@ -52,7 +52,7 @@ Table table_of(RedfishSettings& way) {
   return {
       {"url", Text{&way.url, bad_web_address}, "`https://ADDRESS` or `https://ADDRESS:PORT`."},
       {"system", Text{&way.system, bad_resource_path},
-       "The host, such as `/redfish/v1/Systems/1`. To find it: `curl -k URL/redfish/v1/Systems`."},
+       "The host, such as `/redfish/v1/Systems/1`. Needed only if the BMC has several systems."},
       {"user", Text{&way.user, bad_web_user}, "A user with the role Operator."},
       {"password_file", Text{&way.password_file, bad_secret}, "Secret with the password."},
       {"ca_file", Text{&way.ca_file, bad_path}, "CA certificates, instead of those of the system."},
@@ -144,7 +144,7 @@ Keys required_keys(const WakeMethodSettings& way) {
   static const std::map<std::string_view, Keys> kNeeded{
       {WolSettings::kKind, {"mac", "broadcast"}},
       {IpmiSettings::kKind, {"address", "user", "password_file"}},
-      {RedfishSettings::kKind, {"url", "system", "user", "password_file"}},
+      {RedfishSettings::kKind, {"url", "user", "password_file"}},
       {AmtSettings::kKind, {"url", "password_file"}}};
   const auto found = kNeeded.find(kind_of(way));
   return found == kNeeded.end() ? Keys{} : found->second;

@@ -99,7 +99,23 @@ std::string message_of(std::string_view body) {
 
 Root read_root(std::string_view body) {
   const json all = parse(body);
-  return {linked(field(field(all, "Links"), "Sessions"), "/redfish/v1/SessionService/Sessions")};
+  return {linked(field(field(all, "Links"), "Sessions"), "/redfish/v1/SessionService/Sessions"),
+          linked(field(all, "Systems"), "/redfish/v1/Systems")};
+}
+
+Result<std::string> only_system(std::string_view body) {
+  const json all = parse(body);
+  Words paths;
+  for (const json& member : field(all, "Members"))
+    paths.push_back(linked(member));
+  if (paths.size() > 1)
+    return Error{Errc::refused,
+                 fmt::format("the BMC has {} systems; set `system` to one of: {:.800}",
+                             paths.size(), fmt::format("{}", fmt::join(paths, ", ")))};
+  if (paths.empty() || paths.front().empty())
+    return Error{Errc::refused,
+                 "the BMC lists no system; check the role of `user`, or set `system`"};
+  return paths.front();
 }
 
 Result<System> read_system(std::string_view body) {

@@ -19,9 +19,12 @@ enum class Request { on, push_power_button };
 
 /// The paths that the service root links to. If a link is missing, the path is the usual one.
 struct Root {
-  std::string sessions;
+  std::string sessions, systems;
 };
 Root read_root(std::string_view body);
+
+/// The path of the only member of the collection of systems. Errors: refused (none, or several).
+reactor::Result<std::string> only_system(std::string_view body);
 
 struct System {
   std::string said;                                 ///< the text of PowerState; empty: missing

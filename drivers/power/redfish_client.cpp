@@ -16,6 +16,7 @@ using reactor::Result;
 using std::chrono::steady_clock;
 using Method = HttpRequest::Method;
 
+constexpr const char* kRoot = "/redfish/v1/";
 constexpr int kMostRedirects = 3;
 
 bool is_login_refused(int status) {
@@ -101,9 +102,18 @@ std::optional<Error> RedfishClient::take_session(const HttpAnswer& answer,
 }
 
 Result<redfish::Root> RedfishClient::root() {
-  const auto answer = ask(Method::get, "/redfish/v1/");
+  if (root_) return *root_;
+  const auto answer = ask(Method::get, kRoot);
   if (!answer.ok()) return fault_of_a_look(answer.error());
-  return redfish::read_root(answer.value().body);
+  return root_.emplace(redfish::read_root(answer.value().body));
+}
+
+Result<std::string> RedfishClient::find_system() {
+  const auto links = root();
+  if (!links.ok()) return links.error();
+  const auto answer = ask(Method::get, links.value().systems);
+  if (const auto fault = fault_of(answer)) return fault_of_a_look(*fault);
+  return redfish::only_system(answer.value().body);
 }
 
 void RedfishClient::log_out() {
@@ -132,14 +142,19 @@ Result<HttpAnswer> RedfishClient::ask_once(Method method, const std::string& pat
   request.headers = {"Accept: application/json", "OData-Version: 4.0"};
   if (method == Method::post) request.headers.emplace_back("Content-Type: application/json");
   if (!token_.empty()) request.headers.push_back("X-Auth-Token: " + token_);
-  request.login = login_;
+  if (path != kRoot) request.login = login_;  // the root is public, and wrong passwords are counted
   request.trust = {settings_.ca_file, settings_.pin};
   request.limit = std::min(settings_.limit / 3, time_left());
   return http_.ask(request);
 }
 
 Result<redfish::System> RedfishClient::look() {
-  const auto result = ask(Method::get, settings_.system);
+  if (system_.empty()) {
+    const auto found = find_system();
+    if (!found.ok()) return found.error();
+    system_ = found.value();
+  }
+  const auto result = ask(Method::get, system_);
   if (const auto fault = fault_of(result)) return fault_of_a_look(*fault);
   return redfish::read_system(result.value().body);
 }

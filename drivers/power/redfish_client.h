@@ -24,6 +24,7 @@ class RedfishClient {
       : settings_(settings),
         stop_(stop),
         http_(http),
+        system_(settings.system),
         deadline_(std::chrono::steady_clock::now() + settings.limit - logout_limit()) {}
   ~RedfishClient() { log_out(); }
   RedfishClient(const RedfishClient&) = delete;
@@ -38,6 +39,7 @@ class RedfishClient {
   /// Follows a few redirects within the BMC.
   reactor::Result<HttpAnswer> ask(HttpRequest::Method method, const std::string& path,
                                   const std::string& body = {});
+  /// Reads the host. Without `system` in the settings, the host is the only system of the BMC.
   reactor::Result<redfish::System> look();
   /// The time until the deadline. Zero if a stop was requested.
   reactor::Duration time_left() const;
@@ -45,6 +47,7 @@ class RedfishClient {
  private:
   std::optional<reactor::Error> take_session(const HttpAnswer& answer, const std::string& password);
   reactor::Result<redfish::Root> root();
+  reactor::Result<std::string> find_system();
   reactor::Result<HttpAnswer> ask_once(HttpRequest::Method method, const std::string& path,
                                        const std::string& body);
   void log_out();
@@ -53,6 +56,8 @@ class RedfishClient {
   const RedfishSettings& settings_;
   const std::stop_token& stop_;
   HttpClient& http_;
+  std::string system_;  ///< path of the host; empty: not found yet
+  std::optional<redfish::Root> root_;
   std::chrono::steady_clock::time_point deadline_;  ///< only the logout may end later
   std::string token_, session_;                     ///< token and path of the session
   HttpLogin login_;                                 ///< for BMCs that give us no session

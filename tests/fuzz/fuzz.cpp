@@ -170,6 +170,7 @@ void power(Text text) {
   const auto system = drivers::power::redfish::read_system(text);
   if (system.ok()) drivers::power::redfish::choose(system.value());
   drivers::power::redfish::read_root(text);
+  drivers::power::redfish::only_system(text);
   drivers::power::redfish::read_action_info(text);
   drivers::power::redfish::read_chassis("/chassis", text);
   drivers::power::redfish::read_reading(text);

@@ -172,3 +172,15 @@ TEST_CASE("redfish cases: watts in another chassis are not guessed, but `meters`
   });
   CHECK(reading.value().count == 120'000);
 }
+
+TEST_CASE("redfish cases: without `system`, several systems are listed, and none is woken") {
+  Case it{"session-redirect", R"({
+      "fixed": {"GET /redfish/v1/": [200, {"Systems": {"@odata.id": "/redfish/v1/Blades"}}]},
+      "answers": {"/redfish/v1/Blades": {"Members": [{"@odata.id": "/redfish/v1/Systems/1"},
+                                                     {"@odata.id": "/redfish/v1/Systems/2"}]}}})"};
+  it.driver.settings.system.clear();
+  CHECK(
+      it.driver.wake().error().detail.ends_with("the BMC has 2 systems; set `system` to one of: "
+                                                "/redfish/v1/Systems/1, /redfish/v1/Systems/2"));
+  CHECK(it.bmc.log("reset").empty());
+}

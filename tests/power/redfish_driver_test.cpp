@@ -221,6 +221,16 @@ TEST_CASE("redfish: nothing that wakes is allowed") {
   }
 }
 
+TEST_CASE("redfish: without `system`, the host is the only system of the BMC") {
+  const Double bmc{"redfish_double.py"};
+  Fixture fixture{bmc, kLimit};
+  fixture.settings.system.clear();
+  CHECK(fixture.wake().ok());
+  CHECK(fixture.read().value() == Power::on);
+  CHECK(fixture.measure().value().count == 142'500);
+  CHECK(left_no_session(bmc));
+}
+
 TEST_CASE("redfish: no such system: said with its path") {
   const Double bmc{"redfish_double.py"};
   Fixture fixture{bmc};
