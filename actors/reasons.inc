@@ -27,6 +27,11 @@ ROW(host_unusable, "{about} cannot take VMs now"),
 
 // Host.
 ROW(host_empty, "has no VMs; waited {0d}"),
+ROW(host_empty_off, "has no VMs, and shuts down; waited {0d}"),
+ROW(sleeps_by, "{detail}"),
+ROW(sleep_too_short,
+    "stays awake for {0d}, because a short sleep would not pay for its shutdown and wake"),
+ROW(cycles_spent, "stays awake for {0d}, because it has reached power.max_cycles_per_day"),
 ROW(no_sample, "no samples from its agent for {0d} (limit {1d}); check the host and its agent"),
 ROW(no_libvirt, "libvirt has not answered for {0d} (limit {1d}); check its daemon on the host"),
 ROW(samples_zero, "its samples are ignored: all figures are zero"),
@@ -40,11 +45,19 @@ ROW(host_answered, "its agent and libvirt answer, after {0d}"),
 ROW(woke_unexpectedly, "woke without a command from nemuri; it slept for {0d}"),
 ROW(reported_down, "its agent last reported that the host goes to sleep"),
 ROW(power_asleep, "no samples, and its power control reports that it is off or asleep"),
+ROW(power_came_on, "a person or its own clock has switched it on"),
+ROW(went_off, "is off, but not by nemuri, so it stays off; `nemuri wake` switches it on"),
+ROW(went_off_in_use,
+    "went off while it had {0n VM}, but not by nemuri, so it stays off; check the host, then "
+    "switch it on with `nemuri wake`"),
 ROW(confirmed_asleep, "confirmed asleep, {0d} after the command"),
 ROW(suspend_refused, "could not go to sleep ({0n failure}), its agent says: {words}"),
 ROW(suspend_in_use, "stays awake because it is in use, its agent says: {words}"),
 ROW(suspend_not_now, "stays awake because its agent cannot tell whether it is in use: {words}"),
 ROW(suspend_timed_out, "did not fall asleep in time ({0n failure})"),
+ROW(shutdown_timed_out,
+    "its shutdown hangs ({0n failure}); it has no VMs, and nemuri never cuts power; look at its "
+    "console, then reset it"),
 ROW(command_not_sent, "the command to sleep could not be sent: {detail}"),
 ROW(host_needed, "needed by {0n VM}"),
 ROW(host_unknown, "woken so that its agent can report its hardware and VMs"),
@@ -56,13 +69,17 @@ ROW(wake_test_waking, "wake test: woken after {0d}"),
 ROW(wake_test_passed, "wake test passed: awake after {0d}, woken by {detail}"),
 ROW(wake_test_failed,
     "wake test failed: the host did not sleep, woke before nemuri woke it, or booted instead "
-    "of resuming; it stays awake"),
+    "of resuming; it stays awake; if its S3 does not work, set `sleep_mode: poweroff`"),
+ROW(alarm_works, "wake test: its clock can switch it on, so power.max_sleep works"),
+ROW(alarm_fails,
+    "wake test: its clock cannot switch it on; without a controller, it stays off until you "
+    "switch it on"),
 ROW(wake_test_impossible, "no wake test possible now: {detail}"),
 ROW(may_be_on,
     "{detail}may be on: nemuri tried to wake or suspend it, and it has not answered since; "
     "type `nemuri wake {about}`"),
 ROW(reserve_wanted,
-    "woken as a reserve (power.reserve_hosts, power.failover_hosts); no VM needs it yet"),
+    "woken as a reserve for growing load, power.reserve_hosts or power.failover_hosts"),
 ROW(booted_instead,
     "the host booted instead of resuming: it was reset or lost power while asleep, and its "
     "memory is lost"),
@@ -99,6 +116,9 @@ ROW(host_ready, "ready: its storage and networks work"),
 ROW(host_tried_again, "gets a new check of its storage and networks when a VM needs it"),
 ROW(wake_failed, "wake by {about} failed: {words}"),
 ROW(wake_timed_out, "did not wake in time ({0n failure}): {detail}"),
+ROW(boot_timed_out,
+    "is on, but its agent and libvirt do not answer ({0n failure}); look at its console, and at "
+    "`systemctl status nemuri-agent libvirtd` there"),
 ROW(backoff_over, "the pause after {0n failure} is over"),
 
 // VM.
@@ -273,5 +293,5 @@ ROW(removed_in_use,
     "removed from conf.yaml, but still has {0n VM}, running or shut off; nemuri will forget "
     "them, and `nemuri start` could then start an old copy on another host; move them away, or "
     "add the host again"),
-ROW(dry_run_sleep, "dry run: nemuri would put it to sleep: no VMs for {0d} (limit {1d})"),
+ROW(dry_run_sleep, "dry run: nemuri would put it to sleep by {detail}: no VMs for {0d} (limit {1d})"),
 ROW(dry_run_only, "dry run: nemuri would migrate it to {about} by {detail}"),

@@ -44,9 +44,9 @@ std::string libvirt_uri(const Settings& settings, const HostConfig& config,
   return uri;
 }
 
-std::string wake_method_name(const HostConfig& config, std::int64_t method) {
-  const bool named = method >= 0 && method < std::ssize(config.wake_methods);
-  return named ? config.wake_methods[static_cast<std::size_t>(method)] : "its wake";
+std::string wake_method_name(const std::vector<std::string>& methods, std::int64_t method) {
+  const bool named = method >= 0 && method < std::ssize(methods);
+  return named ? methods[static_cast<std::size_t>(method)] : "its wake";
 }
 
 }  // namespace actors

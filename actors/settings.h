@@ -2,6 +2,7 @@
 // The journal contains all of them, so that a replay uses the same.
 #pragma once
 
+#include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
 
 namespace actors {
@@ -29,6 +30,12 @@ constexpr auto names(SuspendCheck) {
   return std::array{"none"sv, "command"sv, "s3"sv, "watts"sv};
 }
 
+/// `sleep_mode` in conf.yaml. See sleep_mode() in actors/host/power_profile.h.
+enum class SleepChoice { automatic, suspend, poweroff };
+constexpr auto names(SleepChoice) {
+  return std::array{"auto"sv, "suspend"sv, "poweroff"sv};
+}
+
 struct HostConfig {
   HostId name;
   Role role = Role::server;
@@ -38,16 +45,19 @@ struct HostConfig {
   std::string libvirt_uri;                ///< empty: made from Settings::libvirt_uri
   std::vector<std::string> labels;        ///< words for power.never_sleep, such as "nfs"
   std::vector<std::string> wake_methods;  ///< names of its ways of waking, in order: "wol", "ipmi"
+  SleepChoice sleep = SleepChoice::automatic;
+  bool reads_power = false;  ///< a BMC or a command tells its power state
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("role", self.role)("may_sleep", self.may_sleep);
     archive("sleeps_on_duty", self.sleeps_on_duty);
     archive("verify", self.verify)("libvirt_uri", self.libvirt_uri);
     archive("labels", self.labels)("wake_ways", self.wake_methods);
+    archive("sleep_mode", self.sleep)("reads_power", self.reads_power);
   }
 };
 
 /// The name of one wake method, such as "ipmi". "its wake" if it has none.
-std::string wake_method_name(const HostConfig& config, std::int64_t method);
+std::string wake_method_name(const std::vector<std::string>& methods, std::int64_t method);
 
 /// What to do with a VM that was lost in its migration.
 enum class OnLost {
@@ -101,9 +111,9 @@ struct PowerSettings {
   Duration min_awake{0};           ///< least time from a wake to the next sleep
   Duration manual_grace{600'000};  ///< a host stays awake this long after a person used it; 0: off
   Duration unreachable_after{3'000};
-  Duration suspend_timeout{30'000};
-  Duration wake_method_timeout{60'000};                  ///< time limit for one wake method
-  Duration wake_timeout{180'000};                        ///< time limit for all methods together
+  Duration suspend_timeout{30'000};      ///< this and `wake_timeout` grow for a slow host
+  Duration wake_method_timeout{60'000};  ///< time limit for one wake method
+  Duration wake_timeout{180'000};        ///< time limit for all methods together
   Duration min_backoff{60'000}, max_backoff{1'800'000};  ///< retry pauses for a faulty host
   WakeTestMode wake_test = WakeTestMode::required;
   Duration wake_test_max_age{30LL * 24 * 3'600'000};
@@ -114,6 +124,7 @@ struct PowerSettings {
   std::vector<std::string> never_sleep;    ///< host names or labels
   bool rotate = false;                     ///< hosts sleep about equally often
   Duration max_sleep{12LL * 3'600'000};    ///< a sleeping host wakes itself after this time; 0: off
+  std::optional<std::int64_t> max_cycles;  ///< sleeps of a host in 24 h; 0: no limit; none: auto
   static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",
                                                             self.unreachable_after);
@@ -125,7 +136,7 @@ struct PowerSettings {
     archive("drill_sleep_ms", self.wake_test_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
     archive("never_sleep", self.never_sleep)("spare", self.failover_hosts);
-    archive("dead_man_ms", self.max_sleep);
+    archive("dead_man_ms", self.max_sleep)("max_cycles", self.max_cycles);
   }
 };
 

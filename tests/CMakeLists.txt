@@ -152,6 +152,7 @@ if(SANITIZE STREQUAL "")
   set(s3_test ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/s3/s3_test.py -v)
   guest_test(s3 power ${s3_test} ByTheController)
   guest_test(s3_orders "power;long" ${s3_test} ByOrders)
+  guest_test(s5 "power;long" ${s3_test} WithoutS3)
 endif()
 
 # This program needs neither agent nor Redis, only hosts.

@@ -25,6 +25,7 @@ std::optional<Cause> cause_of(HostState state) {
     case HostState::suspending:
     case HostState::waking: return Cause::transition;
     case HostState::unreachable:
+    case HostState::switched_off:
     case HostState::faulty: return std::nullopt;
   }
   return std::nullopt;
@@ -132,7 +133,7 @@ void EnergyBooks::book(Instant now, const Second& second) {
   const std::int64_t base = is_awake(host) ? std::min(idle(book), *book.milliwatts) : idle(book);
   const std::int64_t work = is_awake(host) ? *book.milliwatts - base : 0;  // the same on any host
   const std::int64_t ideal =
-      work + (second.ideal > 0 ? base : std::min(model(book).asleep, *book.milliwatts));
+      work + (second.ideal > 0 ? base : std::min(asleep(book, host), *book.milliwatts));
   const Duration covered = book.used.energy().covered;
   enter(now, book, {*book.milliwatts, saves ? idle(book) : *book.milliwatts, ideal},
         doing(book, second));
@@ -163,7 +164,10 @@ std::int64_t EnergyBooks::extra(const Book& book, std::int64_t used, std::int64_
 std::optional<std::int64_t> EnergyBooks::estimate(const Book& book, const Second& second) const {
   const auto cause = cause_of(second.host.actor.state());
   if (!cause) return std::nullopt;
-  if (*cause == Cause::sleep) return model(book).asleep;
+  const HostActor& host = second.host.actor;
+  if (*cause == Cause::sleep) return asleep(book, second.host);
+  if (host.state() == HostState::waking && host.profile().powers_off())
+    return idle(book) * ports::kBootPowerPct / 100;
   if (*cause == Cause::transition) return book.idle.value_or(model(book).transition);
   return idle(book) + extra(book, second.used, second.capacity);
 }
@@ -176,7 +180,8 @@ void EnergyBooks::learn(Instant now, Book& book, const Second& second) const {
   const bool woke = second.host.actor.record().woke_at() >= now - every * 2;
   const std::int64_t load = second.used * 1'000 / second.capacity;
   const std::int64_t expected = awake_power(model(book), load, 1'000);
-  if (!is_awake(second.host) || woke || *book.milliwatts <= model(book).asleep || expected <= 0)
+  if (!is_awake(second.host) || woke || *book.milliwatts <= asleep(book, second.host) ||
+      expected <= 0)
     return;
   const std::int64_t seen =
       std::min(*book.milliwatts * model(book).awake.front() / expected, *book.milliwatts);

@@ -95,6 +95,9 @@ class EnergyBooks final : public ports::MeterListener {
   std::int64_t idle(const Book& book) const {
     return book.idle.value_or(model(book).awake.front());
   }
+  std::int64_t asleep(const Book& book, const Host& host) const {
+    return host.actor.profile().powers_off() ? model(book).off : model(book).asleep;
+  }
   Doing doing(const Book& book, const Second& second);
 
   ports::PowerModel model_;

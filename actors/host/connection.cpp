@@ -65,18 +65,21 @@ bool HostActor::is_foreign(const ports::HostInfo& info, Instant now, Instant lea
          (info_ && has_vms && info.address != info_->address);
 }
 
-// A host that slept continues its old boot. A new boot means that it lost its memory. Calls to a
-// sleeping host would only hang.
+// A host that was suspended continues its old boot. A new boot means that it lost its memory. Calls
+// to a sleeping host would only hang.
 void HostActor::take(const HostTurn& turn, const ports::HostInfo& info) {
   if (connected() && is_other_machine(info, record_.machine())) disconnect(turn);
   info_wanted_ = false;
   read_info_at_ = turn.now + pause_after(info);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
-  if (was_down && info_ && info_->boot != info.boot) report(turn, {ReasonCode::booted_instead});
-  info_ = info;
+  if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off())
+    report(turn, {ReasonCode::booted_instead});
+  const bool first = !std::exchange(info_, info);
   const bool could_sleep = may_sleep();
-  apply_config(turn.settings);
+  const ports::SleepMode mode = profile_.mode;
+  update_profile(turn);
+  if (info.facts && (first || profile_.mode != mode)) report_sleep_mode(turn);
   if (could_sleep && !may_sleep())
     report(turn, {.code = ReasonCode::provides_services, .detail = duties()});
   info.state == AgentState::down ? disconnect(turn) : connect(turn);

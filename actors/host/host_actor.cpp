@@ -11,18 +11,32 @@ using reactor::Instant;
 
 void HostActor::configure(const HostTurn& turn, HostConfig config) {
   config_ = std::move(config);
-  apply_config(turn.settings);
+  update_profile(turn);
   if (connection_.state != Connection::State::closed) connect(turn);  // the URI may be new
 }
 
 // Saves the duties, so that the host does not fall asleep while it boots or a service is down.
-// A host in maintenance is never woken, because its operator may have switched it off.
-void HostActor::apply_config(const Settings& settings) {
+void HostActor::update_profile(const HostTurn& turn) {
   const std::string binding = config_.sleeps_on_duty ? "" : duties();
   if (binding != record_.duties()) edit_record().serve(binding);
-  effective_ = config_;
-  if (!binding.empty() || never_sleeps(config_, settings.power)) effective_.may_sleep = false;
-  if (in_maintenance()) effective_.wake_methods.clear();
+  if (info_ && info_->facts)
+    if (const auto mode = sleep_mode(config_, *info_->facts); mode != record_.sleep_mode())
+      edit_record().set_sleep_mode(mode);
+  profile_ = power_profile(turn.now, config_, record_, turn.settings.power);
+}
+
+void HostActor::report_sleep_mode(const HostTurn& turn) const {
+  if (!may_sleep() || (!profile_.powers_off() && !turn.settings.dry_run)) return;
+  report(turn, {.code = sleeps_by, .detail = how_it_sleeps(config_, turn.settings.power, *info_->facts)});
+}
+
+Duration HostActor::time_until_ready(Instant now) const {
+  const auto left_of = [&](Duration takes) {
+    return std::max(takes - (now - since()), Duration{});
+  };
+  if (state() == suspending) return left_of(profile_.down_takes) + profile_.up_takes;
+  if (state() == waking) return left_of(profile_.up_takes);
+  return state() == awake ? Duration{} : profile_.up_takes;
 }
 
 std::string HostActor::duties() const {
@@ -35,7 +49,7 @@ std::string HostActor::duties() const {
 
 void HostActor::load(const HostTurn& turn, const HostRecord& record) {
   record_ = record;
-  apply_config(turn.settings);
+  update_profile(turn);
   if (record_.used_until() > turn.now)
     use(turn, {.how = "before this controller started", .until = record_.used_until()});
 }
@@ -59,22 +73,27 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
   constexpr Instant kNever = Instant::max();
   if (turn.now >= record_.maintenance_until().value_or(kNever)) maintain(turn, false, {});
   if (turn.now >= quarantined_until_.value_or(kNever)) quarantined_until_.reset();
+  if (turn.now >= profile_.next_cycle_at.value_or(kNever)) update_profile(turn);
   if (info_wanted_ && turn.now >= read_info_at_) read_info(turn);
   if (in_maintenance() && state() == faulty) tell(turn, Released{});  // no wake during the repair
   tell(turn, Connected{connected()});
   if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(turn, ReportedDown{});
+  if (record_.switched_off() || (info_ && info_->state == ports::AgentState::stopped))
+    tell(turn, ReportedStop{});
   tell(turn, needed(turn, demand));
+  ready_in_ = time_until_ready(turn.now);
   report_idle(turn, demand.may_act && demand.vms == 0);
 
   const auto later = [&](Instant when) { return when > turn.now ? when : kNever; };
   const PowerSettings& power = turn.settings.power;
-  return std::min({power_.due(effective_, power).value_or(kNever),
-                   turn.settings.dry_run ? later(power_.idle_at(effective_, power)) : kNever,
+  return std::min({power_.due(profile_, power).value_or(kNever),
+                   turn.settings.dry_run ? later(power_.idle_at(profile_, power)) : kNever,
                    later(rejections_.awake_until(since())), later(save_at_),
                    record_.maintenance_until().value_or(kNever),
-                   quarantined_until_.value_or(kNever), info_wanted_ ? read_info_at_ : kNever});
+                   profile_.next_cycle_at.value_or(kNever), quarantined_until_.value_or(kNever),
+                   info_wanted_ ? read_info_at_ : kNever});
 }
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
@@ -88,22 +107,13 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
   const bool free = act && connected() && !too_early;
   if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
       may_begin_test(turn))
-    test_ = WakeTest::running;
+    begin_test(turn);
   const bool tested = power.wake_test == WakeTestMode::off || record_.proven(turn.now, power);
   return {.vms = demand.vms,
           .may_suspend = free && (tested || test_ == WakeTest::running),
           .stranger = !info_ && demand.leads && !turn.settings.dry_run,
-          .wake_test = test_ == WakeTest::running,
+          .test_sleep = test_sleep(power),
           .reserve = demand.reserve && test_ == WakeTest::none};
-}
-
-// An operator may also test a host that sleeps already, or that stays awake for a person.
-bool HostActor::may_begin_test(const HostTurn& turn) const {
-  const PowerSettings& power = turn.settings.power;
-  const bool idle = power_.idle(turn.now, effective_, power).has_value();
-  if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
-  return idle && power.wake_test == WakeTestMode::required && !record_.proven(turn.now, power) &&
-         turn.now >= test_at_;
 }
 
 // Reports why the host stays awake although nothing needs it. Each reason is reported once.
@@ -111,9 +121,9 @@ void HostActor::report_idle(const HostTurn& turn, bool may_act) {
   if (!may_act || !connected()) return reported_idle_.reset();
   auto why = left_awake(turn.now, turn.settings.power);
   if (!why && turn.settings.dry_run && !in_maintenance())
-    why = power_.idle(turn.now, effective_, turn.settings.power);
+    why = power_.idle(turn.now, profile_, turn.settings.power);
   if (!why) return reported_idle_.reset();
-  if (why->code != manual_use) why->code = dry_run_sleep;
+  if (!why->clears_at) why = {dry_run_sleep, why->values, {}, std::string{name_of(profile_.mode)}};
   if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
 }
 
@@ -121,7 +131,7 @@ void HostActor::report_idle(const HostTurn& turn, bool may_act) {
 // gets only an extension of more than a tenth.
 void HostActor::tell(const HostTurn& turn, const HostEvent& event) {
   const Instant before = since();
-  const HostOutcome outcome = power_.on(turn.now, effective_, turn.settings.power, event);
+  const HostOutcome outcome = power_.on(turn.now, profile_, turn.settings.power, event);
   for (const HostEffect& effect : outcome.effects) {
     if (const auto* wake = std::get_if<Wake>(&effect))
       turn.out.ask(effect::WakeHost{config_.name, wake->method, wake->attempt});
@@ -145,34 +155,37 @@ void HostActor::send(const HostTurn& turn, ports::CommandKind kind) {
   const Duration ttl = std::min(Duration{10'000}, power.suspend_timeout);
   ports::AgentCommand command{kind, boot(), epoch_for(turn.epoch), ttl, suspend_command_};
   if (suspends && power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
-  if (suspends && power.max_sleep > Duration{}) command.wake_after = power.max_sleep;
+  if (suspends && power.max_sleep > Duration{})
+    command.wake_after = test_alarm_.value_or(power.max_sleep);
+  if (suspends && profile_.powers_off()) command.mode = profile_.mode;
   turn.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
 
 // Without `may_be_on`, the next controller would trust the agent's last report that the host
-// sleeps. After a failed test the host waits long, so that other hosts get their turn.
+// sleeps. The last info of a host that no longer answers tells whether a person has shut it down.
 void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duration took) {
   const auto& [from, to, why] = change;
   const Waking& wake = power_.last_wake();
-  const bool woke = from == waking && to == awake;
-  const bool resumed = woke && info_ && boot() == slept_boot_ && !power_.refused_sleep();
-  if (woke)
-    edit_record().woke(turn.now, config_, wake.method(), took, turn.now - wake.turn_since(),
-                       resumed);
-  if (from == waking && to == faulty) edit_record().failed(config_, wake.method());
-  if (from == suspending && to == asleep) edit_record().slept();
+  const bool woken = from == waking && wake.requests() > 0;
+  const bool slept = info_ && (profile_.powers_off() || boot() == slept_boot_);
+  const bool proves = woken && to == awake && slept && !power_.refused_sleep();
+  if (woken && to == awake)
+    edit_record().woke(turn.now, config_, wake.method(), took,
+                       wake.method() == 0 ? took : turn.now - wake.turn_since(), proves);
+  if (woken && to == faulty) edit_record().failed(config_, wake.method());
+  const bool timed = !profile_.powers_off() || profile_.is_watched();
+  if (from == suspending && to == asleep)
+    edit_record().slept(turn.now, timed ? std::optional{took} : std::nullopt);
   if (to == asleep) slept_boot_ = boot();
-  const bool unsure = to == waking || to == faulty, answered = to == awake || from == awake;
-  if (unsure != answered && unsure != record_.may_be_on()) edit_record().may_be_on(unsure);
-
-  if (test_ != WakeTest::running || to == suspending || to == asleep || to == waking) return;
-  test_ = WakeTest::none;
-  if (resumed)
-    return report(turn,
-                  {wake_test_passed, {took.count()}, {}, wake_method_name(config_, wake.method())});
-  if (why.code != host_answered && why.code != woke_unexpectedly) return;
-  test_at_ = turn.now + turn.settings.power.max_backoff;
-  report(turn, {.code = wake_test_failed, .clears_at = test_at_});
+  const bool unsure = to == waking || to == faulty;
+  const bool sure = to == awake || from == awake || (from == waking && to == asleep);
+  if (unsure != sure && unsure != record_.may_be_on()) edit_record().may_be_on(unsure);
+  if (to != unreachable && (to == switched_off) != record_.switched_off())
+    edit_record().switched_off(to == switched_off);
+  if (from == awake && to == unreachable) read_info_at(std::max(turn.now, read_info_at_));
+  update_profile(turn);
+  if (test_ == WakeTest::running)
+    judge_test(turn, change, proves ? std::optional{took} : std::nullopt);
 }
 
 void HostActor::take(const HostTurn& turn, const ports::Reply& reply) {
@@ -201,7 +214,7 @@ void HostActor::suspend_sent(const HostTurn& turn, const std::optional<CommandId
 void HostActor::wake_failed(const HostTurn& turn, std::int64_t attempt, std::string detail) {
   report(turn, {ReasonCode::wake_failed,
                 {},
-                wake_method_name(config_, power_.last_wake().method()),
+                wake_method_name(config_.wake_methods, power_.last_wake().method()),
                 std::move(detail)});
   tell(turn, WakeFailed{attempt});
 }
@@ -213,6 +226,7 @@ void HostActor::power_read(const HostTurn& turn, std::optional<ports::Power> pow
 
 void HostActor::use(const HostTurn& turn, ManualUse how) {
   if (test_ == WakeTest::asked) cancel_wake_test(turn, "a person has begun to use the host");
+  how.wake = how.wake && !in_maintenance();
   tell(turn, std::move(how));
 }
 
@@ -224,17 +238,12 @@ void HostActor::release(const HostTurn& turn) {
 void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> until) {
   if (in_maintenance() != on || record_.maintenance_until() != until) {
     edit_record().maintain(on, until);
-    apply_config(turn.settings);
+    update_profile(turn);
     report(turn, {on ? maintenance_begun : maintenance_over, {}, config_.name.text, {}, until});
   }
   if (on) return;
   quarantined_until_.reset();  // its operator has repaired it
   use(turn, {"its maintenance has just ended"});
-}
-
-void HostActor::cancel_wake_test(const HostTurn& turn, std::string why) {
-  test_ = WakeTest::none;
-  report(turn, {.code = wake_test_impossible, .detail = std::move(why)});
 }
 
 // These lines begin and end the alert `not_ready`.

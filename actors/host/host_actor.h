@@ -53,7 +53,8 @@ struct Connection {
   }
 };
 
-/// In a wake test, an empty host sleeps and is woken again. `asked`: by an operator.
+/// In a wake test, an empty host sleeps and is woken again. `asked`: by an operator. A host that
+/// powers off sleeps a second time, to find out whether its clock can switch it on.
 enum class WakeTest { none, asked, running };
 constexpr auto names(WakeTest) {
   return std::array{"none"sv, "asked"sv, "running"sv};
@@ -64,7 +65,12 @@ class HostActor {
   /// Its entry in conf.yaml.
   const HostConfig& config() const { return config_; }
   /// False if conf.yaml forbids it, or if other machines need the host.
-  bool may_sleep() const { return effective_.may_sleep; }
+  bool may_sleep() const { return profile_.may_sleep; }
+  /// True if the host would go to sleep once it is empty.
+  bool sleeps_if_empty() const { return may_sleep() && !profile_.next_cycle_at; }
+  const PowerProfile& profile() const { return profile_; }
+  /// About how long the host needs until it can run VMs, if it is woken now.
+  Duration ready_in() const { return ready_in_; }
   HostState state() const { return power_.state(); }
   reactor::Instant since() const { return power_.since(); }
   const PowerMachine& power() const { return power_; }
@@ -84,9 +90,9 @@ class HostActor {
   WakeTest wake_test() const { return test_; }
   /// Services that other machines need: "ceph-osd, corosync". The saved ones, if none runs now.
   std::string duties() const;
-  /// Why the host stays awake although no VM needs it: a person used it recently.
+  /// Why the host stays awake although no VM needs it: see PowerMachine::left_awake().
   std::optional<Reason> left_awake(reactor::Instant now, const PowerSettings& settings) const {
-    return power_.left_awake(now, effective_, settings);
+    return power_.left_awake(now, profile_, settings);
   }
   /// The agent refuses an epoch below the one it reports. Ours can be lower after Redis has lost
   /// its data. A false report affects no other host.
@@ -137,7 +143,7 @@ class HostActor {
   void use(const HostTurn& turn, ManualUse how);
   void release(const HostTurn& turn);
   void maintain(const HostTurn& turn, bool on, std::optional<reactor::Instant> until);
-  void ask_wake_test() { test_ = std::max(test_, WakeTest::asked); }
+  void ask_wake_test();
   void cancel_wake_test(const HostTurn& turn, std::string why);
 
   // Readiness for VMs.
@@ -149,30 +155,41 @@ class HostActor {
   void report(const HostTurn& turn, Reason reason, std::optional<HostState> from = {}) const;
 
   static void fields(auto& archive, auto& self) {
-    archive("config", self.config_)("effective", self.effective_)("power", self.power_);
+    archive("config", self.config_)("profile", self.profile_)("power", self.power_);
     archive("guard", self.guard_)("info", self.info_)("info_wanted", self.info_wanted_);
     archive("read_info_at", self.read_info_at_)("own_sample_at", self.own_sample_at_);
     archive("connection", self.connection_)("suspend_order", self.suspend_command_);
     archive("slept_boot", self.slept_boot_)("test", self.test_)("test_at", self.test_at_);
     archive("rejections", self.rejections_)("quarantined_until", self.quarantined_until_);
     archive("record", self.record_)("unsaved", self.unsaved_)("save_at", self.save_at_);
-    archive("reported_idle", self.reported_idle_);
+    archive("reported_idle", self.reported_idle_)("test_alarm_ms", self.test_alarm_);
+    archive("ready_in_ms", self.ready_in_);
   }
 
  private:
-  void apply_config(const Settings& settings);
+  void update_profile(const HostTurn& turn);
+  void report_sleep_mode(const HostTurn& turn) const;
+  Duration time_until_ready(reactor::Instant now) const;
   void connect(const HostTurn& turn);
   bool has_fresh_sample(const HostTurn& turn, const HostLoad& load) const;
   Needed needed(const HostTurn& turn, const Demand& demand);
-  bool may_begin_test(const HostTurn& turn) const;
   void report_idle(const HostTurn& turn, bool may_act);
   void tell(const HostTurn& turn, const HostEvent& event);
   void send(const HostTurn& turn, ports::CommandKind kind);
   void changed(const HostTurn& turn, const HostChanged& change, Duration took);
   HostRecord& edit_record();
 
+  // These are in wake_test.cpp.
+  bool may_begin_test(const HostTurn& turn) const;
+  void begin_test(const HostTurn& turn);
+  bool must_test_alarm(const PowerSettings& settings) const;
+  std::optional<Duration> test_sleep(const PowerSettings& settings) const;
+  void judge_test(const HostTurn& turn, const HostChanged& change, std::optional<Duration> woke_in);
+  void judge_alarm(const HostTurn& turn, const HostChanged& change);
+
   HostConfig config_;
-  HostConfig effective_;  ///< with duties and maintenance applied
+  PowerProfile profile_;
+  Duration ready_in_{};
   PowerMachine power_;
   SampleGuard guard_;
   std::optional<ports::HostInfo> info_;
@@ -183,6 +200,8 @@ class HostActor {
   std::optional<CommandId> suspend_command_;
   BootId slept_boot_;  ///< the boot in which it fell asleep; empty: not known
   WakeTest test_ = WakeTest::none;
+  std::optional<Duration>
+      test_alarm_;              ///< set if the test is about the clock: when its alarm rings
   reactor::Instant test_at_{};  ///< no test begins by itself before this time
   Rejections rejections_;
   std::optional<reactor::Instant> quarantined_until_;

@@ -20,43 +20,48 @@ namespace {
 constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
 constexpr Duration kAfterInUse{10'000};     // pause before the next command to a host in use
 constexpr Duration kBetweenPowerReads{1'000};
-constexpr Duration kBetweenUnreachableReads{10'000};
+constexpr Duration kPollOften{10'000}, kPollSeldom{60'000};  // reads of the power state
 
 // The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
-constexpr std::array<std::pair<HostState, HostState>, 16> kHostTransitions{{
-    {unreachable, unreachable},  // it may be asleep, so a wake is tried
-    {unreachable, awake},        // agent and libvirt answer
-    {unreachable, asleep},       // its agent last reported that the host goes to sleep
-    {awake, unreachable},        // no samples, or no libvirt
-    {awake, suspending},         // no VM on it, coming or leaving
+constexpr std::array<std::pair<HostState, HostState>, 21> kHostTransitions{{
+    {unreachable, unreachable},   // it may be asleep, so a wake is tried
+    {unreachable, awake},         // agent and libvirt answer
+    {unreachable, asleep},        // its agent last reported that the host goes to sleep
+    {unreachable, switched_off},  // it is off, and nemuri has not asked for that
+    {awake, unreachable},         // no samples, or no libvirt
+    {awake, suspending},          // no VM on it, coming or leaving
     {suspending, asleep},  // the agent announced it, samples stopped, and the check confirmed it
     {suspending, awake},   // in use, command lost, or awake again at once
     {suspending, faulty},  // refused, or not asleep in time
-    {asleep, waking},      // needed
+    {asleep, waking},      // needed, or it has begun to boot
     {asleep, awake},       // woken by a person or by its own alarm
     {waking, awake},
+    {waking, asleep},       // somebody had switched it on, and now off again
     {waking, faulty},       // not awake in time
     {faulty, awake},        // pause over: it answers
     {faulty, asleep},       // pause over: it did not wake, and may be tried again
     {faulty, waking},       // pause over: its agent said goodbye; a wake shows whether it sleeps
     {faulty, unreachable},  // pause over: no answer, and no goodbye
+    {switched_off, awake},
+    {switched_off, unreachable},  // somebody has switched it on
+    {switched_off, waking},       // nemuri wake
 }};
 
-std::string what_was_tried(const HostConfig& config, const Waking& waking) {
+std::string what_was_tried(const PowerProfile& profile, const Waking& waking) {
   return std::to_string(waking.requests()) + " requests, the last by " +
-         wake_method_name(config, waking.method());
+         wake_method_name(profile.wake_methods, waking.method());
 }
 
 // Most BMCs know only on and off, and report a host in S3 as off.
-bool sleeps(ports::Power power, SuspendCheck verify) {
-  return power == ports::Power::asleep ||
-         (power == ports::Power::off && verify == SuspendCheck::s3);
+bool sleeps(ports::Power power, const PowerProfile& profile) {
+  const bool off_counts = profile.verify == SuspendCheck::s3 || profile.powers_off();
+  return power == ports::Power::asleep || (power == ports::Power::off && off_counts);
 }
 
 // True if the host slept so long that its own alarm (`power.max_sleep`) may have woken it. The
-// alarm was set up to `suspend_timeout` before nemuri counted the host as asleep.
-bool woke_by_clock(Duration slept, const PowerSettings& settings) {
-  return settings.max_sleep > Duration{} && slept + settings.suspend_timeout >= settings.max_sleep;
+// alarm was set up to `down_timeout` before nemuri counted the host as asleep.
+bool woke_by_clock(Duration slept, const PowerProfile& profile, const PowerSettings& settings) {
+  return settings.max_sleep > Duration{} && slept + profile.down_timeout >= settings.max_sleep;
 }
 
 template <class... T>
@@ -70,7 +75,7 @@ Overloaded(T...) -> Overloaded<T...>;  // clang 14 needs this line
 
 struct PowerMachine::Turn {
   Instant now;
-  const HostConfig& config;
+  const PowerProfile& profile;
   const PowerSettings& settings;
   const HostEvent& event;
   HostOutcome out{};
@@ -81,9 +86,9 @@ struct PowerMachine::Turn {
   }
 };
 
-HostOutcome PowerMachine::on(Instant now, const HostConfig& config, const PowerSettings& settings,
-                             const HostEvent& event) {
-  Turn turn{now, config, settings, event};
+HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
+                             const PowerSettings& settings, const HostEvent& event) {
+  Turn turn{now, profile, settings, event};
   if (since_ == Instant{}) since_ = now;
   note(turn);
   Next next = step(turn);
@@ -93,9 +98,11 @@ HostOutcome PowerMachine::on(Instant now, const HostConfig& config, const PowerS
   if (state_ == next->to) return std::move(turn.out);
   state_ = next->to;  // only here, so that every change is checked and recorded
   since_ = now;
+  power_.reset();
   if (state_ == asleep) down_ = true;
+  if (state_ == switched_off) stopped_ = true;
   if (state_ == awake) {
-    down_ = wanted_ = false;
+    down_ = wanted_ = stopped_ = false;
     goodbye_at_.reset();
   }
   return std::move(turn.out);
@@ -107,6 +114,9 @@ void PowerMachine::note(const Turn& turn) {
   if (answer && answer->refusal == ports::RefusalKind::too_late) wanted_ = true;
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
   if (const auto* person = turn.get<ManualUse>()) used(turn, *person);
+  if (const auto* said = turn.get<PowerRead>(); said && said->power) power_ = said->power;
+  if (turn.get<ReportedStop>() && state_ == unreachable) stopped_ = true;
+  if (turn.get<Released>()) released_at_ = turn.now;
   if (turn.get<Released>() && state_ == faulty) {
     wanted_ = false;
     goodbye_at_.reset();
@@ -121,7 +131,7 @@ void PowerMachine::note(const Turn& turn) {
                           vms_ = needed.vms;
                           may_suspend_ = needed.may_suspend;
                           stranger_ = needed.stranger;
-                          wake_test_ = needed.wake_test;
+                          test_sleep_ = needed.test_sleep;
                           reserve_ = needed.reserve;
                         },
                         [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
@@ -131,7 +141,8 @@ void PowerMachine::note(const Turn& turn) {
 
 void PowerMachine::used(const Turn& turn, const ManualUse& person) {
   const Instant until = person.until.value_or(turn.now + turn.settings.manual_grace);
-  wanted_ = wanted_ || (person.wake && (state_ == suspending || state_ == asleep));
+  const bool is_down = state_ == suspending || state_ == asleep || state_ == switched_off;
+  wanted_ = wanted_ || (person.wake && is_down);
   if (until > std::max(turn.now, used_until()))
     manual_use_ = Reason{.code = manual_use,
                          .values = {(until - turn.now).count()},
@@ -148,6 +159,7 @@ PowerMachine::Next PowerMachine::step(Turn& turn) {
     case asleep: return on_asleep(turn);
     case waking: return on_waking(turn);
     case faulty: return on_faulty(turn);
+    case switched_off: return on_switched_off(turn);
   }
   INVARIANT(false);
 }
@@ -163,22 +175,52 @@ PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   if (turn.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
   const auto* said = turn.get<PowerRead>();
-  if (said && !said->power) return wake_unseen(turn);
-  if (said && said->power != ports::Power::on) return Step{asleep, {.code = power_asleep}};
-  const Instant asked = asked_power_ ? std::max(*asked_power_, since_) : since_;
-  if (turn.now - asked < kBetweenUnreachableReads) return {};
+  if (said && !said->power) return stopped_ ? Next{} : wake_unseen(turn);
+  if (said && said->power != ports::Power::on) return found_off(turn);
+  poll_power(turn);
+  return {};
+}
+
+// A host stays off if a person has shut it down, or if it went off while we watched. After a power
+// cut, its BMC is gone for a while or this controller is new, and then nemuri may wake the host. A
+// host with S3 may only have been suspended by somebody, with VMs on it.
+PowerMachine::Next PowerMachine::found_off(const Turn& turn) {
+  const bool watched = turn.profile.powers_off() && heard_once() && waking_.turn_since() < since_;
+  if (!stopped_ && !watched) return Step{asleep, {.code = power_asleep}};
+  return Step{switched_off, {.code = vms_ > 0 ? went_off_in_use : went_off, .values = {vms_}}};
+}
+
+PowerMachine::Next PowerMachine::on_switched_off(Turn& turn) {
+  if (heard(turn)) {
+    used(turn, {"somebody switched it on"});
+    return Step{awake, {.code = woke_unexpectedly, .values = {(turn.now - since_).count()}}};
+  }
+  if (wanted_) return begin_wake(turn, {.code = wake_requested});
+  if (power_ == ports::Power::on) return Step{unreachable, {.code = power_came_on}};
+  poll_power(turn);
+  return {};
+}
+
+void PowerMachine::poll_power(Turn& turn) {
+  if (turn.now < poll_at(turn.profile)) return;
   asked_power_ = turn.now;
   turn.out.effects.emplace_back(AskPower{});
-  return {};
+}
+
+Instant PowerMachine::poll_at(const PowerProfile& profile) const {
+  const bool by_nemuri = state_ == asleep || state_ == waking;
+  if (by_nemuri && !profile.is_watched()) return Instant::max();
+  const bool at_rest = (state_ == asleep && !test_sleep_) || state_ == switched_off;
+  return std::max(asked_power_.value_or(since_), since_) + (at_rest ? kPollSeldom : kPollOften);
 }
 
 // An unreachable host may be asleep, and a wake is harmless. Each method is tried once while
 // the host stays unreachable.
 PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
-  if (turn.config.wake_methods.empty()) return {};
+  if (turn.profile.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
   const auto next = first ? waking_.begin(turn.now)
-                          : waking_.failed(turn.now, waking_.requests() - 1, turn.config);
+                          : waking_.failed(turn.now, waking_.requests() - 1, turn.profile);
   if (next) turn.out.effects.emplace_back(*next);
   return first ? Next{Step{unreachable, {.code = host_unseen}}} : Next{};
 }
@@ -186,39 +228,50 @@ PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
 PowerMachine::Next PowerMachine::on_awake(Turn& turn) {
   if (Next gone = missing(turn)) return gone;
   if (!turn.get<Needed>()) return {};  // only Needed brings a fresh count of VMs
-  auto why = idle(turn.now, turn.config, turn.settings);
+  auto why = idle(turn.now, turn.profile, turn.settings);
   if (!why || !may_suspend_) return {};
   why->clears_at = until_ = turn.now + turn.settings.suspend_timeout;
   turn.out.effects.emplace_back(TellAgent{CommandKind::suspend});
   return Step{suspending, *std::move(why)};
 }
 
-// True while the host stays awake because somebody has used it. `nemuri power test` overrides this,
-// because it is the newer request.
-bool PowerMachine::in_manual_use(Instant now) const {
-  return manual_use_ && now < *manual_use_->clears_at && !wake_test_;
-}
-
-std::optional<Reason> PowerMachine::left_awake(Instant now, const HostConfig& config,
-                                               const PowerSettings& settings) const {
-  if (!in_manual_use(now) || !unneeded(now, config, settings)) return std::nullopt;
-  Reason out = *manual_use_;
-  out.values = {(*out.clears_at - now).count()};
+// Why an empty host does not sleep yet, and until when. A wake test overrides all of it, and
+// `nemuri sleep` does, because they are the newer request. The time that a host has been empty is
+// the best guess for the time that it will stay empty.
+std::optional<Reason> PowerMachine::postponed(const PowerProfile& profile) const {
+  if (test_sleep_) return std::nullopt;
+  std::optional<Reason> out = manual_use_;
+  const auto wait = [&](ReasonCode code, Instant until) {
+    if (!out || until > out->clears_at) out = Reason{.code = code, .clears_at = until};
+  };
+  const Instant empty = std::max(empty_since_, since_);
+  if (released_at_ >= empty) return out;
+  if (profile.pays_after > Duration{}) wait(sleep_too_short, empty + profile.pays_after);
+  if (profile.next_cycle_at) wait(cycles_spent, *profile.next_cycle_at);
   return out;
 }
 
-std::optional<Reason> PowerMachine::idle(Instant now, const HostConfig& config,
-                                         const PowerSettings& settings) const {
-  return in_manual_use(now) ? std::nullopt : unneeded(now, config, settings);
+std::optional<Reason> PowerMachine::left_awake(Instant now, const PowerProfile& profile,
+                                               const PowerSettings& settings) const {
+  if (!unneeded(now, profile, settings)) return std::nullopt;
+  auto why = postponed(profile);
+  if (!why || now >= why->clears_at) return std::nullopt;
+  why->values = {(*why->clears_at - now).count()};
+  return why;
 }
 
-std::optional<Reason> PowerMachine::unneeded(Instant now, const HostConfig& config,
+std::optional<Reason> PowerMachine::idle(Instant now, const PowerProfile& profile,
+                                         const PowerSettings& settings) const {
+  return left_awake(now, profile, settings) ? std::nullopt : unneeded(now, profile, settings);
+}
+
+std::optional<Reason> PowerMachine::unneeded(Instant now, const PowerProfile& profile,
                                              const PowerSettings& settings) const {
-  if (state_ != awake || now < unneeded_at(config, settings)) return {};
+  if (state_ != awake || now < unneeded_at(profile, settings)) return {};
   const Duration empty = now - std::max(empty_since_, since_);
-  if (wake_test_)
-    return Reason{.code = wake_test_started, .values = {settings.wake_test_sleep.count()}};
-  return Reason{.code = host_empty, .values = {empty.count(), settings.idle_before_sleep.count()}};
+  if (test_sleep_) return Reason{.code = wake_test_started, .values = {test_sleep_->count()}};
+  return Reason{.code = profile.powers_off() ? host_empty_off : host_empty,
+                .values = {empty.count(), settings.idle_before_sleep.count()}};
 }
 
 PowerMachine::Next PowerMachine::missing(const Turn& turn) const {
@@ -245,7 +298,8 @@ PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
   }
   if (turn.now >= until_) {
     turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
-    return fail(turn, suspend_timed_out);
+    const bool hangs = goodbye_at_ && turn.profile.powers_off();
+    return fail(turn, hangs ? shutdown_timed_out : suspend_timed_out);
   }
   return proven(turn);
 }
@@ -257,6 +311,7 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
     case ReplyKind::resumed: return {};
     case ReplyKind::going_down:
       goodbye_at_ = turn.now;
+      until_ = std::max(until_, since_ + turn.profile.down_timeout);
       asked_power_.reset();
       turn.out.effects.emplace_back(TellAgent{CommandKind::ack});
       return {};
@@ -281,10 +336,10 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
 PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
   if (const auto* said = turn.get<PowerRead>())
-    return said->power && sleeps(*said->power, turn.config.verify) ? fell_asleep(turn) : Next{};
+    return said->power && sleeps(*said->power, turn.profile) ? fell_asleep(turn) : Next{};
   const Instant quiet_since = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
   if (turn.now - quiet_since < turn.settings.unreachable_after) return {};
-  if (turn.config.verify == SuspendCheck::none) return fell_asleep(turn);
+  if (turn.profile.verify == SuspendCheck::none) return fell_asleep(turn);
   if (asked_power_ && turn.now - *asked_power_ < kBetweenPowerReads) return {};
   asked_power_ = turn.now;
   turn.out.effects.emplace_back(AskPower{});
@@ -300,30 +355,65 @@ PowerMachine::Next PowerMachine::fell_asleep(const Turn& turn) {
 PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
   const Duration slept = turn.now - since_;
   if (heard(turn)) {
-    if (!woke_by_clock(slept, turn.settings)) used(turn, {"somebody woke it"});
+    if (!test_sleep_ && !woke_by_clock(slept, turn.profile, turn.settings))
+      used(turn, {"somebody woke it"});
     return Step{awake, {.code = woke_unexpectedly, .values = {slept.count()}}};
   }
+  if (turn.profile.is_watched() && power_ == ports::Power::on) return came_on(turn);
+  if (Next next = wake_if_needed(turn)) return next;
+  poll_power(turn);
+  return {};
+}
+
+PowerMachine::Next PowerMachine::wake_if_needed(Turn& turn) {
+  const Duration slept = turn.now - since_;
   if (stranger_) return begin_wake(turn, {.code = host_unknown});
   if (vms_ > 0) return begin_wake(turn, {.code = host_needed, .values = {vms_}});
   if (reserve_) return begin_wake(turn, {.code = reserve_wanted});
   if (wanted_) return begin_wake(turn, {.code = wake_requested});
-  if (!wake_test_ || slept < turn.settings.wake_test_sleep) return {};
+  if (!test_sleep_ || slept < *test_sleep_) return {};
   return begin_wake(turn, {.code = wake_test_waking, .values = {slept.count()}});
 }
 
-// Only the agent's info proves that a host is awake, not a BMC. After the deadline the host is
-// faulty, and VMs use another host.
+// A person or the host's clock has switched it on. If its boot fails, people must hear of that.
+PowerMachine::Next PowerMachine::came_on(const Turn& turn) {
+  const bool by_clock =
+      test_sleep_ || woke_by_clock(turn.now - since_, turn.profile, turn.settings);
+  if (!by_clock && turn.settings.manual_grace > Duration{})
+    used(turn, {.how = "somebody switched it on",
+                .until = turn.now + turn.profile.up_takes + turn.settings.manual_grace});
+  waking_.watch(turn.now);
+  until_ = turn.now + turn.profile.up_timeout;
+  return Step{waking, {.code = power_came_on, .clears_at = until_}};
+}
+
+// Only the agent's info proves that a host is awake, not a BMC. But a host that is on needs no more
+// requests. After the deadline the host is faulty, and VMs use another host.
 PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (heard(turn)) {
     failures_ = 0;
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
-  if (turn.now >= until_) return fail(turn, wake_timed_out, what_was_tried(turn.config, waking_));
+  if (Next failure = give_up_wake(turn)) return failure;
+  poll_power(turn);
+  if (waking_.requests() == 0)
+    return power_ && power_ != ports::Power::on ? Next{Step{asleep, {.code = power_asleep}}}
+                                                : Next{};
+  if (turn.profile.is_watched() && power_ == ports::Power::on) return {};
   const auto* failed = turn.get<WakeFailed>();
-  const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.config)
-                           : waking_.go_on(turn.now, turn.config, turn.settings);
+  const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.profile)
+                           : waking_.go_on(turn.now, turn.profile, turn.settings);
   if (next) turn.out.effects.emplace_back(*next);
   return {};
+}
+
+// A host that stays off does not get the time for a whole boot.
+PowerMachine::Next PowerMachine::give_up_wake(const Turn& turn) {
+  const bool known = turn.profile.is_watched() && power_ && waking_.requests() > 0;
+  const bool stays_off = known && power_ != ports::Power::on;
+  if (turn.now < (stays_off ? since_ + turn.settings.wake_timeout : until_)) return {};
+  if (turn.profile.is_watched() && power_ == ports::Power::on) return fail(turn, boot_timed_out);
+  return fail(turn, wake_timed_out, what_was_tried(turn.profile, waking_));
 }
 
 PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
@@ -335,18 +425,25 @@ PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
   return Step{unreachable, std::move(reason)};
 }
 
-std::optional<Instant> PowerMachine::due(const HostConfig& config,
+std::optional<Instant> PowerMachine::due(const PowerProfile& profile,
                                          const PowerSettings& settings) const {
   switch (state_) {
     case unreachable:
-      return std::max(asked_power_.value_or(since_), since_) + kBetweenUnreachableReads;
-    case asleep:
-      return wake_test_ ? std::optional{since_ + settings.wake_test_sleep} : std::nullopt;
+    case switched_off: return poll_at(profile);
+    case asleep: {
+      const Instant next =
+          std::min(poll_at(profile), test_sleep_ ? since_ + *test_sleep_ : Instant::max());
+      return next < Instant::max() ? std::optional{next} : std::nullopt;
+    }
     case awake:
       return std::min(missing_at(settings),
-                      may_suspend_ ? idle_at(config, settings) : Instant::max());
+                      may_suspend_ ? idle_at(profile, settings) : Instant::max());
     case suspending: return std::min(until_, verify_at(settings));
-    case waking: return std::min(until_, waking_.due(settings));
+    case waking: {
+      const bool asks =
+          waking_.requests() > 0 && !(profile.is_watched() && power_ == ports::Power::on);
+      return std::min({until_, poll_at(profile), asks ? waking_.due(settings) : until_});
+    }
     case faulty: return until_;
   }
   INVARIANT(false);
@@ -358,15 +455,17 @@ Instant PowerMachine::missing_at(const PowerSettings& settings) const {
   return (connected_ ? sampled : std::min(sampled, disconnected)) + settings.unreachable_after;
 }
 
-Instant PowerMachine::unneeded_at(const HostConfig& config, const PowerSettings& settings) const {
-  if (vms_ > 0 || !config.may_sleep || reserve_) return Instant::max();
+Instant PowerMachine::unneeded_at(const PowerProfile& profile,
+                                  const PowerSettings& settings) const {
+  if (vms_ > 0 || !profile.may_sleep || reserve_) return Instant::max();
   const Instant idle = std::max(empty_since_, since_) + settings.idle_before_sleep;
   return std::max({idle, not_before_, since_ + settings.min_awake});
 }
 
-Instant PowerMachine::idle_at(const HostConfig& config, const PowerSettings& settings) const {
-  return std::max(unneeded_at(config, settings),
-                  manual_use_ && !wake_test_ ? *manual_use_->clears_at : Instant{});
+Instant PowerMachine::idle_at(const PowerProfile& profile, const PowerSettings& settings) const {
+  const Instant unneeded = unneeded_at(profile, settings);
+  const auto why = unneeded < Instant::max() ? postponed(profile) : std::nullopt;
+  return why ? std::max(unneeded, *why->clears_at) : unneeded;
 }
 
 Instant PowerMachine::verify_at(const PowerSettings& settings) const {
@@ -377,7 +476,7 @@ Instant PowerMachine::verify_at(const PowerSettings& settings) const {
 }
 
 PowerMachine::Step PowerMachine::begin_wake(Turn& turn, Reason reason) {
-  until_ = turn.now + turn.settings.wake_timeout;
+  until_ = turn.now + turn.profile.up_timeout;
   reason.clears_at = until_;
   turn.out.effects.emplace_back(waking_.begin(turn.now));
   return {waking, std::move(reason)};

@@ -10,14 +10,14 @@
 
 namespace actors {
 
-// Events. Needed, Connected, Sampled, SamplesIgnored and ReportedDown describe a state and may
-// repeat. The others happen once.
+// Events. Needed, Connected, Sampled, SamplesIgnored and the two reports describe a state and
+// may repeat. The others happen once.
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
   bool stranger = false;     ///< no host info yet; nemuri may wake the host to get it
-  bool wake_test = false;    ///< the host is being tested: it sleeps, then nemuri wakes it
-  bool reserve = false;      ///< the host stays awake for the next busy VM
+  std::optional<Duration> test_sleep{};  ///< in a wake test: nemuri wakes the host after this time
+  bool reserve = false;                  ///< the host stays awake for the next busy VM
 };
 struct Connected {
   bool up = false;  ///< libvirt answers
@@ -29,6 +29,7 @@ struct SamplesIgnored {  ///< why its samples are ignored (sample_guard.h)
   std::optional<Reason> why;
 };
 struct ReportedDown {};   ///< its agent's last report was that the host goes to sleep
+struct ReportedStop {};   ///< a person has stopped its agent, or has switched the host off
 struct CommandAnswered {  ///< the answer of the agent
   ports::ReplyKind kind = ports::ReplyKind::accepted;
   ports::RefusalKind refusal = ports::RefusalKind::none;
@@ -49,13 +50,22 @@ struct Released {};  ///< no person needs the host any more, so a failed wake is
 struct PowerRead {
   std::optional<ports::Power> power;  ///< none: not known
 };
-using HostEvent =
-    std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown, CommandAnswered,
-                 CommandLost, WakeFailed, ManualUse, Released, PowerRead, reactor::Tick>;
+using HostEvent = std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown,
+                               ReportedStop, CommandAnswered, CommandLost, WakeFailed, ManualUse,
+                               Released, PowerRead, reactor::Tick>;
 
-enum class HostState { unreachable, awake, suspending, asleep, waking, faulty };
+/// `suspending`, `asleep` and `waking` also mean: shutting down, off and booting.
+/// `switched_off`: off, but not by nemuri. Only a person wakes such a host.
+enum class HostState { unreachable, awake, suspending, asleep, waking, faulty, switched_off };
 constexpr auto names(HostState) {
-  return std::array{"unreachable"sv, "awake"sv, "suspending"sv, "asleep"sv, "waking"sv, "faulty"sv};
+  return std::array{"unreachable"sv, "awake"sv,  "suspending"sv,  "asleep"sv,
+                    "waking"sv,      "faulty"sv, "switched_off"sv};
+}
+
+/// True if the host is awake, or nemuri can wake it.
+constexpr bool is_usable(HostState state) {
+  using enum HostState;
+  return state != unreachable && state != faulty && state != switched_off;
 }
 
 struct HostChanged {
@@ -82,22 +92,23 @@ struct HostOutcome {
 
 class PowerMachine {
  public:
-  HostOutcome on(reactor::Instant now, const HostConfig& config, const PowerSettings& settings,
+  HostOutcome on(reactor::Instant now, const PowerProfile& profile, const PowerSettings& settings,
                  const HostEvent& event);
 
   HostState state() const { return state_; }
   reactor::Instant since() const { return since_; }
   /// Why the host should go to sleep now; none: it should not. Looks only at its own state.
-  std::optional<Reason> idle(reactor::Instant now, const HostConfig& config,
+  std::optional<Reason> idle(reactor::Instant now, const PowerProfile& profile,
                              const PowerSettings& settings) const;
-  /// Why the host stays awake although no VM needs it: a person used it recently.
-  std::optional<Reason> left_awake(reactor::Instant now, const HostConfig& config,
+  /// Why the host stays awake although no VM needs it: a person used it recently, or a sleep would
+  /// be too costly now.
+  std::optional<Reason> left_awake(reactor::Instant now, const PowerProfile& profile,
                                    const PowerSettings& settings) const;
   /// When the host should go to sleep if nothing changes; `max()`: never. Only for an awake host.
-  reactor::Instant idle_at(const HostConfig& config, const PowerSettings& settings) const;
+  reactor::Instant idle_at(const PowerProfile& profile, const PowerSettings& settings) const;
   /// When the actor wants to be called again if nothing happens; may be too early.
   /// None: only after an event.
-  std::optional<reactor::Instant> due(const HostConfig& config,
+  std::optional<reactor::Instant> due(const PowerProfile& profile,
                                       const PowerSettings& settings) const;
   /// True if the host has sent a fresh sample since this controller started.
   bool heard_once() const { return sampled_.has_value(); }
@@ -117,9 +128,11 @@ class PowerMachine {
     archive("empty_since", self.empty_since_)("vms", self.vms_)("may_suspend", self.may_suspend_);
     archive("failures", self.failures_)("waking", self.waking_)("goodbye_at", self.goodbye_at_);
     archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
-    archive("stranger", self.stranger_)("drill", self.wake_test_)("reserve", self.reserve_);
+    archive("stranger", self.stranger_)("test_sleep_ms", self.test_sleep_)("reserve",
+                                                                           self.reserve_);
     archive("doubt", self.sample_fault_)("hand", self.manual_use_)("refused", self.refused_);
-    archive("wanted", self.wanted_);
+    archive("wanted", self.wanted_)("stopped", self.stopped_)("power", self.power_);
+    archive("released_at", self.released_at_);
   }
 
  private:
@@ -139,6 +152,11 @@ class PowerMachine {
   Next on_asleep(Turn& turn);
   Next on_waking(Turn& turn);
   Next on_faulty(Turn& turn);
+  Next on_switched_off(Turn& turn);
+  Next found_off(const Turn& turn);
+  Next came_on(const Turn& turn);
+  Next wake_if_needed(Turn& turn);
+  Next give_up_wake(const Turn& turn);
   Next missing(const Turn& turn) const;
   Next answered(Turn& turn, const CommandAnswered& answer);
   Next proven(Turn& turn);
@@ -146,11 +164,13 @@ class PowerMachine {
   Step begin_wake(Turn& turn, Reason reason);
   Step fail(const Turn& turn, ReasonCode code, std::string detail = {});
   void used(const Turn& turn, const ManualUse& person);
-  bool in_manual_use(reactor::Instant now) const;
-  std::optional<Reason> unneeded(reactor::Instant now, const HostConfig& config,
+  void poll_power(Turn& turn);
+  reactor::Instant poll_at(const PowerProfile& profile) const;
+  std::optional<Reason> postponed(const PowerProfile& profile) const;
+  std::optional<Reason> unneeded(reactor::Instant now, const PowerProfile& profile,
                                  const PowerSettings& settings) const;
   bool heard(const Turn& turn) const;
-  reactor::Instant unneeded_at(const HostConfig& config, const PowerSettings& settings) const;
+  reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
   reactor::Instant verify_at(const PowerSettings& settings) const;
 
@@ -163,7 +183,8 @@ class PowerMachine {
   reactor::Instant empty_since_{};  ///< when vms_ last became 0
   std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
   bool may_suspend_ = false;
-  bool stranger_ = false, wake_test_ = false, reserve_ = false;
+  bool stranger_ = false, reserve_ = false;
+  std::optional<Duration> test_sleep_;
   std::optional<Reason> sample_fault_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;           ///< failures in a row
   Waking waking_;
@@ -171,7 +192,10 @@ class PowerMachine {
   bool down_ = false;                           ///< was `asleep`, and has not been `awake` since
   std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
-  reactor::Instant not_before_{};     ///< earliest time of the next suspend
+  std::optional<ports::Power> power_;            ///< the last reading in the current state
+  bool stopped_ = false;                         ///< see ReportedStop; ends with the next sample
+  std::optional<reactor::Instant> released_at_;  ///< when an operator last told the host to sleep
+  reactor::Instant not_before_{};                ///< earliest time of the next suspend
   std::optional<Reason> manual_use_;  ///< a person's last use of the host, and when it expires
   bool wanted_ = false;               ///< a wake is due: `nemuri wake`, or a VM arrived late
 };

@@ -10,8 +10,8 @@ constexpr Duration kWakeResend{10'000};
 
 namespace {
 
-std::int64_t methods_of(const HostConfig& config) {
-  return std::max<std::int64_t>(std::ssize(config.wake_methods), 1);
+std::int64_t methods_of(const PowerProfile& profile) {
+  return std::max<std::int64_t>(std::ssize(profile.wake_methods), 1);
 }
 
 }  // namespace
@@ -22,18 +22,23 @@ Wake Waking::begin(Instant now) {
   return last_;
 }
 
-std::optional<Wake> Waking::go_on(Instant now, const HostConfig& config,
+void Waking::watch(Instant now) {
+  begin(now);
+  last_.attempt = -1;
+}
+
+std::optional<Wake> Waking::go_on(Instant now, const PowerProfile& profile,
                                   const PowerSettings& settings) {
   if (now >= turn_since_ + settings.wake_method_timeout) {
     turn_since_ = now;
-    return send(now, (last_.method + 1) % methods_of(config));
+    return send(now, (last_.method + 1) % methods_of(profile));
   }
   if (now >= sent_at_ + kWakeResend) return send(now, last_.method);
   return std::nullopt;
 }
 
-std::optional<Wake> Waking::failed(Instant now, std::int64_t attempt, const HostConfig& config) {
-  const bool is_last = last_.method + 1 >= methods_of(config);
+std::optional<Wake> Waking::failed(Instant now, std::int64_t attempt, const PowerProfile& profile) {
+  const bool is_last = last_.method + 1 >= methods_of(profile);
   if (attempt != last_.attempt || is_last) return std::nullopt;
   turn_since_ = now;
   return send(now, last_.method + 1);

@@ -7,7 +7,7 @@
 // (actors/host/power_machine.h). Pure. Source: design.md §7; Intel's AMT guide (10 s pause).
 #pragma once
 
-#include "actors/settings.h"
+#include "actors/host/power_profile.h"
 
 namespace actors {
 
@@ -21,11 +21,14 @@ class Waking {
  public:
   /// Starts the wake and returns its first request.
   Wake begin(reactor::Instant now);
+  /// The host is coming up without a request.
+  void watch(reactor::Instant now);
   /// Returns the next wake request if it is time to send it.
-  std::optional<Wake> go_on(reactor::Instant now, const HostConfig& config,
+  std::optional<Wake> go_on(reactor::Instant now, const PowerProfile& profile,
                             const PowerSettings& settings);
   /// The request `attempt` failed. Returns the request of the next method, if one is left to try.
-  std::optional<Wake> failed(reactor::Instant now, std::int64_t attempt, const HostConfig& config);
+  std::optional<Wake> failed(reactor::Instant now, std::int64_t attempt,
+                             const PowerProfile& profile);
   /// When go_on() will return a request.
   reactor::Instant due(const PowerSettings& settings) const;
 

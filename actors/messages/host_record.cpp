@@ -14,8 +14,7 @@ namespace {
 
 constexpr std::size_t kRemembered = 32;
 constexpr std::int64_t kReliablePct = 90;
-constexpr std::array kSteps{Duration{15'000}, Duration{30'000}, Duration{60'000},
-                            Duration{120'000}};
+constexpr Duration kCycleWindow = std::chrono::days{1};
 
 }  // namespace
 
@@ -32,9 +31,32 @@ std::optional<Duration> RecentTimes::percentile(std::int64_t pct) const {
   return sorted[static_cast<std::size_t>(std::max<std::int64_t>(rank, 1) - 1)];
 }
 
+void HostRecord::set_sleep_mode(ports::SleepMode mode) {
+  mode_ = mode;
+  took_ = {};
+  sleep_took_.reset();
+  woke_at_.reset();
+  alarm_works_.reset();
+}
+
+void HostRecord::slept(Instant now, std::optional<Duration> took) {
+  ++sleeps_;
+  if (took) (sleep_took_ ? *sleep_took_ : sleep_took_.emplace()).add(*took);
+  std::vector<Instant>& times = slept_at_ ? *slept_at_ : slept_at_.emplace();
+  std::erase_if(times, [&](Instant then) { return now - then >= kCycleWindow; });
+  if (std::ssize(times) >= kMostCyclesPerDay) times.erase(times.begin());
+  times.push_back(now);
+}
+
+std::optional<Instant> HostRecord::next_cycle_at(Instant now, std::int64_t limit) const {
+  if (limit <= 0 || !slept_at_ || std::ssize(*slept_at_) < limit) return std::nullopt;
+  const Instant free = *(slept_at_->end() - limit) + kCycleWindow;
+  return free > now ? std::optional{free} : std::nullopt;
+}
+
 void HostRecord::woke(Instant now, const HostConfig& config, std::int64_t method, Duration took,
-                      Duration by_method, bool resumed) {
-  if (resumed) woke_at_ = now;
+                      Duration by_method, bool proves) {
+  if (proves) woke_at_ = now;
   count(true);
   took_.add(took);
   count_tries(config, method);
@@ -62,7 +84,7 @@ void HostRecord::count_tries(const HostConfig& config, std::int64_t method) {
 
 // Finds the method by name, because the order in conf.yaml may have changed.
 WakeMethodRecord& HostRecord::of(const HostConfig& config, std::int64_t method) {
-  const std::string name = wake_method_name(config, method);
+  const std::string name = wake_method_name(config.wake_methods, method);
   const auto found = std::ranges::find(methods_, name, &WakeMethodRecord::name);
   if (found != methods_.end()) return *found;
   return methods_.emplace_back(WakeMethodRecord{name, 0, 0, {}});
@@ -77,16 +99,16 @@ std::optional<std::int64_t> HostRecord::reliability_pct() const {
   return std::ranges::count(last_, '+') * 100 / std::ssize(last_);
 }
 
-std::int64_t HostRecord::grade() const {
-  const auto p95 = percentile(95);
-  const auto slow = p95 ? std::ranges::count_if(kSteps, [&](Duration d) { return *p95 >= d; }) : 0;
-  const bool unreliable = reliability_pct().value_or(100) < kReliablePct;
-  return slow + (unreliable ? std::ssize(kSteps) + 1 : 0);
+bool HostRecord::is_reliable() const {
+  return reliability_pct().value_or(100) >= kReliablePct;
 }
 
 void HostRecord::shift(Duration by) {
   for (auto* time : {&woke_at_, &used_until_, &maintenance_until_})
     if (*time) **time += by;
+  if (!slept_at_) return;
+  for (Instant& time : *slept_at_)
+    time += by;
 }
 
 std::string SavedHost::to_text(Duration ahead) const {

@@ -1,4 +1,4 @@
-// What nemuri remembers of a host across its own restarts: how well each wake method works,
+// What nemuri remembers of a host across its own restarts: how it sleeps and wakes,
 // which machine it is, and whether it is in maintenance.
 //
 // A wake begins with the first request. It ends when the agent sends its info, or nemuri gives up.
@@ -37,13 +37,26 @@ struct WakeMethodRecord {
   }
 };
 
+/// The highest value of `power.max_cycles_per_day`.
+inline constexpr std::int64_t kMostCyclesPerDay = 48;
+
 class HostRecord {
  public:
-  void slept() { ++sleeps_; }
+  /// A new mode forgets the measured times and the result of the wake test.
+  void set_sleep_mode(ports::SleepMode mode);
+  ports::SleepMode sleep_mode() const { return mode_.value_or(ports::SleepMode::suspend); }
+  /// Records a confirmed sleep. No `took`: nothing showed how long the host needed.
+  void slept(reactor::Instant now, std::optional<Duration> took);
+  /// When the host has slept fewer than `limit` times within a day. None: now, or `limit` is 0.
+  std::optional<reactor::Instant> next_cycle_at(reactor::Instant now, std::int64_t limit) const;
+  /// Whether the host's clock can switch it on. None: not tested.
+  std::optional<bool> alarm_works() const { return alarm_works_; }
+  void set_alarm_works(std::optional<bool> works) { alarm_works_ = works; }
+
   /// Records a successful wake. `method`: index of the one that worked; earlier methods
-  /// failed. `resumed`: the host did not reboot. Only then does the wake count for proven().
+  /// failed. `proves`: the host has really slept, so the wake counts for proven().
   void woke(reactor::Instant now, const HostConfig& config, std::int64_t method, Duration took,
-            Duration by_method, bool resumed);
+            Duration by_method, bool proves);
   /// Records a failed wake. The methods up to `method` count as tried.
   void failed(const HostConfig& config, std::int64_t method);
 
@@ -55,6 +68,9 @@ class HostRecord {
   /// since. Such a host may be on, with a dead agent.
   bool may_be_on() const { return may_be_on_.value_or(false); }
   void may_be_on(bool may) { may_be_on_ = may; }
+  /// True if the host went off without a command of nemuri, and has not answered since.
+  bool switched_off() const { return switched_off_.value_or(false); }
+  void switched_off(bool off) { switched_off_ = off; }
 
   /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
@@ -83,12 +99,11 @@ class HostRecord {
   std::int64_t sleeps() const { return sleeps_; }
   /// The share of the last 32 wakes that succeeded; none: there was no wake.
   std::optional<std::int64_t> reliability_pct() const;
-  std::optional<Duration> percentile(std::int64_t pct) const { return took_.percentile(pct); }
+  const RecentTimes& wake_times() const { return took_; }
+  RecentTimes sleep_times() const { return sleep_took_.value_or(RecentTimes{}); }
   const std::vector<WakeMethodRecord>& methods() const { return methods_; }
-  /// For choosing which host to wake: lower is better. Reliable hosts come first, then fast ones,
-  /// in coarse steps (15 s, 30 s, 1 min, 2 min), so that small differences do not matter. A host
-  /// without wakes counts as one of the best.
-  std::int64_t grade() const;
+  /// False if more than one in ten of the last wakes failed.
+  bool is_reliable() const;
   /// Converts its times to another clock.
   void shift(Duration by);
   static void fields(auto& archive, auto& self) {
@@ -97,6 +112,8 @@ class HostRecord {
     archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
     archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
     archive("may_be_on", self.may_be_on_)("duties", self.duties_);
+    archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
+    archive("alarm_works", self.alarm_works_)("switched_off", self.switched_off_);
   }
 
  private:
@@ -110,10 +127,13 @@ class HostRecord {
   RecentTimes took_;
   std::vector<WakeMethodRecord> methods_;
   // These fields are none if they are not set, or if an older version saved the record.
-  std::optional<bool> maintenance_, may_be_on_;
+  std::optional<bool> maintenance_, may_be_on_, switched_off_, alarm_works_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;
+  std::optional<ports::SleepMode> mode_;
+  std::optional<RecentTimes> sleep_took_;
+  std::optional<std::vector<reactor::Instant>> slept_at_;  ///< in the last day, newest last
 };
 
 /// All that the store has about a host.

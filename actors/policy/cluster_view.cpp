@@ -59,7 +59,7 @@ HostView ClusterView::read(const Host& host) const {
       .free_tickets = host.terms.admission.tickets - tickets - host.admission.waiting(),
       .wait = wait_for(host),
       .awake = host.actor.state() == HostState::awake,
-      .may_sleep = host.actor.may_sleep(),
+      .may_sleep = host.actor.sleeps_if_empty(),
       .refused_sleep = host.actor.power().refused_sleep()};
   for (const VmId& vm : host.use.leaving)
     if (!pool_->in_state(VmState::asking).contains(vm))
@@ -193,7 +193,7 @@ std::int64_t ClusterView::hosts_needed() const {
   return left == 0 ? 0 : left + pool_->settings.power.failover_hosts;
 }
 
-// `vm` is null for a VM that does not exist yet.
+// `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a slow wake.
 ClusterView::Cost ClusterView::cost_of(const HostView& room, const Load& need,
                                        const VmActor* vm) const {
   const Host& host = *room.host;
@@ -201,9 +201,8 @@ ClusterView::Cost ClusterView::cost_of(const HostView& room, const Load& need,
   return {vm && vm->failed_to_reach(host.name()) ? 1 : 0,
           room.is_in_use() ? 0 : 1,
           room.refused_sleep ? 1 : 0,  // it is always awake, and would collect VMs
-          room.has_ticket() ? 0 : 1,
+          room.has_ticket() || (!room.is_in_use() && host.actor.profile().is_slow()) ? 0 : 1,
           *room.wait,
-          room.awake ? 0 : host.actor.record().grade(),
           rotate ? host.actor.record().sleeps() : 0,
           room.vms > 0 ? -room.fullness(need) : 0};
 }

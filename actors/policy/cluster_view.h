@@ -57,7 +57,7 @@ class ClusterView {
   std::int64_t hosts_needed() const;
 
  private:
-  using Cost = std::array<std::int64_t, 8>;
+  using Cost = std::array<std::int64_t, 7>;
   struct Step {  ///< a move, with the rooms as they were before it
     VmId vm;
     HostView from, to;

@@ -201,7 +201,7 @@ class Packer {
   }
 
   static bool may_be_emptied(const Host& host) {
-    return host.actor.may_sleep() && !host.reserve && !host.use.residents.empty() &&
+    return host.actor.sleeps_if_empty() && !host.reserve && !host.use.residents.empty() &&
            host.watched().empty() && host.use.moves == 0 && host.admission.tickets_out() == 0 &&
            host.admission.newcomers().empty();
   }
@@ -243,7 +243,8 @@ class Packer {
   // soon, so all the other VMs should not follow them.
   bool is_better_to_empty(const Host& small, const Host& host) const {
     const std::int64_t more = std::ssize(host.use.residents) - std::ssize(small.use.residents);
-    if (more < 2 || !small.actor.may_sleep() || small.use.memory >= host.use.memory) return false;
+    if (more < 2 || !small.actor.sleeps_if_empty() || small.use.memory >= host.use.memory)
+      return false;
     const auto free_at = [&](const VmId& vm) {
       const VmActor& actor = pool_.vms.at(vm).actor;
       return actor.state() == VmState::resting ? actor.free_at() : Instant::max();

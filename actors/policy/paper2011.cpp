@@ -102,13 +102,13 @@ class Planner {
     return best;
   }
 
-  // Lower is better: awake hosts first, then those that wake more reliably, then the order of
+  // Lower is better: awake hosts first, then those that are ready sooner, then the order of
   // conf.yaml. Hosts that the VM failed to reach come last. Just before them come hosts that refuse
   // to sleep: they are always awake, and would collect VMs.
-  std::array<std::int64_t, 5> merit(const Host& host, const VmActor& vm) const {
+  std::array<std::int64_t, 4> merit(const Host& host, const VmActor& vm) const {
     const bool awake = host.actor.state() == HostState::awake;
     return {vm.failed_to_reach(host.name()) ? 1 : 0, host.actor.power().refused_sleep() ? 1 : 0,
-            *wait_for(host), awake ? 0 : host.actor.record().grade(),
+            *wait_for(host),
             !awake && pool_.settings.power.rotate ? host.actor.record().sleeps() : 0};
   }
 

@@ -7,16 +7,15 @@
 namespace actors {
 
 std::optional<int> wait_for(const Host& host) {
-  if (host.actor.in_maintenance() || host.actor.quarantined_until()) return std::nullopt;
-  switch (host.actor.state()) {
-    case HostState::awake: return 0;
-    case HostState::waking: return 1;
-    case HostState::asleep: return 2;
-    case HostState::suspending: return 3;
-    case HostState::unreachable:
-    case HostState::faulty: return std::nullopt;
-  }
-  return std::nullopt;
+  constexpr std::array kStepsS{15, 30, 60, 120, 180, 240, 360};
+  const HostActor& actor = host.actor;
+  const HostState state = actor.state();
+  if (actor.in_maintenance() || actor.quarantined_until() || !is_usable(state)) return std::nullopt;
+  if (state == HostState::awake) return 0;
+  auto step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000) - kStepsS.begin();
+  if (state != HostState::waking && !actor.record().is_reliable()) step += std::ssize(kStepsS) + 1;
+  const int within = state == HostState::waking ? 1 : state == HostState::asleep ? 2 : 3;
+  return static_cast<int>(step) * 3 + within;
 }
 
 std::optional<Reason> why_not(const Pool& pool, const Host& target, const VmId& vm,
@@ -70,8 +69,7 @@ reactor::Instant drain_pays_at(const Pool& pool, const Host& host) {
   reactor::Instant last_came{};
   for (const VmId& vm : host.use.sorted)
     last_came = std::max(last_came, pool.vms.at(vm).actor.free_at() - host.terms.stay.hold);
-  const Duration wake = host.actor.record().percentile(50).value_or(Duration{});
-  return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * wake;
+  return last_came + kEachGib * (host.use.memory.count / kGib) + 2 * host.actor.profile().up_takes;
 }
 
 AdmissionLimits admission_limits(const Pool& pool, const Host& host) {

@@ -6,8 +6,9 @@
 
 namespace actors {
 
-/// Ranks the host by how soon it can take VMs. From lowest to highest: awake, waking, asleep,
-/// falling asleep. None: the host cannot be used.
+/// Ranks the host by how soon it can take VMs; 0: it is awake. Times count in coarse steps, so that
+/// small differences do not matter. Within a step the order is: waking, asleep, falling asleep.
+/// Sleeping hosts whose wakes often fail come last. None: the host cannot be used.
 std::optional<int> wait_for(const Host& host);
 
 /// Why the VM cannot move to this host now; none: it can.

@@ -18,7 +18,8 @@ constexpr std::size_t kRemembered = 1'024;
 Duration longest_wake(const Pool& pool) {
   Duration longest{};
   for (const Host* host : pool.in_order())
-    longest = std::max(longest, host->actor.record().percentile(95).value_or(Duration{}));
+    longest =
+        std::max(longest, host->actor.record().wake_times().percentile(95).value_or(Duration{}));
   return longest > Duration{} ? longest : pool.settings.power.wake_method_timeout;
 }
 
@@ -61,13 +62,13 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
       spare_hosts(pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
   if (most == 0) return {};
   const bool rotate = pool.settings.power.rotate;
-  using Rank = std::tuple<int, bool, std::int64_t, std::int64_t, std::size_t>;
+  using Rank = std::tuple<int, bool, std::int64_t, std::size_t>;
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
     if (const auto place = wait_for(*host);
         place && Pool::needed_by(*host) == 0 && host->terms.spare)
-      ranked.emplace_back(Rank{*place, host->actor.may_sleep(), host->actor.record().grade(),
+      ranked.emplace_back(Rank{*place, host->actor.sleeps_if_empty(),
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique

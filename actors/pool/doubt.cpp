@@ -103,9 +103,7 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();
-  if (state == HostState::unreachable || state == HostState::faulty)
-    return "it is " + std::string{name_of(state)};
-  return {};
+  return is_usable(state) ? "" : "it is " + std::string{name_of(state)};
 }
 
 }  // namespace actors

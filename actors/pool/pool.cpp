@@ -220,11 +220,10 @@ Mcores Pool::capacity(const Host& host) const {
 // A host that is not awake has no CPU load.
 Measured Pool::measure(const Host& host) const {
   const HostState state = host.actor.state();
-  Measured out{
-      .vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
-      .awake = state == HostState::awake,
-      .usable = host.position && state != HostState::unreachable && state != HostState::faulty,
-      .refuses = why_in_doubt(*this, host.name())};
+  Measured out{.vms = std::ssize(host.use.residents) + std::ssize(host.watched()),
+               .awake = state == HostState::awake,
+               .usable = host.position && is_usable(state),
+               .refuses = why_in_doubt(*this, host.name())};
   auto load = out.awake ? host.load.average(settings) : std::optional{Mcores{}};
   if (!load) load = load_by_vms(*this, host);
   if (load && host.actor.info()) out.used = Load{*load, memory_of(host)};

@@ -41,7 +41,8 @@ bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
   const HostState state = host.actor.state();
   const bool away =
       state == HostState::unreachable || (state != HostState::awake && !host.actor.connected());
-  return away && (host.actor.in_maintenance() || (is_new && host.actor.info())) && !lists(host, vm);
+  const bool left_off = host.actor.in_maintenance() || state == HostState::switched_off;
+  return away && (left_off || (is_new && host.actor.info())) && !lists(host, vm);
 }
 
 std::optional<HostId> find_host(const Pool& pool, const VmId& id, bool is_new,
@@ -166,6 +167,8 @@ std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmI
     return "the name of its host leads to the wrong machine; see nemuri tail";
   if (!host.actor.connected() && host.actor.state() == HostState::unreachable)
     return "its host does not answer";
+  if (host.actor.state() == HostState::switched_off)
+    return "its host is switched off; type `nemuri wake " + host.name().text + "`";
   const bool is_woken = other == host.name() && host.actor.state() == HostState::asleep;
   if (other && !is_woken && !is_asked(pool, *other, vm)) return why_it_may_run(pool, vm, *other);
   return {};

@@ -12,7 +12,7 @@ namespace actors::ports {
 using namespace std::string_view_literals;
 
 enum class CommandKind {
-  suspend,
+  suspend,  ///< go to sleep, in the given mode
   cancel,
   ack,           ///< the controller has received the reply `going_down`
   identify,      ///< write new host info
@@ -21,6 +21,14 @@ enum class CommandKind {
 };
 constexpr auto names(CommandKind) {
   return std::array{"suspend"sv, "cancel"sv, "ack"sv, "identify"sv, "end_incoming"sv, "probe"sv};
+}
+
+enum class SleepMode {
+  suspend,  ///< to RAM (ACPI S3)
+  poweroff  ///< a clean shutdown (S5); the wake is a boot
+};
+constexpr auto names(SleepMode) {
+  return std::array{"suspend"sv, "poweroff"sv};
 }
 
 struct AgentCommand {
@@ -36,10 +44,11 @@ struct AgentCommand {
   std::optional<reactor::Duration> manual_grace{};
   std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
   std::optional<Probe> probe{};
+  std::optional<SleepMode> mode{};  ///< suspend: how the host sleeps; none: to RAM
   static void fields(auto& archive, auto& self) {
     archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
     archive("of", self.of)("wake_after_ms", self.wake_after)("after_hand_ms", self.manual_grace);
-    archive("vm", self.vm)("probe", self.probe);
+    archive("vm", self.vm)("probe", self.probe)("mode", self.mode);
   }
 };
 

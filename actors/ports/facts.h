@@ -73,9 +73,13 @@ struct InventoryVm {
   friend bool operator==(const InventoryVm&, const InventoryVm&) = default;
 };
 
-enum class AgentState { up, down };  ///< down: the host is going to sleep
+enum class AgentState {
+  up,
+  down,    ///< the host goes to sleep, as a controller asked
+  stopped  ///< somebody has stopped the agent, or shuts the host down
+};
 constexpr auto names(AgentState) {
-  return std::array{"up"sv, "down"sv};
+  return std::array{"up"sv, "down"sv, "stopped"sv};
 }
 
 /// Formats an address for a URI, or for use before a port: IPv6 gets brackets.

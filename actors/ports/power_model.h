@@ -15,7 +15,12 @@ struct PowerModel {
   /// While the host falls asleep or wakes. §II-B: a suspend of 5 s and a migration (0.08 Wh, §II-A)
   /// use 0.15 Wh together. That leaves 50 W for the suspend, about the power of an idle host.
   std::int64_t transition = 53'000;
+  std::int64_t off = 10'000;  ///< power of a server that is off, with its BMC
 };
+
+/// A booting server uses this share of its idle power. Source: Batsim's figures for a server of
+/// Grid'5000, which also give `off`.
+inline constexpr std::int64_t kBootPowerPct = 130;
 
 /// Milliwatts of an awake host that uses `used` of `capacity` (above 0), both in the same unit. A
 /// host can have more cores than its capacity says, so `used` may exceed `capacity`. We then

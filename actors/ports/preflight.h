@@ -192,11 +192,13 @@ struct HostFacts {
   std::vector<std::string> duties{};
   /// The host's UUID, from the agent's own libvirt. None: an older agent does not report it.
   std::optional<std::string> machine{};
+  /// The host has S3, or a suspend command. None: an older agent, which can only suspend.
+  std::optional<bool> can_suspend{};
   static void fields(auto& archive, auto& self) {
     archive("v", self.version)("userfaultfd", self.userfaultfd)("qemu_user", self.qemu_user);
     archive("first_port", self.first_port)("last_port", self.last_port);
     archive("address_here", self.address_here)("clock", self.clock)("duties", self.duties);
-    archive("machine", self.machine);
+    archive("machine", self.machine)("can_suspend", self.can_suspend);
   }
   friend bool operator==(const HostFacts&, const HostFacts&) = default;
 };

@@ -15,7 +15,7 @@ Presence presence_of(const HostActor& host) {
   if (host.state() == HostState::awake) return Presence::awake;
   if (host.state() != HostState::unreachable || host.in_maintenance()) return Presence::excused;
   if (host.power().heard_once()) return Presence::missing;
-  const bool up = host.info() && host.info()->state == ports::AgentState::up;
+  const bool up = host.info() && host.info()->state != ports::AgentState::down;
   return up ? Presence::expected : Presence::excused;
 }
 

@@ -40,6 +40,8 @@ class Explanation {
     if (pool_.settings.policy == "pack" && host.actor.may_sleep() && host.actor.connected() &&
         now_ < pays_at)
       say("now", Reason{.code = ReasonCode::drain_too_early, .clears_at = pays_at});
+    if (const auto next = host.actor.profile().next_cycle_at; next && !host.use.residents.empty())
+      say("now", Reason{.code = ReasonCode::cycles_spent, .values = {(*next - now_).count()}});
     for (const VmId& vm : host.use.residents)
       say(pool_.name_of_vm(vm), why_stays(vm));
     for (const VmId& vm : host.watched())
@@ -131,6 +133,8 @@ class Explanation {
   void why_awake_now(const Host& host) {
     if (const auto why = why_may_be_on(host)) return say("now", *why);
     if (host.actor.state() == HostState::asleep) return say("now", "no VM needs it");
+    if (host.actor.state() == HostState::switched_off)
+      return say("now", Reason{.code = ReasonCode::went_off});
     if (host.actor.state() == HostState::unreachable)
       return say("now", host.actor.in_maintenance()
                             ? "is in maintenance, and does not answer"
@@ -146,7 +150,9 @@ class Explanation {
     if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
     if (host.reserve)
-      return say("now", "stays awake as a reserve (power.reserve_hosts, power.failover_hosts)");
+      return say(
+          "now",
+          "stays awake as a reserve for growing load, power.reserve_hosts or power.failover_hosts");
     if (power.wake_test == WakeTestMode::required && !host.actor.record().proven(now_, power))
       return say("now", "may sleep after a test has shown that it wakes (power.wake_test.mode)");
     say("now", "is empty, and goes to sleep soon");

@@ -42,6 +42,8 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
            {"m", pool.capacity(host).count},
            {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
            {"v", Json::array()}};
+  const PowerProfile& profile = host.actor.profile();
+  if (profile.powers_off()) out["o"] = profile.up_takes.count();
   if (const auto power = books.power_of(host.name())) out["w"] = *power;
   if (!books.is_metered(host.name())) out["e"] = true;
   if (std::string text = why(now, pool, books, host); !text.empty()) out["y"] = std::move(text);

@@ -89,7 +89,7 @@ void add_hosts(Text& text, const Pool& pool, const EnergyBooks& books) {
   });
   text.metric("nemuri_host_wake_seconds", "gauge", "Median time of the host's last 32 wakes.");
   for (const Host* host : pool.in_order())
-    if (const auto took = host->actor.record().percentile(50))
+    if (const auto took = host->actor.record().wake_times().percentile(50))
       text.line(label(*host), thousandths(took->count()));
 }
 

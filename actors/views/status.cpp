@@ -50,6 +50,8 @@ Json power_status(Instant now, const Pool& pool, const Host& host) {
   const HostRecord& wakes = host.actor.record();
   Json out{{"may_sleep", host.actor.may_sleep()}};
   if (const std::string duties = host.actor.duties(); !duties.empty()) out["duties"] = duties;
+  out["sleep_mode"] = name_of(host.actor.profile().mode);
+  if (const auto works = wakes.alarm_works()) out["alarm_works"] = *works;
   out["wake_tested"] = wakes.proven(now, pool.settings.power);
   if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
   out["sleeps"] = wakes.sleeps();
@@ -57,7 +59,7 @@ Json power_status(Instant now, const Pool& pool, const Host& host) {
   out["woke"] = wakes.woken();
   if (const auto pct = wakes.reliability_pct()) out["reliability_pct"] = *pct;
   for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
-    if (const auto took = wakes.percentile(pct)) out[key] = took->count();
+    if (const auto took = wakes.wake_times().percentile(pct)) out[key] = took->count();
   out["reserve"] = host.reserve;
   out["wake_methods"] = Json::array();
   for (const WakeMethodRecord& method : wakes.methods())
@@ -96,6 +98,12 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
     out["waits"] = wait_of(now, *doubt);
   else if (host.actor.in_maintenance())
     out["waits"] = maintenance_status(now, host.actor.record());
+  else if (host.actor.state() == HostState::switched_off)
+    out["waits"] = wait_of(now, {.code = ReasonCode::went_off});
+  else if (host.actor.profile().powers_off() && host.actor.state() == HostState::waking)
+    out["waits"] = {{"why", "its boot"}, {"clears_in_ms", host.actor.ready_in().count()}};
+  else if (host.actor.profile().powers_off() && host.actor.state() == HostState::suspending)
+    out["waits"] = {{"why", "its shutdown"}};
   else if (host.actor.quarantined_until())
     out["waits"] = wait_of(
         now, {.code = ReasonCode::host_quarantined, .clears_at = host.actor.quarantined_until()});
@@ -122,7 +130,9 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
     out["target"] = vm.actor.target().text;
   else if (const auto ends = ends_of(pool.inventory.at(id)))  // somebody else migrates it
     out["target"] = ends->target.text;
-  if (known && host->second.actor.state() == HostState::unreachable)
+  if (known && host->second.actor.state() == HostState::switched_off)
+    out["waits"] = {{"why", host->first.text + " is off, so the VM has stopped"}};
+  else if (known && host->second.actor.state() == HostState::unreachable)
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (vm.actor.state() == VmState::stranded)
     out["waits"] = {{"why", "the repair of its broken migration"}};

@@ -56,7 +56,7 @@ groups:
       - alert: HostDown
         expr: |
           label_replace(up{job="node"} == 0, "host", "$1", "instance", "([^:]+).*")
-            unless on (host) nemuri_host_state{state=~"suspending|asleep|waking"}
+            unless on (host) nemuri_host_state{state=~"suspending|asleep|waking|switched_off"}
         for: 5m
         annotations:
           summary: Host {{ $labels.host }} does not answer.

@@ -104,6 +104,7 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
 actors::ports::HostFacts Agent::facts() const {
   auto facts = read_host_facts(settings_);
   facts.machine = machine_;
+  facts.can_suspend = can_suspend(settings_);
   return facts;
 }
 
@@ -153,7 +154,7 @@ void Agent::follow(const ReceivedCommand& heard) {
   switch (heard.command.kind) {
     case CommandKind::suspend:
       manual_grace_ = heard.command.manual_grace;
-      return power(SuspendAsked{heard.id, heard.command.wake_after});
+      return power(SuspendAsked{heard.id, plan_of(heard.command)});
     case CommandKind::cancel: return power(CancelAsked{heard.id, heard.command.of});
     case CommandKind::ack: return power(AckHeard{heard.command.of.value_or(actors::CommandId{})});
     case CommandKind::end_incoming: return end_incoming(heard);
@@ -217,7 +218,7 @@ void Agent::power(const PowerEvent& event) {
 }
 
 void Agent::act(const CheckSleep& action) {
-  sleeper_.check(action.wake_after, [this, look = action.look](Failure failure) {
+  sleeper_.check(action.plan, [this, look = action.look](Failure failure) {
     if (failure) return power(SleepChecked{look, Presence::unfit, std::move(*failure)});
     look_for_residents(look);
   });
@@ -251,7 +252,7 @@ void Agent::act(const GoDown& /*action*/) {
 }
 
 void Agent::act(const Sleep& action) {
-  sleeper_.sleep(action.wake_after, [this](SleepOutcome outcome) {
+  sleeper_.sleep(action.plan, [this](SleepOutcome outcome) {
     power(SleepEnded{std::move(outcome.failure), outcome.slept});
   });
   look_until_asleep();
@@ -299,10 +300,15 @@ void Agent::notice_foreign_sleep() {
 
 // ---- shutdown
 
+// The last info tells the controller that it must not wake this host if it goes off now.
 void Agent::end(std::function<void()> ended) {
   ending_ = true;
   sampling_.stop();
   power(Terminating{});
+  if (watch_.known() && info_.state == AgentState::up) {
+    info_.state = AgentState::stopped;
+    renew_info();
+  }
   const auto limit = loop_.now() + settings_.exit_limit;
   const auto look = [this, limit, ended = std::move(ended)](const auto& again) -> void {
     if (outbox_.empty() || loop_.now() >= limit) return ended();

@@ -32,6 +32,7 @@ struct AgentSettings {
   /// automatic: a command if one is given, else logind if it runs, else /sys/power/state
   SuspendBy suspend = SuspendBy::automatic;
   std::vector<std::string> suspend_command;
+  std::vector<std::string> poweroff_command{"poweroff"};  ///< used if logind does not run
   std::string wake_device;  ///< network interface that must have Wake-on-LAN on; empty: no check
   std::string bus;          ///< D-Bus address of logind; empty: the system bus
   reactor::Duration interval{1'000};
@@ -43,6 +44,7 @@ struct AgentSettings {
   reactor::Duration carrier_limit{5'000};  ///< time for wake_device's link after a sleep
   reactor::Duration exit_limit{1'000};     ///< time to write the last data before the exit
 
+  std::string state_dir = "/var/lib/nemuri-agent";  ///< see tools/debian/hold-autostart
   std::string proc = "/proc";
   std::string sys = "/sys";
   std::string boot_id_file = "/proc/sys/kernel/random/boot_id";

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <fstream>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -15,6 +16,7 @@ namespace drivers::agent {
 
 namespace {
 
+using actors::ports::SleepMode;
 using reactor::Duration;
 
 constexpr std::size_t kMostWaiting = 8;  ///< checks that wait for the thread
@@ -59,8 +61,8 @@ Failure check_wake_device(const std::string& sys, const std::string& name) {
   return std::nullopt;
 }
 
-/// The alarm of the host's real-time clock. It wakes the host from S3 even if the controller, the
-/// network and the BMC are gone.
+/// The alarm of the host's real-time clock. It wakes the host even if the controller, the network
+/// and the BMC are gone.
 ///
 /// The file `wakealarm` takes seconds since 1970. 0 switches the alarm off, and the file is empty
 /// while it is off (Linux, Documentation/ABI/testing/sysfs-class-rtc).
@@ -145,6 +147,11 @@ class SleepProof {
   const std::optional<std::int64_t> successes_;
 };
 
+// While this file exists, the next boot starts no VM (tools/debian/hold-autostart).
+std::string poweroff_mark(const AgentSettings& settings) {
+  return settings.state_dir + "/powered-off";
+}
+
 // Waits for the network link, so that the first attempt to reach Redis succeeds.
 void wait_for_carrier(const AgentSettings& settings) {
   if (settings.wake_device.empty()) return;
@@ -157,14 +164,22 @@ void wait_for_carrier(const AgentSettings& settings) {
 }  // namespace
 
 Sleeper::Sleeper(reactor::Loop& loop, const AgentSettings& settings, Clocks clocks)
-    : loop_(loop), settings_(settings), clocks_(std::move(clocks)), pool_(loop, 1, kMostWaiting) {}
-
-void Sleeper::check(WakeAfter wake_after, std::function<void(Failure)> done) {
-  run<Failure>([this, wake_after] { return check_now(wake_after); }, std::move(done));
+    : loop_(loop), settings_(settings), clocks_(std::move(clocks)), pool_(loop, 1, kMostWaiting) {
+  unlink(
+      poweroff_mark(settings_).c_str());  // an earlier agent may have asked for a shutdown in vain
 }
 
-void Sleeper::sleep(WakeAfter wake_after, std::function<void(SleepOutcome)> done) {
-  run<SleepOutcome>([this, wake_after] { return sleep_now(wake_after); }, std::move(done));
+void Sleeper::check(const SleepPlan& plan, std::function<void(Failure)> done) {
+  run<Failure>([this, plan] { return check_now(plan); }, std::move(done));
+}
+
+void Sleeper::sleep(const SleepPlan& plan, std::function<void(SleepOutcome)> done) {
+  if (plan.mode == SleepMode::suspend)
+    return run<SleepOutcome>([this, plan] { return suspend_now(plan); }, std::move(done));
+  run<Failure>([this, plan] { return power_off_now(plan); },
+               [done = std::move(done)](Failure failure) {
+                 if (failure) done({std::move(failure)});
+               });
 }
 
 template <class Result>
@@ -175,23 +190,38 @@ void Sleeper::run(std::function<Result()> work, std::function<void(Result)> done
   });
 }
 
-Failure Sleeper::check_now(WakeAfter wake_after) {
-  Failure failure;
+Failure Sleeper::check_now(const SleepPlan& plan) {
   if (!settings_.wake_device.empty())
-    failure = check_wake_device(settings_.sys, settings_.wake_device);
+    if (auto failure = check_wake_device(settings_.sys, settings_.wake_device)) return failure;
+  if (plan.mode == SleepMode::poweroff) return power_off(settings_, true);
   RtcAlarm alarm{settings_.sys};
-  if (!failure && wake_after) failure = alarm.set(*wake_after);
+  const Failure failure = plan.wake_after ? alarm.set(*plan.wake_after) : std::nullopt;
   alarm.clear();
   return failure ? failure : suspend(settings_, true);
 }
 
+// Many servers accept the alarm and then ignore it. So only the wake test judges the clock.
+Failure Sleeper::power_off_now(const SleepPlan& plan) {
+  const std::string mark = poweroff_mark(settings_);
+  if (!std::ofstream{mark})
+    return "cannot create " + mark + ", so the next boot could start VMs; install the package " +
+           "nemuri-agent, or see --state-dir";
+  RtcAlarm alarm{settings_.sys};
+  if (plan.wake_after) (void)alarm.set(*plan.wake_after);
+  Failure failure = power_off(settings_, false);
+  if (!failure) return std::nullopt;
+  alarm.clear();
+  unlink(mark.c_str());
+  return failure;
+}
+
 // Without a suspend command, SleepProof decides whether the host slept. If it slept, an error of
 // logind or of /sys/power/state is ignored.
-SleepOutcome Sleeper::sleep_now(WakeAfter wake_after) {
+SleepOutcome Sleeper::suspend_now(const SleepPlan& plan) {
   const Duration began = clocks_.boottime();
   const SleepProof proof{settings_.sys, clocks_};
   RtcAlarm alarm{settings_.sys};
-  Failure failure = wake_after ? alarm.set(*wake_after) : std::nullopt;
+  Failure failure = plan.wake_after ? alarm.set(*plan.wake_after) : std::nullopt;
   if (!failure) failure = suspend(settings_, false);
   Duration slept = clocks_.boottime() - began;
   if (settings_.suspend_command.empty()) {

@@ -13,6 +13,7 @@
 
 #include "drivers/agent/agent_settings.h"
 #include "drivers/agent/files.h"
+#include "drivers/agent/suspend_machine.h"
 #include "reactor/loop.h"
 #include "reactor/thread_pool.h"
 
@@ -26,6 +27,12 @@ namespace drivers::agent {
 /// awake, but `deep` is still selected in mem_sleep. A command always passes the check, because
 /// only running it would show whether it works.
 Failure suspend(const AgentSettings& settings, bool only_check);
+
+/// True if the host has S3, or the settings have a suspend command.
+bool can_suspend(const AgentSettings& settings);
+
+/// Asks logind, or else the program `poweroff`, for a clean shutdown. Returns when it has begun.
+Failure power_off(const AgentSettings& settings, bool only_check);
 
 /// Blocks while logind puts this host to sleep, perhaps for an earlier agent. A new agent must not
 /// report during this time, or the controller would move VMs to the host.
@@ -42,20 +49,20 @@ struct Clocks {
 
 class Sleeper {
  public:
-  using WakeAfter = std::optional<reactor::Duration>;  ///< for the host's alarm clock
-
   Sleeper(reactor::Loop& loop, const AgentSettings& settings, Clocks clocks = {});
 
   /// Checks whether the host could sleep now. `done` runs exactly once, on the loop, never from
-  /// inside the call. The same holds for sleep().
-  void check(WakeAfter wake_after, std::function<void(Failure)> done);
-  void sleep(WakeAfter wake_after, std::function<void(SleepOutcome)> done);
+  /// inside the call. The same holds for sleep(), but not after a shutdown has begun: the host must
+  /// not report again, because it could go off at any moment.
+  void check(const SleepPlan& plan, std::function<void(Failure)> done);
+  void sleep(const SleepPlan& plan, std::function<void(SleepOutcome)> done);
 
  private:
   template <class Result>
   void run(std::function<Result()> work, std::function<void(Result)> done);
-  Failure check_now(WakeAfter wake_after);
-  SleepOutcome sleep_now(WakeAfter wake_after);
+  Failure check_now(const SleepPlan& plan);
+  SleepOutcome suspend_now(const SleepPlan& plan);
+  Failure power_off_now(const SleepPlan& plan);
 
   reactor::Loop& loop_;
   const AgentSettings& settings_;

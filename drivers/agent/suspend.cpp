@@ -1,4 +1,4 @@
-// How a host goes to sleep: by a command, logind or /sys/power/state.
+// How a host goes to sleep: by a command, logind or /sys/power/state. Also how it powers off.
 #include <spawn.h>
 #include <sys/wait.h>
 #include <systemd/sd-bus.h>
@@ -19,6 +19,8 @@ namespace drivers::agent {
 namespace {
 
 using namespace std::chrono_literals;
+using actors::name_of;
+using actors::ports::SleepMode;
 
 // True if the text has the word, also in brackets, which mark the selected one: "s2idle [deep]".
 bool has_word(std::string_view text, std::string_view word) {
@@ -35,15 +37,20 @@ std::string shown(const std::string& text) {
 // "mem" means S3 only if `deep` is selected in mem_sleep. Otherwise it can mean s2idle, which saves
 // little. logind does not change mem_sleep either. Kernels before 4.10 have no mem_sleep. There,
 // "mem" always means S3.
-Failure select_deep(const std::string& power) {
+Failure why_no_s3(const std::string& power) {
   const std::string state = read_file(power + "/state").value_or("");
   if (!has_word(state, "mem"))
     return power + "/state has " + shown(state) + ", no mem: this host cannot suspend to RAM";
   const std::string path = power + "/mem_sleep";
   const auto modes = read_file(path);
-  if (!modes || modes->find("[deep]") != std::string::npos) return std::nullopt;
-  if (!has_word(*modes, "deep"))
-    return path + " has " + shown(*modes) + ", no deep: no S3 here (look for it in the BIOS)";
+  if (!modes || has_word(*modes, "deep")) return std::nullopt;
+  return path + " has " + shown(*modes) + ", no deep: no S3 here (look for it in the BIOS)";
+}
+
+Failure select_deep(const std::string& power) {
+  if (auto failure = why_no_s3(power)) return failure;
+  const std::string path = power + "/mem_sleep";
+  if (read_file(path).value_or("[deep]").find("[deep]") != std::string::npos) return std::nullopt;
   if (auto failure = write_file(path, "deep")) return failure;
   const std::string now = read_file(path).value_or("");
   if (now.find("[deep]") != std::string::npos) return std::nullopt;
@@ -67,10 +74,10 @@ int spawn(const std::vector<std::string>& argv, pid_t& pid) {
 
 // Runs the command, and kills it after 60 s of awake time. We count pauses instead of reading a
 // clock, because a sleep can last for days, and the lab's clocks continue while a host is frozen.
-Failure run_command(const std::vector<std::string>& argv) {
+Failure run_command(const std::string& purpose, const std::vector<std::string>& argv) {
   constexpr auto kPause = 20ms;
   constexpr int kMostPauses = 60s / kPause;
-  const std::string name = "suspend command " + argv.front() + ": ";
+  const std::string name = purpose + " command " + argv.front() + ": ";
   pid_t pid = 0;
   if (const int error = spawn(argv, pid); error != 0) return name + std::strerror(error);
   int status = 0;
@@ -128,7 +135,8 @@ class Logind {
   LogindAnswer failure(const std::string& member) const;
 
   Failure suspend();
-  /// True from the request for a sleep until the host is awake again.
+  Failure power_off() { return call("PowerOff", "b", 0) ? Failure{} : failure("PowerOff").failure; }
+  /// True from the request for a sleep or a shutdown until the host is awake again.
   bool is_going_down();
 
  private:
@@ -188,45 +196,55 @@ Failure Logind::suspend() {
 }
 
 bool Logind::is_going_down() {
-  int going_down = 0;
-  (void)sd_bus_get_property_trivial(bus_, kService, kPath, kManager, "PreparingForSleep", nullptr,
-                                    'b', &going_down);
-  return going_down != 0;
+  return std::ranges::any_of(std::array{"PreparingForSleep", "PreparingForShutdown"},
+                             [&](auto name) {
+                               int going_down = 0;
+                               (void)sd_bus_get_property_trivial(bus_, kService, kPath, kManager,
+                                                                 name, nullptr, 'b', &going_down);
+                               return going_down != 0;
+                             });
 }
 
-Failure blocked_by(sd_bus_message* inhibitors) {
+// A program that blocks sleep does not want a shutdown either.
+Failure blocked_by(sd_bus_message* inhibitors, SleepMode sleep) {
+  const auto blocks = [&](const std::string& kinds) {
+    return kinds.find(":sleep:") != kinds.npos ||
+           (sleep == SleepMode::poweroff && kinds.find(":shutdown:") != kinds.npos);
+  };
   const char *what = "", *who = "", *why = "", *mode = "";
   std::uint32_t user = 0, process = 0;
   if (sd_bus_message_enter_container(inhibitors, 'a', "(ssssuu)") < 0)
     return "logind: ListInhibitors: no answer that could be read";
   while (sd_bus_message_read(inhibitors, "(ssssuu)", &what, &who, &why, &mode, &user, &process) > 0)
-    if (std::string_view{mode} == "block" &&
-        (':' + std::string{what} + ':').find(":sleep:") != std::string::npos)
+    if (std::string_view{mode} == "block" && blocks(':' + std::string{what} + ':'))
       return std::string{who} + " (pid " + std::to_string(process) + ") blocks sleep: " + why +
              "; see systemd-inhibit --list";
   return std::nullopt;
 }
 
-// Asks logind whether this host may sleep, and with `suspend` puts it to sleep. With logind, the
+// Asks logind whether this host may sleep, and with `act` puts it to sleep. With logind, the
 // hooks and inhibitors of other programs work. We do not use `systemctl suspend`: it does not wait
 // for the sleep, and with --check-inhibitors=yes it refuses while any other user is logged in. For
 // root, logind ignores `block` inhibitors of other programs (systemd issue 29818), so we check them
 // first. `bus`: D-Bus address; empty: the system bus. Source: org.freedesktop.login1(5).
-LogindAnswer ask_logind(const std::string& bus, bool suspend) {
+LogindAnswer ask_logind(const std::string& bus, SleepMode mode, bool act) {
   Logind logind;
   if (auto failure = logind.open(bus)) return {true, std::move(failure)};
-  const Message can_suspend = logind.call("CanSuspend", "");
-  if (!can_suspend) return logind.failure("CanSuspend");
+  const std::string question = mode == SleepMode::suspend ? "CanSuspend" : "CanPowerOff";
+  const Message answer = logind.call(question.c_str(), "");
+  if (!answer) return logind.failure(question);
   const char* said = "";
-  (void)sd_bus_message_read(can_suspend.get(), "s", &said);
+  (void)sd_bus_message_read(answer.get(), "s", &said);
   if (said == std::string_view{"challenge"})
-    return {false, "logind wants a password for a suspend: run the agent as root"};
+    return {false, "logind wants a password for a " + std::string{name_of(mode)} +
+                       ": run the agent as root"};
   if (said != std::string_view{"yes"})
-    return {false, "logind: CanSuspend says \"" + std::string{said} + "\""};
+    return {false, "logind: " + question + " says \"" + said + "\""};
   const Message inhibitors = logind.call("ListInhibitors", "");
   if (!inhibitors) return {false, logind.failure("ListInhibitors").failure};
-  if (auto failure = blocked_by(inhibitors.get())) return {false, std::move(failure)};
-  return {false, suspend ? logind.suspend() : std::nullopt};
+  if (auto failure = blocked_by(inhibitors.get(), mode)) return {false, std::move(failure)};
+  if (!act) return {};
+  return {false, mode == SleepMode::suspend ? logind.suspend() : logind.power_off()};
 }
 
 }  // namespace
@@ -242,13 +260,23 @@ void wait_for_pending_sleep(const AgentSettings& settings) {
 Failure suspend(const AgentSettings& settings, bool only_check) {
   const std::string power = settings.sys + "/power";
   if (!settings.suspend_command.empty())
-    return only_check ? std::nullopt : run_command(settings.suspend_command);
+    return only_check ? std::nullopt : run_command("suspend", settings.suspend_command);
   if (auto failure = select_deep(power)) return failure;
   if (settings.suspend != SuspendBy::sys) {
-    auto answer = ask_logind(settings.bus, !only_check);
+    auto answer = ask_logind(settings.bus, SleepMode::suspend, !only_check);
     if (!answer.absent || settings.suspend == SuspendBy::logind) return std::move(answer.failure);
   }
   return only_check ? std::nullopt : write_file(power + "/state", "mem");
+}
+
+bool can_suspend(const AgentSettings& settings) {
+  return !settings.suspend_command.empty() || !why_no_s3(settings.sys + "/power");
+}
+
+Failure power_off(const AgentSettings& settings, bool only_check) {
+  auto answer = ask_logind(settings.bus, SleepMode::poweroff, !only_check);
+  if (!answer.absent) return std::move(answer.failure);
+  return only_check ? std::nullopt : run_command("poweroff", settings.poweroff_command);
 }
 
 }  // namespace drivers::agent

@@ -96,7 +96,7 @@ PowerActions SuspendMachine::handle(Instant now, const SleepChecked& event) {
   }
   if (state_ == State::looking) return announce(now);
   state_ = State::asleep;
-  return {Sleep{under_way_.wake_after}};
+  return {Sleep{under_way_.plan}};
 }
 
 PowerActions SuspendMachine::announce(Instant now) {

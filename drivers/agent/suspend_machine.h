@@ -44,9 +44,17 @@ class CommandValidator {
 
 // ---- commands to sleep
 
+struct SleepPlan {
+  std::optional<reactor::Duration> wake_after{};  ///< the host's own clock wakes it after this time
+  actors::ports::SleepMode mode = actors::ports::SleepMode::suspend;
+};
+inline SleepPlan plan_of(const actors::ports::AgentCommand& command) {
+  return {command.wake_after, command.mode.value_or(actors::ports::SleepMode::suspend)};
+}
+
 struct SuspendAsked {
   actors::CommandId command;
-  std::optional<reactor::Duration> wake_after{};  ///< the host's own clock wakes it after this time
+  SleepPlan plan{};
 };
 struct CancelAsked {
   actors::CommandId command;
@@ -78,14 +86,14 @@ using PowerEvent = std::variant<SuspendAsked, CancelAsked, AckHeard, SleepChecke
 
 struct CheckSleep {  ///< check whether the host can sleep; answer with SleepChecked
   int look = 0;
-  std::optional<reactor::Duration> wake_after{};  ///< from the command
+  SleepPlan plan{};
 };
 struct Say {
   actors::ports::Reply reply;  ///< the caller sets `host`
 };
 struct GoDown {};  ///< stop sampling, and write state=down into the host's hash
-struct Sleep {     ///< sleep now; answer with SleepEnded
-  std::optional<reactor::Duration> wake_after{};
+struct Sleep {     ///< sleep now; answer with SleepEnded, unless the host powers off
+  SleepPlan plan{};
 };
 struct ComeUp {        ///< write new host info, and start sampling again
   bool slept = false;  ///< true: connections and the position in the stream of commands are invalid
@@ -123,7 +131,7 @@ class SuspendMachine {
 
   PowerActions begin(const SuspendAsked& event);
   PowerActions take_over(reactor::Instant now, const SuspendAsked& event);
-  CheckSleep look() { return CheckSleep{++looks_, under_way_.wake_after}; }
+  CheckSleep look() { return CheckSleep{++looks_, under_way_.plan}; }
   PowerActions announce(reactor::Instant now);
   PowerActions give_up(actors::ports::RefusalKind refusal, std::string detail);
   bool reported_down() const;

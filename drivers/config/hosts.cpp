@@ -98,6 +98,8 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
   host.plan.sleeps_on_duty =
       host.plan.may_sleep && reader.places().contains(label + "may_sleep");  // set explicitly
   host.plan.wake_methods = names_of(host.power.wake);
+  host.plan.reads_power =
+      !host.power.power_command.empty() || std::ranges::any_of(host.power.wake, reads);
   into.drivers.wake.hosts.emplace(host.plan.name, std::move(host.power));
   into.settings.hosts.push_back(std::move(host.plan));
 }

@@ -3,6 +3,7 @@
 #include <initializer_list>
 #include <iterator>
 
+#include "actors/messages/host_record.h"
 #include "actors/policy/policy.h"
 #include "drivers/config/text_rules.h"
 
@@ -187,6 +188,9 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
        "started, stopped or defined a VM there."},
       {"power.max_sleep", time_or_zero(p.max_sleep, 5 * kMinute, 30 * kDay),
        "A host wakes by itself after this time, even without controller and network. 0s: never."},
+      {"power.max_cycles_per_day", NumberOrAuto{&p.max_cycles, 0, actors::kMostCyclesPerDay},
+       "How often a host may go to sleep within 24 hours. This never prevents a wake. 0: no limit. "
+       "`auto`: 4 for `poweroff`, and no limit for `suspend`."},
       {"power.never_sleep", Names{&p.never_sleep}, "Names or labels of hosts that stay awake."},
       {"power.reserve_hosts", NumberOrAuto{&p.reserve, 0, 10'000},
        "How many empty hosts stay awake, so that a busy VM need not wait."},
@@ -198,12 +202,13 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
       {"power.rotate", Flag{&p.rotate},
        "true: all hosts sleep about equally often. false: the first of `hosts` wake first."},
       {"power.suspend_timeout", time(p.suspend_timeout, kSecond, kHour),
-       "A host that does not fall asleep within this time is `faulty`."},
+       "A host that does not fall asleep within this time is `faulty`. A slow host gets more: "
+       "twice its measured time."},
       {"power.wake_method_timeout", time(p.wake_method_timeout, kSecond, kHour),
        "If a host does not wake within this time, nemuri tries its next wake method."},
       {"power.wake_timeout", time(p.wake_timeout, kSecond, kHour),
-       "After this time the host is `faulty`, and nemuri wakes another one. Allow "
-       "`wake_method_timeout` for each wake method."},
+       "After this time the host is `faulty`, and nemuri wakes another one. A slow host gets more: "
+       "twice its measured time, and 15m for its first boot."},
       {"power.command_timeout", time(d.wake.command_timeout, 100, kHour),
        "Commands in `wake` and `power_command` are killed after this time."},
       {"power.min_backoff", time(p.min_backoff, kSecond, kDay),
@@ -310,7 +315,8 @@ Table energy(EnergySettings& e) {
            "Power of an idle host that has no meter. The default is a guess, so "
            "[measure](energy.md) a host."},
           {"energy.full", power(e.full_mw), "Its power with all cores busy."},
-          {"energy.asleep", power(e.asleep_mw), "Its power while it sleeps."},
+          {"energy.asleep", power(e.asleep_mw), "Its power while it is suspended."},
+          {"energy.off", power(e.off_mw), "Its power while it is off, with its BMC."},
           {"energy.bmc", Flag{&e.bmc},
            "Measure each host with the BMC in its `wake`, unless the host is in `meters`."},
           {"energy.meter_every", time(e.meter_every, kSecond, kMinute),
@@ -364,10 +370,13 @@ Table host_table(actors::HostConfig& plan, HostPower& power) {
        "Never do so for the controller's host."},
       {"labels", Names{&plan.labels}, "Words for `rules` and `power.never_sleep`."},
       {"libvirt_uri", Text{&plan.libvirt_uri, bad_libvirt_uri}, "Overrides `libvirt.uri`."},
+      {"sleep_mode", choice_of(plan.sleep),
+       "`auto`: `suspend` if the host has S3, otherwise `poweroff`."},
       {"suspend.verify", choice_of(plan.verify),
        "How nemuri checks that the host sleeps. `none`: it no longer answers. `command`: "
        "`power_command` prints `asleep`. `s3`: its BMC or AMT reports that it sleeps or is off. "
-       "`watts`: its entry in `meters` shows less than `suspend.below`."},
+       "`watts`: its entry in `meters` shows less than `suspend.below`. A BMC always confirms a "
+       "poweroff."},
       {"suspend.below", config::power(power.asleep_below_mw),
        "More than the host uses asleep, and less than it uses awake."},
       {"wake", WakeMethods{&power.wake}, "Its wake methods. Required if the host may sleep."},

@@ -47,7 +47,8 @@ void Models::mend(FaultKind kind, const HostId& host) {
 
 void Models::begins(const Fault& fault) {
   const std::size_t host = world_.find(fault.host).value_or(0);
-  if (fault.kind == FaultKind::host_crash) {
+  if (fault.kind == FaultKind::switched_off) agents_.stop(host);
+  if (fault.kind == FaultKind::host_crash || fault.kind == FaultKind::switched_off) {
     world_.crash(host);
     migrator_.host_died(host);
   }
@@ -77,8 +78,10 @@ void Models::ends(const Fault& fault) {
   if (faults_.now(fault.kind, fault.host)) return;
   if (fault.kind == FaultKind::controller_killed) start_controller_();
   if (fault.kind == FaultKind::redis_emptied) stream_.empty();
-  if (fault.kind == FaultKind::host_crash) {
+  if (fault.kind == FaultKind::shutdown_hangs) world_.finish_shutdown(*world_.find(fault.host));
+  if (fault.kind == FaultKind::host_crash || fault.kind == FaultKind::switched_off) {
     const std::size_t host = *world_.find(fault.host);
+    if (faults_.now(FaultKind::host_crash, fault.host) || faults_.now(FaultKind::switched_off, fault.host)) return;
     world_.boot(host);
     hypervisor_.reset(host);
   }

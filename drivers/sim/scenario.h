@@ -54,6 +54,8 @@ struct HostModel {
   bool asleep = false;                                 ///< the host sleeps when the run begins
   Duration suspend_takes{5'000}, resume_takes{5'000};  ///< paper §II-B
   PowerModel power;
+  bool s3 = true;     ///< false: it can only power off; the two times are then shutdown and boot
+  bool alarm = true;  ///< its clock can switch it on
 };
 
 struct LoadStep {
@@ -120,7 +122,9 @@ enum class FaultKind {
   redis_gone,
   redis_emptied,      ///< Redis is gone, and comes back without data
   controller_killed,  ///< the controller is killed; it restarts when the fault ends
-  lease_lost          ///< another controller leads, but does nothing
+  lease_lost,         ///< another controller leads, but does nothing
+  shutdown_hangs,     ///< a shutdown of the host does not end before the fault does
+  switched_off        ///< a person shuts the host down, and switches it on when the fault ends
 };
 constexpr auto names(FaultKind) {
   using namespace std::string_view_literals;
@@ -132,7 +136,7 @@ constexpr auto names(FaultKind) {
       "request_lost"sv,      "migration_stalled"sv, "migration_cut"sv,     "postcopy_broken"sv,
       "half_open"sv,         "half_told"sv,         "libvirtd_killed"sv,   "guest_off"sv,
       "host_crash"sv,        "storage_lost"sv,      "redis_gone"sv,        "redis_emptied"sv,
-      "controller_killed"sv, "lease_lost"sv};
+      "controller_killed"sv, "lease_lost"sv,        "shutdown_hangs"sv,    "switched_off"sv};
 }
 
 struct Fault {

@@ -31,7 +31,14 @@ SimAgent::SimAgent(AgentWorld shared, std::size_t host)
 void SimAgent::start() {
   state_ = model().asleep ? AgentState::down : AgentState::up;
   send_info(true);
+  off_ = model().asleep && !model().s3;
   if (!model().asleep) begin_samples();
+}
+
+void SimAgent::stop() {
+  if (off_ || state_ != AgentState::up) return;
+  state_ = AgentState::stopped;
+  send_info(false);
 }
 
 // A restarted agent forgets commands, but keeps the epoch: the real agent reads it from the last
@@ -113,7 +120,8 @@ void SimAgent::put_info() {
                 .facts = {{.userfaultfd = actors::ports::Userfaultfd::everybody,
                            .qemu_user = {},
                            .address_here = {},
-                           .machine = model().plan.name.text}}};
+                           .machine = model().plan.name.text,
+                           .can_suspend = model().s3}}};
   info.vms.reserve(shared_.world.hosts()[host_].domains.size());
   for (const Domain& domain : shared_.world.hosts()[host_].domains) {
     const Vm& vm = shared_.world.vms()[domain.vm];
@@ -146,7 +154,8 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
                            .detail = *wrong,
                            .vm = command.vm}});
   switch (command.kind) {
-    case actors::ports::CommandKind::suspend: return feed(agent::SuspendAsked{id});
+    case actors::ports::CommandKind::suspend:
+      return feed(agent::SuspendAsked{id, agent::plan_of(command)});
     case actors::ports::CommandKind::cancel: return feed(agent::CancelAsked{id, command.of});
     case actors::ports::CommandKind::ack:
       if (command.of) feed(agent::AckHeard{*command.of});
@@ -229,13 +238,26 @@ void SimAgent::act(const agent::GoDown&) {
   send_info(false);
 }
 
-void SimAgent::act(const agent::Sleep&) {
-  if (!shared_.faults.now(FaultKind::suspend_refused, model().plan.name)) {
+void SimAgent::act(const agent::Sleep& sleep) {
+  const bool able = model().s3 == (sleep.plan.mode == actors::ports::SleepMode::suspend);
+  if (able && !meets(FaultKind::suspend_refused)) {
+    if (!model().s3) return power_off(sleep.plan.wake_after);
     told_to_sleep_ = shared_.loop.now();
     return shared_.world.suspend(host_);
   }
   shared_.loop.after(kKernelRefuses, [this] {
     feed(agent::SleepEnded{"writing mem to /sys/power/state: Device or resource busy", {}});
+  });
+}
+
+// An alarm that rings during the shutdown is lost.
+void SimAgent::power_off(std::optional<Duration> alarm) {
+  end();
+  off_ = true;
+  shared_.world.suspend(host_, meets(FaultKind::shutdown_hangs));
+  if (!alarm || !model().alarm) return;
+  shared_.loop.after(*alarm, [this, boots = boots_] {
+    if (boots == boots_) shared_.world.resume(host_);
   });
 }
 

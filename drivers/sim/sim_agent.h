@@ -35,6 +35,8 @@ class SimAgent {
   void hear(const actors::CommandId& id, const actors::ports::AgentCommand& command);
   void domains_changed();
   void power_changed();
+  /// A person shuts the host down.
+  void stop();
   /// Call this when a fault begins or ends.
   void check();
   /// The host name that the agent uses in Redis. During agent_renamed, it is the next host's name.
@@ -49,6 +51,7 @@ class SimAgent {
   void end();
   void follow_name();
   void booted();
+  void power_off(std::optional<Duration> alarm);
   void begin_anew();
   void send_info(bool fresh);
   void put_info();
@@ -66,7 +69,7 @@ class SimAgent {
   void act(const agent::CheckSleep& look);
   void act(const agent::Say& say);
   void act(const agent::GoDown&);
-  void act(const agent::Sleep&);
+  void act(const agent::Sleep& sleep);
   void act(const agent::ComeUp&);
   agent::SleepChecked look(int number) const;
   void watch_deadline();

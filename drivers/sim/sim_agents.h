@@ -18,6 +18,8 @@ class SimAgents final : public actors::ports::AgentCommands, private WorldListen
   /// Call this when a fault begins or ends.
   void check();
   void reconnected();
+  /// A person shuts the host down.
+  void stop(std::size_t host) { agents_[host]->stop(); }
   /// Passes a command to the host's agent directly, for example one that came from a real Redis.
   void hear(std::size_t host, const actors::CommandId& id,
             const actors::ports::AgentCommand& command) {

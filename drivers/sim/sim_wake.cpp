@@ -29,8 +29,12 @@ void SimWake::read(const HostId& host, Done<Power> done) {
   loop_.after(kBmcAnswers, [this, host, done = std::move(done)] {
     const auto place = world_.find(host);
     if (!place) return done(reactor::Error{reactor::Errc::refused, "no such host: " + host.text});
-    const bool asleep = world_.hosts()[*place].power == HostPower::asleep;
-    done(asleep ? Power::asleep : Power::on);
+    const Host& there = world_.hosts()[*place];
+    if (!there.model.s3 && !there.model.plan.reads_power)
+      return done(reactor::Error{reactor::Errc::refused, "it has no BMC"});
+    if (faults_.now(FaultKind::switched_off, host)) return done(Power::off);
+    if (there.power != HostPower::asleep) return done(Power::on);
+    done(there.model.s3 ? Power::asleep : Power::off);
   });
 }
 

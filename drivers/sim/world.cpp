@@ -24,9 +24,10 @@ std::int64_t draws(const Host& host) {
   switch (host.power) {
     case HostPower::awake:
       return awake_power(model, host.used, host.model.capacity.count * kUcoresPerMcore);
-    case HostPower::asleep: return model.asleep;
-    case HostPower::going_down:
-    case HostPower::coming_up: return model.transition;
+    case HostPower::asleep: return power_asleep(host.model);
+    case HostPower::going_down: return model.transition;
+    case HostPower::coming_up:
+      return model.transition * (host.model.s3 ? kAllPct : actors::ports::kBootPowerPct) / kAllPct;
     case HostPower::off: return 0;
   }
   INVARIANT(false);
@@ -310,10 +311,16 @@ void World::announce(std::size_t host, std::size_t vm, actors::ports::DomainEven
     listener->happened(host, vm, domain_event);
 }
 
-void World::suspend(std::size_t host) {
+void World::suspend(std::size_t host, bool hangs) {
   if (hosts_[host].power != HostPower::awake) return;
   set_power(host, HostPower::going_down);
-  set_power_after(hosts_[host].model.suspend_takes, host, HostPower::asleep);
+  if (!hosts_[host].model.s3) forget_ends(host);
+  if (!hangs) finish_shutdown(host);
+}
+
+void World::finish_shutdown(std::size_t host) {
+  if (hosts_[host].power == HostPower::going_down)
+    set_power_after(hosts_[host].model.suspend_takes, host, HostPower::asleep);
 }
 
 void World::resume(std::size_t host) {
@@ -322,14 +329,18 @@ void World::resume(std::size_t host) {
   set_power_after(hosts_[host].model.resume_takes, host, HostPower::awake);
 }
 
-// libvirt forgets how each of its domains ended.
-void World::crash(std::size_t host) {
-  if (hosts_[host].power == HostPower::off) return;
-  set_power(host, HostPower::off);
+// After a boot, libvirt does not know how each of its domains ended.
+void World::forget_ends(std::size_t host) {
   for (auto& [vm, definition] : hosts_[host].defined) {
     definition.shutoff = actors::ports::ShutoffReason::unknown;
     if (vms_[vm].wish == Wish::off && vms_[vm].left.host == host) vms_[vm].end_forgotten = true;
   }
+}
+
+void World::crash(std::size_t host) {
+  if (hosts_[host].power == HostPower::off) return;
+  set_power(host, HostPower::off);
+  forget_ends(host);
   for (const Domain& domain : hosts_[host].domains) {
     leaves(host, domain);
     const bool last = vms_[domain.vm].on.empty();

@@ -24,6 +24,7 @@ using actors::HostId;
 using actors::VmId;
 using reactor::Instant;
 
+/// A host without S3 is also `asleep` after a clean shutdown. `off`: it has crashed.
 enum class HostPower { awake, going_down, asleep, coming_up, off };
 
 struct Domain {
@@ -61,6 +62,11 @@ struct Host {
   std::int64_t energy_uj = 0;  ///< energy since the beginning, in microjoules (mW times ms)
   Instant counted{};           ///< when all counters were last updated
 };
+
+/// In milliwatts.
+inline std::int64_t power_asleep(const HostModel& host) {
+  return host.s3 ? host.power.asleep : host.power.off;
+}
 
 /// Describes the VM's most recently ended domain.
 struct LeftBehind {
@@ -154,8 +160,10 @@ class World {
   void announce(std::size_t host, std::size_t vm, actors::ports::DomainEvent domain_event);
 
   // What the hardware does. suspend() affects only an awake host, and resume() only a sleeping one.
-  void suspend(std::size_t host);
+  void suspend(std::size_t host, bool hangs = false);
   void resume(std::size_t host);
+  /// Ends a shutdown that suspend() has begun with `hangs`.
+  void finish_shutdown(std::size_t host);
   /// The host loses power, and its VMs are lost. Their definitions stay on its disk.
   void crash(std::size_t host);
   /// The host runs again after a crash, without VMs.
@@ -169,6 +177,7 @@ class World {
   /// Divides `most` among the host's VMs. Returns the sum that they get.
   Ucores squeeze(Host& host, Ucores most);
   void follow_load(std::size_t vm);
+  void forget_ends(std::size_t host);
   void set_power(std::size_t host, HostPower power);
   void set_power_after(Duration delay, std::size_t host, HostPower power);
   Domain* find_domain(std::size_t host, std::size_t vm);

@@ -23,8 +23,8 @@ inline const CommandAnswered kGoodbye{ReplyKind::going_down, RefusalKind::none, 
 /// A host actor, its settings and the time it lives in.
 struct HostLife {
   PowerMachine actor{};
-  HostConfig plan{};
   PowerSettings settings{};
+  PowerProfile plan = power_profile({}, {}, {}, settings);
   Instant now{1h};
 
   HostOutcome on(const HostEvent& event) { return actor.on(now, plan, settings, event); }

@@ -49,7 +49,7 @@ TEST_CASE(
   CHECK_FALSE(record.methods()[0].took.percentile(50));
   CHECK(record.methods()[1].woke == 1);
   CHECK(record.methods()[1].took.percentile(50) == 5s);
-  CHECK(record.percentile(50) == 65s);
+  CHECK(record.wake_times().percentile(50) == 65s);
 }
 
 TEST_CASE("wake record: percentiles by nearest rank, of the last 32") {
@@ -62,18 +62,22 @@ TEST_CASE("wake record: percentiles by nearest rank, of the last 32") {
   CHECK(times.percentile(100) == 100ms);
 }
 
-TEST_CASE("wake record: grade: what fails is last; chance in the times changes nothing") {
-  CHECK(HostRecord{}.grade() == with_wakes(5, 0, 4s).grade());
-  CHECK(with_wakes(5, 0, 4s).grade() == with_wakes(5, 0, 14s).grade());
-  CHECK(with_wakes(5, 0, 14s).grade() < with_wakes(5, 0, 16s).grade());
-  CHECK(with_wakes(5, 0, 10min).grade() < with_wakes(8, 1, 4s).grade());
-  CHECK(with_wakes(9, 1, 4s).grade() == 0);
-  CHECK(with_wakes(9, 1, 4s).reliability_pct() == 90);
+TEST_CASE("wake record: a host is reliable if at most one wake in ten fails") {
+  CHECK(HostRecord{}.is_reliable());
+  CHECK(with_wakes(9, 1, 4s).is_reliable());
+  CHECK_FALSE(with_wakes(8, 1, 4s).is_reliable());
+}
+
+TEST_CASE("wake record: another way to sleep needs new times and a new test") {
+  HostRecord record = with_wakes(5, 0, 4s);
+  record.set_sleep_mode(ports::SleepMode::poweroff);
+  CHECK_FALSE(record.wake_times().percentile(50));
+  CHECK_FALSE(record.woke_at());
 }
 
 TEST_CASE("wake record: kept and read by a controller on another clock: as old as it is") {
   HostRecord record = with_wakes(3, 1, 4s);
-  record.slept();
+  record.slept({}, 30s);
   const auto again = SavedHost::read(SavedHost{record}.to_text(1'000h), 998h);
   REQUIRE(again);
   CHECK(again->record.woke_at() == Instant{3h});

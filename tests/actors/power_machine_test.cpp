@@ -162,7 +162,7 @@ TEST_CASE(
 }
 
 TEST_CASE("host: wake test: empty: sleeps for its sleep time, is woken, and is awake") {
-  constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .wake_test = true};
+  constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .test_sleep = 10s};
   HostLife life = awake_host();
   CHECK(why(life.on(kWakeTest)) == ReasonCode::wake_test_started);
   life.on(kGoodbye);

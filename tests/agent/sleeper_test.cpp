@@ -25,16 +25,16 @@ struct Bench {
   }
 
   /// What is in the way; empty: nothing.
-  std::string check(Sleeper::WakeAfter wake_after = {}) {
+  std::string check(std::optional<Duration> wake_after = {}) {
     std::optional<std::string> said;
-    it().check(wake_after, [&](const Failure& failure) { said = failure.value_or(""); });
+    it().check({wake_after}, [&](const Failure& failure) { said = failure.value_or(""); });
     CHECK(!said);  // never from inside the call
     REQUIRE(running.until([&] { return said.has_value(); }));
     return *said;
   }
-  SleepOutcome sleep(Sleeper::WakeAfter wake_after = {}) {
+  SleepOutcome sleep(std::optional<Duration> wake_after = {}) {
     std::optional<SleepOutcome> outcome;
-    it().sleep(wake_after, [&](SleepOutcome got) { outcome = std::move(got); });
+    it().sleep({wake_after}, [&](SleepOutcome got) { outcome = std::move(got); });
     CHECK(!outcome);
     REQUIRE(running.until([&] { return outcome.has_value(); }));
     return *outcome;

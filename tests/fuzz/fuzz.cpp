@@ -192,7 +192,7 @@ void wakes(Text text) {
   const actors::Duration ahead{1'700'000'000'000};
   const auto record = actors::SavedHost::read(text, ahead);
   if (!record) return;
-  record->record.grade();
+  actors::power_profile({}, {}, record->record, {});
   INVARIANT(actors::SavedHost::read(record->to_text(ahead), ahead));
 }
 

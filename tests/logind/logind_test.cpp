@@ -112,11 +112,16 @@ class LogindBus {
     return all;
   }
 
-  /// How often Suspend was called.
-  int suspends() {
+  /// The double of Debian 12 does not know these methods.
+  void add_poweroff() {
+    REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "CanPowerOff", "", "s", "ret = 'yes'"));
+    REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "PowerOff", "b", "", ""));
+  }
+
+  /// How often the method was called.
+  int suspends(const char* method = "Suspend") {
     sd_bus_message* reply = nullptr;
-    REQUIRE(sd_bus_call_method(bus_, kService, kPath, kMock, "GetMethodCalls", nullptr, &reply, "s",
-                               "Suspend") >= 0);
+    REQUIRE(sd_bus_call_method(bus_, kService, kPath, kMock, "GetMethodCalls", nullptr, &reply, "s", method) >= 0);
     REQUIRE(sd_bus_message_enter_container(reply, 'a', "(tav)") >= 0);
     int calls = 0;
     while (sd_bus_message_skip(reply, "(tav)") > 0)
@@ -166,6 +171,8 @@ class LogindBus {
 struct Bench {
   FakeKernel kernel;
   LogindBus bus;
+  TempFolder state;
+  SleepPlan plan;
   AgentSettings settings;
   RunningLoop running;
   std::optional<Sleeper> sleeper;
@@ -175,6 +182,8 @@ struct Bench {
     settings.sys = kernel.sys();
     settings.suspend = SuspendBy::logind;
     settings.bus = bus.address();
+    settings.state_dir = state.path;
+    settings.poweroff_command = {"/bin/false"};
   }
   Sleeper& it() {
     if (!sleeper) sleeper.emplace(running.loop, settings, kernel.clocks());
@@ -182,14 +191,14 @@ struct Bench {
   }
   std::string check() {
     std::optional<std::string> said;
-    it().check({}, [&](const Failure& failure) { said = failure.value_or(""); });
+    it().check(plan, [&](const Failure& failure) { said = failure.value_or(""); });
     CHECK(!said);
     REQUIRE(running.until([&] { return said.has_value(); }));
     return *said;
   }
   void begin_sleep() {
     outcome.reset();
-    it().sleep({}, [&](SleepOutcome got) { outcome = std::move(got); });
+    it().sleep(plan, [&](SleepOutcome got) { outcome = std::move(got); });
     CHECK(!outcome);
   }
   bool until(std::function<bool()> met) { return running.until(std::move(met)); }
@@ -351,4 +360,40 @@ TEST_CASE("logind: auto: where it runs, sleep goes by it, and by its refusals") 
   const int held = bench.bus.inhibit("sleep", "block");
   CHECK(without(bench.check(), "blocks sleep") == "");
   close(held);
+}
+
+TEST_CASE("logind: after PowerOff the agent stays down, and the next boot knows why") {
+  Bench bench;
+  bench.plan = {Duration{60'000}, actors::ports::SleepMode::poweroff};
+  bench.bus.start_logind();
+  bench.bus.add_poweroff();
+  CHECK(bench.check().empty());
+  CHECK(bench.bus.suspends("PowerOff") == 0);
+  bench.begin_sleep();
+  REQUIRE(bench.until([&] { return bench.bus.suspends("PowerOff") == 1; }));
+  CHECK(bench.check().empty());  // the same thread, so the shutdown has returned
+  CHECK_FALSE(bench.outcome);
+  CHECK(std::filesystem::exists(bench.state.path / "powered-off"));
+  CHECK(read_number(bench.kernel.sys() + "/class/rtc/rtc0/wakealarm") == 1'700'000'060);
+}
+
+TEST_CASE("logind: an inhibitor of shutdown or of sleep prevents a poweroff") {
+  for (const char* what : {"shutdown", "sleep"}) {
+    Bench bench;
+    bench.plan.mode = actors::ports::SleepMode::poweroff;
+    bench.bus.start_logind();
+    bench.bus.add_poweroff();
+    const int held = bench.bus.inhibit(what, "block");
+    CHECK(without(bench.check(), "a backup runs") == "");
+    close(held);
+  }
+}
+
+TEST_CASE("logind: without it the program poweroff is used; its failure leaves no mark") {
+  Bench bench;
+  bench.plan.mode = actors::ports::SleepMode::poweroff;
+  bench.begin_sleep();
+  REQUIRE(bench.ended());
+  CHECK(bench.outcome->failure == "poweroff command /bin/false: exit status 1");
+  CHECK_FALSE(std::filesystem::exists(bench.state.path / "powered-off"));
 }

@@ -119,11 +119,11 @@ def build(scratch, nemuri, agent_ini, files=()):
     return archive
 
 
-def qemu_command(scratch, initrd, libvirt_port):
+def qemu_command(scratch, initrd, libvirt_port, s3):
     """Not started here: the guest's BMC does that. In the foreground."""
     kernel, _ = newest_kernel()
     return ["qemu-system-x86_64", "-machine", "pc,accel=tcg", "-m", "384", "-nodefaults", "-display", "none",
-            "-global", "PIIX4_PM.disable_s3=0", "-kernel", kernel, "-initrd", initrd,
+            "-global", f"PIIX4_PM.disable_s3={int(not s3)}", "-kernel", kernel, "-initrd", initrd,
             "-append", "console=ttyS0 quiet panic=-1 no_timer_check tsc=reliable",
             "-netdev", f"user,id=net,hostfwd=tcp:127.0.0.1:{libvirt_port}-:16509",
             "-device", "virtio-net-pci,netdev=net,romfile=",

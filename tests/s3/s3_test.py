@@ -75,6 +75,7 @@ class S3Test(unittest.TestCase):
     """A controller and a guest each, from the start of both."""
 
     settings = {}
+    has_s3 = True
 
     def setUp(self):
         assert os.access(NEMURI, os.X_OK), f"there is no {NEMURI}: build it, or set NEMURI"
@@ -95,7 +96,7 @@ class S3Test(unittest.TestCase):
     def start_controller(self):
         hosts = [{"name": "w1", "role": "warehouse", "may_sleep": False},
                  {"name": "s1", "role": "server", "wake": [{"ipmi": self.bmc.way()}],
-                  "suspend": {"verify": "s3"},
+                  "suspend": {"verify": "s3" if self.has_s3 else "none"},
                   "libvirt_uri": f"qemu+tcp://127.0.0.1:{self.libvirt_port}/system"}]
         power = {"manual_grace": "0s", **self.settings.get("power", {})}  # the tests switch it on
         conf = {**SETTINGS, **self.settings, "power": power, "state_dir": self.state, "hosts": hosts,
@@ -121,7 +122,7 @@ class S3Test(unittest.TestCase):
         ini = AGENT_INI.format(redis=self.redis_port)
         initrd = guest.build(self.folder, NEMURI, ini, {"etc/nemuri/redis.password": secret})
         with open(f"{self.folder}/command", "w", encoding="utf-8") as out:
-            json.dump(guest.qemu_command(self.folder, initrd, self.libvirt_port), out)
+            json.dump(guest.qemu_command(self.folder, initrd, self.libvirt_port, self.has_s3), out)
 
     def boot(self):
         self.bmc.ipmitool("power", "on")
@@ -196,6 +197,29 @@ class ByTheController(S3Test):
         self.only_woken()
         self.report(f"order -> asleep {asleep.read_at - ordered.read_at:.2f} s, wake order -> hello "
                     f"{awake.read_at - waking.read_at:.2f} s, slept {slept_ms / 1000:.2f} s by the host's clocks")
+        print("\n".join(f"    {line}" for line in self.tail.lines), flush=True)
+
+
+class WithoutS3(S3Test):
+    """No setting says that the guest must power off, or how long it boots."""
+
+    has_s3 = False
+    settings = {"power": {"wake_test": {"sleep": "3s"}, "idle_before_sleep": "5s"}}
+
+    def test_it_powers_itself_off_and_ipmi_starts_it(self):
+        self.wait(actor="host", name="s1", text="sleeps by poweroff, because it has no S3")
+        boot = self.hash_of_s1()["boot"]
+        asleep = self.wait(actor="host", name="s1", to="asleep")
+        passed = self.wait(actor="host", name="s1", text="wake test passed: ", after=asleep)
+        self.assertNotEqual(self.hash_of_s1()["boot"], boot)
+        self.assertEqual(self.bmc.calls()[:2], ["power on, it was off"] * 2)
+        # QEMU ends when its guest powers off, so no alarm can ring.
+        second = self.wait(actor="host", name="s1", to="asleep", after=passed)
+        self.assertIn("guest: shut down", self.guest.console())
+        failed = self.wait(actor="host", name="s1", text="wake test: its clock cannot switch it on", after=second)
+        self.wait(actor="host", name="s1", to="awake", after=failed)
+        self.only_woken()
+        self.assertEqual(self.tail.find(to="faulty"), [])
         print("\n".join(f"    {line}" for line in self.tail.lines), flush=True)
 
 

@@ -123,7 +123,7 @@ void add_sleep_options(CLI::App& app, Options& options) {
       ->group("Host");
   app.add_option(
          "--suspend", settings.suspend,
-         "How the host goes to sleep: logind, sys (writes \"mem\" to /sys/power/state), command "
+         "How the host suspends to RAM: logind, sys (writes \"mem\" to /sys/power/state), command "
          "(--suspend-command), or auto: the first of command, logind and sys that is available")
       ->transform(CLI::CheckedTransformer(kSuspendBy).description(""))
       ->default_str("auto")
@@ -132,6 +132,10 @@ void add_sleep_options(CLI::App& app, Options& options) {
          "--wake-device", settings.wake_device,
          "Network interface that wakes the host; the agent refuses to sleep while Wake-on-LAN "
          "is off there (ethtool -s eth0 wol g); default: not checked")
+      ->group("Host");
+  app.add_option("--state-dir", settings.state_dir,
+                 "Folder for what the agent must know after a boot")
+      ->capture_default_str()
       ->group("Host");
   app.add_option("--boot-id-file", settings.boot_id_file, "File whose content changes at each boot")
       ->capture_default_str()

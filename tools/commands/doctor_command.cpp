@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "actors/host/power_profile.h"
 #include "drivers/log.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"
@@ -63,6 +64,9 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
     loop.stop();
   });
   loop.run();
+  for (std::size_t i = 0; i < out.hosts.size(); ++i)
+    if (const auto& info = out.hosts[i].info; info && info->facts)
+      out.hosts[i].sleep = how_it_sleeps(config.settings.hosts[i], config.settings.power, *info->facts);
   return out;
 }
 

@@ -8,6 +8,7 @@
 #include <memory>
 #include <thread>
 
+#include "actors/host/power_profile.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/connection.h"
@@ -45,6 +46,10 @@ echo "migration-address = ${{migration:-{address}}}" >> /etc/nemuri/agent.ini
 [ -z "$own" ] || printf '%s\n' "$own" >> /etc/nemuri/agent.ini
 systemctl restart nemuri-agent || exit
 host={host} address={address}
+if grep -qsw deep /sys/power/mem_sleep || grep -qs '^ *suspend-command' /etc/nemuri/agent.ini
+then echo "$host: {with_s3}"
+else echo "$host: {without_s3}"
+fi
 )";
 
 // This script prints how the host can be woken. If the host's address belongs to a bridge, the
@@ -61,6 +66,12 @@ done
   echo "$host: Wake-on-LAN is off for $card, or ethtool is not installed"
 ipmitool lan print 2>/dev/null | awk '/^IP Address  /{print "its BMC has the address " $4}'
 )";
+
+std::string how_it_sleeps(const actors::Settings& settings, const std::string& host, bool has_s3) {
+  const auto config = std::ranges::find(settings.hosts, actors::HostId{host}, &actors::HostConfig::name);
+  if (config == settings.hosts.end()) return "is not in conf.yaml";
+  return actors::how_it_sleeps(*config, settings.power, {.qemu_user = {}, .address_here = {}, .can_suspend = has_s3});
+}
 
 /// Waits until the host has fetched the script, and then until its agent has reported.
 int follow(const JoinOptions& options, const drivers::redis::Endpoint& redis,
@@ -111,7 +122,9 @@ int join(const JoinOptions& options) {
   const std::string& pool = config->settings.pool;
   const std::string script = fmt::format(
       kScript, fmt::arg("secret", secret.value()), fmt::arg("host", options.host),
-      fmt::arg("pool", pool), fmt::arg("address", options.address), fmt::arg("redis", listen));
+      fmt::arg("pool", pool), fmt::arg("address", options.address), fmt::arg("redis", listen),
+ fmt::arg("with_s3", how_it_sleeps(config->settings, options.host, true)),
+ fmt::arg("without_s3", how_it_sleeps(config->settings, options.host, false)));
   const std::string token =
       drivers::redis::random_hex(16) + drivers::redis::certificate_in(secret.value());
   const std::string key = drivers::redis::Keys{pool}.join(token);

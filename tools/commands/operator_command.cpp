@@ -53,7 +53,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
     if (std::ranges::count(hosts, name) == 0) continue;
     if (!host.value("maintenance", true))
       return Error{Errc::refused, "the maintenance of " + name + " has ended"};
-    const bool rests = state == "awake" || state == "asleep";
+    const bool rests = state == "awake" || state == "asleep" || state == "switched_off";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
     if (!rests)
       out.push_back(fmt::format("{} is {}", name, state));
@@ -140,6 +140,9 @@ int wait_until_done(const char* command, const HostOptions& options, LeftIn left
 
 void say_if_empty(const Json& host) {
   const std::string name = host.value("name", "");
+  const Json& power = host["power"];
+  if (host["state"] == "asleep" && power["sleep_mode"] == "poweroff" && power.value("alarm_works", false))
+    fmt::print("{} is off, but its clock will switch it on (power.max_sleep); unplug it before you open it\n", name);
   if (reason_if(host, "may_be_on").empty()) return fmt::print("no VM runs on {} any more\n", name);
   fmt::print("{} has not answered, so nemuri cannot see whether VMs run there\n", name);
 }

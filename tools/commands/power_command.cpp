@@ -29,7 +29,10 @@ reactor::Result<std::set<std::string>> ask_for_wake_tests(const TestOptions& opt
 /// None: the line has no result.
 std::optional<bool> outcome(const Json& line) {
   const std::string code = line["reason"].value("code", ""), to = line.value("to", "");
-  if (code == "wake_test_passed") return true;
+  const Json values = line["reason"].value("values", Json::array());
+  const bool clock_follows = values.size() > 1 && values[1] == 1;
+  if (code == "wake_test_passed" && !clock_follows) return true;
+  if (code == "alarm_works" || code == "alarm_fails") return true;
   if (code == "wake_test_impossible" || code == "wake_test_failed" || to == "faulty" ||
       to == "unreachable")
     return false;

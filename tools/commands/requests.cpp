@@ -143,9 +143,13 @@ Requests::Answer Requests::wake_test(const Request& request) {
 }
 
 Requests::Answer Requests::want(const Request& request) {
-  for (const HostId& host : request.hosts.value_or(std::vector<HostId>{}))
-    controller_.command(input::HostWanted{host});
-  return Json{{"type", "want"}};
+  Json out{{"type", "want"}, {"maintenance", Json::array()}};
+  for (const HostId& id : request.hosts.value_or(std::vector<HostId>{})) {
+    controller_.command(input::HostWanted{id});
+    const auto& hosts = controller_.reconciler().pool().hosts;
+    if (hosts.contains(id) && hosts.at(id).actor.in_maintenance()) out["maintenance"].push_back(id.text);
+  }
+  return out;
 }
 
 // Lets hosts sleep even if a person has just used them. Refuses if anything else keeps one awake.
@@ -157,7 +161,7 @@ Requests::Answer Requests::let_sleep(const Request& request) {
     if (host == reconciler.pool().hosts.end()) return no_host(id);
     std::string why = actors::why_awake(reconciler.pool(), reconciler.pool_state(), host->second);
     if (why.empty() && host->second.reserve)
-      why = "it is a reserve (power.reserve_hosts, power.failover_hosts)";
+      why = "it is a reserve for growing load, power.reserve_hosts or power.failover_hosts";
     if (!why.empty()) return Error{Errc::refused, id.text + " stays awake: " + why};
   }
   for (const HostId& host : hosts)

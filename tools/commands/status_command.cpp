@@ -64,7 +64,7 @@ void print_hosts(const Json& status) {
   const Json& hosts = status["hosts"];
   const bool roles = std::ranges::any_of(hosts, [](const Json& h) { return h.contains("role"); });
   const int wide = roles ? 11 : 0;
-  fmt::print("{:<14}{:<{}}{:<12}{:>8}  {:>11} {:>5} {:>4}  {}  {:<20}{}\n", "HOST",
+  fmt::print("{:<14}{:<{}}{:<13}{:>8}  {:>11} {:>5} {:>4}  {}  {:<20}{}\n", "HOST",
              roles ? "ROLE" : "", wide, "STATE", "SINCE", "CORES", "LOAD", "VMS", kIoHeading,
              "TICKETS", "WAITS FOR");
   for (const Json& host : hosts) {
@@ -75,7 +75,7 @@ void print_hosts(const Json& status) {
       admission = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
                               host["admission"]["tickets"].get<int>(),
                               host["admission"]["waiting"].get<int>());
-    fmt::print("{:<13} {:<{}}{:<12}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
+    fmt::print("{:<13} {:<{}}{:<13}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
                cores(host, "capacity_mcores"), load, host.value("vms", 0), io_columns(host),
@@ -93,8 +93,10 @@ std::string proof_of(const Json& power) {
                                     : "never sleeps";
   const std::string ago =
       power.contains("woke_ms_ago") ? time_of(power, "woke_ms_ago") + " ago" : "";
-  if (power.value("wake_tested", false)) return "woke " + ago;
-  return ago.empty() ? "not tested yet" : "woke " + ago + ", needs a new test";
+  const std::string mode = "sleeps by " + power.value("sleep_mode", "suspend") + ", ";
+  const char* alarm = power.value("alarm_works", true) ? "" : ", its clock cannot wake it";
+  if (power.value("wake_tested", false)) return mode + "woke " + ago + alarm;
+  return mode + (ago.empty() ? "not tested yet" : "woke " + ago + ", needs a new test");
 }
 
 void print_wakes(const std::string& name, const Json& in, const std::string& more) {

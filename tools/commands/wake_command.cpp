@@ -145,16 +145,18 @@ std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId
   return failed;
 }
 
-/// Asks the controller to keep these hosts awake. It may be about to put one to sleep. False: no
-/// controller answers.
-bool leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
+/// Asks the controller to keep these hosts awake. It may be about to put one to sleep. Returns
+/// the hosts that are in maintenance. None: no controller answers.
+std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
   constexpr std::chrono::seconds kPatience{2};  // the controller may hang
   auto client = SocketClient::connect(command_socket(settings.tail_socket()), kPatience);
-  return client.ok() &&
-         std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}}).ok();
+  if (!client.ok()) return std::nullopt;
+  const auto answer = std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
+  if (!answer.ok()) return std::nullopt;
+  return answer.value().value("maintenance", std::vector<std::string>{});
 }
 
 }  // namespace
@@ -166,12 +168,17 @@ int wake_them(const WakeOptions& options) {
   if (!config) return kBadUsage;
   if (const std::string fault = unknown_host(options, *config); !fault.empty())
     return fail("wake", fault, kBadUsage);
-  const auto hosts = chosen(options, *config);
-  const bool is_known = leave_awake(config->drivers, hosts);
+  auto hosts = chosen(options, *config);
+  const auto in_maintenance = leave_awake(config->drivers, hosts);
+  if (options.all && in_maintenance)
+    for (const std::string& name : *in_maintenance) {
+      std::erase(hosts, HostId{name});
+      std::printf("%s: not woken, because it is in maintenance; name it to wake it\n", name.c_str());
+    }
   const std::size_t failed = wake(config->drivers.wake, hosts, reactor::Duration{options.watch_ms});
   std::printf("%zu of %zu requests sent. `nemuri status` shows when a host is awake.\n",
               hosts.size() - failed, hosts.size());
-  if (!is_known)
+  if (!in_maintenance)
     std::puts(
         "No controller answers. Repeat this command when the controller runs. Otherwise it will "
         "put empty hosts to sleep again.");

@@ -52,6 +52,14 @@ std::string table(const PoolSeen& pool, const std::vector<Row>& rows) {
   return out + "\n";
 }
 
+std::string sleep_modes(const PoolSeen& pool) {
+  const auto wide = width_of(pool.hosts, "", [](const HostSeen& host) { return host.host.text; });
+  std::string out;
+  for (const HostSeen& host : pool.hosts)
+    if (!host.sleep.empty()) out += fmt::format("{:<{}}{}\n", host.host.text, wide, host.sleep);
+  return out.empty() ? out : "\n" + out;
+}
+
 /// A finding, and all migrations that it affects. Many share one finding, so we print it only once.
 struct Said {
   Finding finding;
@@ -88,6 +96,7 @@ std::string moves_of(const Said& said) {
 
 std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
   std::string out = rows.empty() ? "No VM runs on the hosts that answered.\n" : table(pool, rows);
+  out += sleep_modes(pool);
   for (const Said& said : gathered(rows))
     out += fmt::format("\n{} ({}): {}\n  {}\n  fix: {}\n", name_of(said.finding.severity),
                        name_of(said.finding.check), moves_of(said), said.finding.what,
@@ -108,9 +117,12 @@ std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows) {
   std::vector<Unseen> unseen;
   for (const HostSeen& host : pool.hosts)
     if (!host.seen()) unseen.push_back({host.host, host.why_unseen});
+  std::map<HostId, std::string> sleep;
+  for (const HostSeen& host : pool.hosts)
+    if (!host.sleep.empty()) sleep[host.host] = host.sleep;
   std::string out;
   actors::Writer writer{out};
-  writer("type", std::string{"doctor"})("vms", rows)("unseen", unseen);
+  writer("type", std::string{"doctor"})("vms", rows)("unseen", unseen)("sleep", sleep);
   writer("no_redis", pool.why_no_redis).end();
   return out + "\n";
 }

@@ -98,7 +98,7 @@ class Packer {
     if (got < wanted) each_second_.lacking += kSecond;
     each_second_.asked_ns += wanted * kNsPerUcoreSecond;
     host.idle_milliwatts = model.power.awake.front();
-    host.milliwatts = on ? power_at(model, model.overhead + got) : model.power.asleep;
+    host.milliwatts = on ? power_at(model, model.overhead + got) : power_asleep(model);
     second_.milliwatts += host.milliwatts;
   }
 

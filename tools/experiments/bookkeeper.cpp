@@ -39,15 +39,33 @@ void Bookkeeper::open(const Second& first) {
   hosts_.assign(first.hosts.size(), account);
   switches_.assign(first.switches.size(), account);
   for (const HostSecond& host : first.hosts)
-    powers_.push_back(host.power);
+    cycles_.push_back({.power = host.power});
+}
+
+void Bookkeeper::count_cycles(Cycles& cycles, const HostSecond& host, Duration at) {
+  const bool was_asleep = std::exchange(cycles.power, host.power) == HostPower::asleep;
+  if (!host.vms.empty()) cycles.unused = false;
+  if (was_asleep == (host.power == HostPower::asleep)) return;
+  if (was_asleep) {
+    ++wakes_;
+    cycles.unused = host.vms.empty();
+    return;
+  }
+  if (cycles.unused) ++useless_wakes_;
+  cycles.sleeps.push_back(at);
+  while (at - cycles.sleeps.front() >= std::chrono::days{1})
+    cycles.sleeps.pop_front();
+  most_cycles_ = std::max(most_cycles_, std::ssize(cycles.sleeps));
 }
 
 void Bookkeeper::second_over(const Second& second) {
   if (hosts_.empty()) open(second);
   const Instant now{second.at};
   sla_ = second.sla;
-  for (std::size_t i = 0; i < hosts_.size(); ++i)
-    book(hosts_[i], second.hosts[i], std::exchange(powers_[i], second.hosts[i].power), now);
+  for (std::size_t i = 0; i < hosts_.size(); ++i) {
+    book(hosts_[i], second.hosts[i], cycles_[i].power, now);
+    count_cycles(cycles_[i], second.hosts[i], second.at);
+  }
   for (std::size_t i = 0; i < switches_.size(); ++i)
     switches_[i].book(now, second.switches[i], {.state = Cause::network});
   if (second.at == Duration{0}) return;
@@ -87,6 +105,9 @@ RunSummary Bookkeeper::summary() const {
   out.pdm_pct = sla.pdm_pct();
   out.migrations = completed_;
   out.hosts_on_milli = seconds_ > 0 ? hosts_on_ * kMilli / seconds_ : 0;
+  out.wakes = wakes_;
+  out.useless_wakes = useless_wakes_;
+  out.max_cycles_per_day = most_cycles_;
   out.downtime_ms_p99 = p99_ms(downtimes_);
   return out;
 }

@@ -1,6 +1,8 @@
 // Sums up a run while it lasts: energy by cause, migrations, lost CPU.
 #pragma once
 
+#include <deque>
+
 #include "tools/experiments/books.h"
 
 namespace experiments {
@@ -16,12 +18,20 @@ class Bookkeeper final : public Audience {
   RunSummary summary() const;
 
  private:
+  struct Cycles {
+    sim::HostPower power;                    ///< in the last second
+    bool unused = false;                     ///< the host has woken, and has had no VM since
+    std::deque<reactor::Duration> sleeps{};  ///< in the last day
+  };
+
+  void count_cycles(Cycles& cycles, const HostSecond& host, reactor::Duration at);
   void open(const Second& first);
   void book(actors::Account& account, const HostSecond& host, sim::HostPower before,
             sim::Instant t);
 
   std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
-  std::vector<sim::HostPower> powers_;             ///< the power state of each host, a second ago
+  std::vector<Cycles> cycles_;
+  std::int64_t wakes_ = 0, useless_wakes_ = 0, most_cycles_ = 0;
   std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
   std::vector<reactor::Duration> downtimes_;
   sim::Sla sla_;                ///< the sums up to the latest second

@@ -64,6 +64,9 @@ struct RunSummary {
   std::int64_t migrations = 0;                ///< completed migrations
   std::int64_t hosts_on_milli = 0;            ///< mean number of hosts that are on, times 1 000
   std::optional<std::int64_t> downtime_ms_p99;
+  std::int64_t wakes = 0;
+  std::int64_t useless_wakes = 0;       ///< the host went to sleep again without any VM
+  std::int64_t max_cycles_per_day = 0;  ///< the most sleeps of one host within 24 hours
 };
 
 }  // namespace experiments

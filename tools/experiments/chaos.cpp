@@ -18,6 +18,7 @@ constexpr Duration kLooks{40'000}, kBetweenLooks{1'000};  // a normal migration 
 constexpr Duration kGivenUp{10'000};                      // until an aborted precopy has ended
 constexpr Duration kSpare{60'000};
 constexpr Duration kSharedLink{180'000};  // VMs that leave a host together share its link
+constexpr Duration kBootsFail{3'600'000};  // a first shutdown and a first boot have long timeouts
 constexpr std::int64_t kKibPerGib = 1'048'576;
 constexpr std::uint64_t kOfFaults = 2;  // branch of the random generator; 1 is for the loads
 
@@ -79,7 +80,8 @@ Scenario with_chaos(Scenario scenario, ChaosSeed seed) {
 
 std::vector<std::string> come_to_rest(Simulation& run, const Scenario& scenario) {
   const Duration first = std::max(scenario.length - looks_of(scenario), Duration{0});
-  const Duration end = scenario.length + kSharedLink;
+  const bool boots = !std::ranges::all_of(scenario.hosts, &HostModel::s3);
+  const Duration end = scenario.length + kSharedLink + (boots ? kBootsFail : Duration{});
   std::vector<std::string> stays;
   for (Duration at = first; at <= end; at += kBetweenLooks) {
     run.run_until(Instant{at});

@@ -142,6 +142,25 @@ std::vector<HostModel> equal_hosts(Random random) {
   return out;
 }
 
+// Turns most hosts into servers without S3. They boot faster than real ones, so that a seed has
+// several cycles. Some shutdowns hang, and people switch hosts off.
+void use_servers(Random random, Scenario& out) {
+  if (random.chance(500)) out.settings.power.max_cycles = random.between(0, 2);
+  for (HostModel& host : out.hosts) {
+    if (random.chance(200)) continue;
+    host.s3 = false;
+    host.alarm = random.chance(500);
+    host.plan.verify = SuspendCheck::none;
+    host.plan.reads_power = random.chance(750);
+    host.suspend_takes = ms(random, 2'000, 15'000);
+    host.resume_takes = ms(random, 5'000, 45'000);
+    const Duration at = ms(random, 0, kCalm.count() - 1'000);
+    const auto kind = random.chance(500) ? FaultKind::shutdown_hangs : FaultKind::switched_off;
+    if (random.chance(200))
+      out.faults.push_back({kind, host.plan.name, at, std::min(at + ms(random, 1'000, 90'000), kCalm)});
+  }
+}
+
 std::vector<LoadStep> load(Random random, std::int64_t vcpus) {
   std::vector<LoadStep> out;
   for (Duration at{0}; at < kCalm; at += random.waiting(Duration{40'000}) + Duration{1}) {
@@ -193,6 +212,7 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.vms = vms(random.branch(4), out.hosts);
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
+  if (seed.seed % 4 == 3) use_servers(random.branch(9), out);
   for (const HostModel& host : out.hosts)
     out.settings.hosts.push_back(host.plan);
   return out;

@@ -162,7 +162,7 @@ class Look {
     const auto& power = reconciler_.pool().settings.power;
     const bool to_prove = power.wake_test == actors::WakeTestMode::required &&
                           !known.actor.record().woke_at();  // still waits for its test
-    if (awake && !used && known.actor.may_sleep() && !known.reserve && !to_prove &&
+    if (awake && !used && known.actor.sleeps_if_empty() && !known.reserve && !to_prove &&
         !is_tried_again(known))
       wrong("awake for nothing", name);
     look_at_admission(known);
@@ -174,7 +174,7 @@ class Look {
     const actors::Pool& pool = reconciler_.pool();
     const auto cools = [&](const auto& vm) { return vm.second.actor.free_at() > now_; };
     const reactor::Instant sleeps =
-        host.actor.power().idle_at(host.actor.config(), pool.settings.power);
+        host.actor.power().idle_at(host.actor.profile(), pool.settings.power);
     return pool.settings.migration.mode == actors::ports::MigrationMode::precopy && sleeps > now_ &&
            sleeps != reactor::Instant::max() && std::ranges::any_of(pool.vms, cools);
   }

@@ -1,6 +1,8 @@
 # The nemuri agent of a host. Nobody restarts it.
 # shellcheck shell=bash
 
+readonly AGENT_STATE=/var/lib/libvirt/nemuri-agent # in a folder of the host's own
+
 agent_pid() { pid_by_file "$1" nemuri/agent.pid "$(agent_comm)"; }
 agent_comm() { local name=${NEMURI##*/}; echo "${name:0:15}"; }
 
@@ -36,18 +38,19 @@ start_agent_once() {
 agent_has_begun() { agent_pid "$1" >/dev/null; }
 
 agent_in_host() {
-  local host=$1 name=$2 home address
+  local host=$1 name=$2 home address suspend=(--suspend-command /run/bin/lab-suspend)
+  [ ! -e "$LAB/no-s3" ] || suspend=()
   home=$(home_of "$host")
   address=$(address_of "$host")
   # All hosts share the kernel's own boot_id; /run is new at each boot of a host.
   [ -s "$home/run/nemuri/boot_id" ] ||
     cat /proc/sys/kernel/random/uuid >"$home/run/nemuri/boot_id" || return 1
   # shellcheck disable=SC2016 # $$, $0 and $@ are for the shell inside
-  in_host "$host" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "$NEMURI" agent \
+  in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "$NEMURI" agent \
     --host "$name" --pool lab --redis "${LAB_REDIS:-$SUBNET.254:7379}" --redis-user "agent-$name" \
     --redis-password-file "$LAB/nemuri/secrets/agent-$name" --libvirt qemu:///system \
     --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")" \
-    --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --suspend-command /run/bin/lab-suspend
+    --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}"
 }
 
 end_agent() {

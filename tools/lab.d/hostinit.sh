@@ -32,9 +32,12 @@ bind_folders() {
 
 # A fresh /sys shows the devices of our network and no cgroups: libvirt does without.
 mount_kernel_folders() {
+  local folder
   mount -t proc proc /proc
   umount -R -l /sys
   mount -t sysfs sysfs /sys
+  # No agent may suspend the real machine, or set its clock.
+  for folder in /sys/power /sys/class/rtc; do [ ! -d $folder ] || mount -t tmpfs -o ro none $folder; done
 }
 
 # Only what libvirt and QEMU need. /dev/kvm only if guests run by it, else libvirt would offer it.
@@ -115,6 +118,7 @@ set_up_storage_server() {
 set_up_hypervisor() {
   if has_storage; then keep_drivers qemu network storage secret; else keep_drivers qemu; fi
   install -m 755 "${0%/*}/lab-suspend" /run/bin/lab-suspend
+  ln -sf lab-suspend /run/bin/poweroff
   echo 5 >/proc/sys/net/ipv4/tcp_retries2 # of this network namespace: a dead peer shows within 14 s
   echo 16384 >/proc/sys/net/ipv4/tcp_notsent_lowat # a page that a guest needs must not wait long: libvirt.md §2
 }

@@ -52,6 +52,21 @@ resume_host() {
   settle_link "$1"
 }
 
+lab_power() {
+  [ $# = 1 ] || bad_usage
+  need_host "$1"
+  state_of "$1" | sed 's/^awake$/on/'
+}
+
+lab_shutdown() {
+  [ $# = 1 ] || bad_usage
+  need_host "$1"
+  need_awake "$1"
+  with_power_lock "$1" shut_host_down
+}
+
+shut_host_down() { end_agent "$1" TERM && end_libvirtd "$1" TERM && cut_power "$1"; }
+
 lab_crash() {
   [ $# = 1 ] || bad_usage
   need_host "$1"

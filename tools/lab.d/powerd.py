@@ -1,4 +1,4 @@
-"""powerd.py LAB_TOOL LAB: suspends hosts of the lab on request from inside them.
+"""powerd.py LAB_TOOL LAB: suspends or shuts down hosts of the lab on request from inside them.
 
 Each host has a socket of its own, so who asks is certain. The reply is sent once the host is frozen:
 who asked is frozen with it, and reads the reply when the host was woken. A file refuse-sleep in the
@@ -38,13 +38,25 @@ def suspend(tool, home):
     return "ok" if done.returncode == 0 else "refused: " + done.stderr.strip()
 
 
+def shut_down(tool, home):
+    """With the file `hang-shutdown`, the host stays on."""
+    host = os.path.basename(home)
+    log(f"{host} asks to shut down")
+    words = ("agent", host, "stop") if os.path.exists(f"{home}/hang-shutdown") else ("shutdown", host)
+    subprocess.run([tool, *words], check=False)
+
+
 def serve(server, tool, home):
     connection, _ = server.accept()
     with connection:
         connection.settimeout(1)
         try:
-            if connection.recv(64).strip() == b"suspend":
+            request = connection.recv(64).strip()
+            if request == b"suspend":
                 connection.sendall(suspend(tool, home).encode() + b"\n")
+            if request == b"shutdown":
+                connection.sendall(b"ok\n")
+                shut_down(tool, home)
         except OSError as error:
             log(f"{home}: {error}")
 

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 lab_up() {
-  local count=${1:-} capacities=1 memory='' storage=''
+  local count=${1:-} capacities=1 memory='' storage='' no_s3=''
   [[ "$count" =~ ^[1-9][0-9]?$ ]] || bad_usage
   [ "$count" -le "$MOST_HOSTS" ] || die "at most $MOST_HOSTS hosts"
   shift
@@ -11,6 +11,7 @@ lab_up() {
       [2-9]\ --capacity) capacities=$2 ;;
       [2-9]\ --memory) memory=$2 ;;
       ?\ --storage) storage=1; shift; continue ;;
+      ?\ --no-s3) no_s3=1; shift; continue ;;
       *) bad_usage ;;
     esac
     shift 2
@@ -29,6 +30,7 @@ lab_up() {
   trap 'say "up failed: takes down what was made"; lab_down' EXIT
   end_hosts && remove_folder # of a lab whose bridge alone is gone, as after a reboot
   make_folder "$count" "$capacities" "$memory" || exit 1
+  [ -z "$no_s3" ] || : >"$LAB/no-s3"
   [ -z "$storage" ] || { make_home storage 1 '' && start_storage; } || exit 1
   make_hosts || exit 1
   trap - EXIT INT TERM HUP
@@ -99,5 +101,6 @@ lab_conf() {
   printf 'libvirt:\n  uri: qemu+tcp://ADDRESS/system\nhosts:\n'
   for host in $(hosts); do
     printf '  - name: %s\n    wake:\n      - exec: [%s, wake, %s]\n' "$host" "$LAB_TOOL" "$host"
+    [ ! -e "$LAB/no-s3" ] || printf '    power_command: [%s, power, %s]\n' "$LAB_TOOL" "$host"
   done
 }

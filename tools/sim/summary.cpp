@@ -57,7 +57,10 @@ report::Figures figures_of(const RunSummary& row) {
           {"hosts_on_mean", static_cast<double>(row.hosts_on_milli) / kMilli},
           {"downtime_ms_p99", row.downtime_ms_p99},
           {"slatah_pct", row.slatah_pct},
-          {"pdm_pct", row.pdm_pct}};
+          {"pdm_pct", row.pdm_pct},
+          {"wakes", row.wakes},
+          {"useless_wakes", row.useless_wakes},
+          {"max_cycles_per_day", row.max_cycles_per_day}};
 }
 
 std::string summary_json(const std::vector<RunSummary>& rows) {

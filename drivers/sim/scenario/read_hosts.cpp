@@ -24,6 +24,7 @@ void add_host(Reading& in, const YAML::Node& node, const std::string& label, Hos
 
 void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   HostModel host;
+  host.plan.reads_power = true;
   std::string overhead = "0%", name;
   std::int64_t capacity = 0, count = 1;
   const config::Table table{{"name", Text{&name, bad_pattern}},
@@ -36,6 +37,9 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"memory", Number{&host.memory, Measure::kibibytes, 1, kMostKib}},
                             {"overhead", Text{&overhead, bad_percent}},
                             {"asleep", Flag{&host.asleep}},
+                            {"s3", Flag{&host.s3}},
+                            {"bmc", Flag{&host.plan.reads_power}},
+                            {"alarm", Flag{&host.alarm}},
                             {"suspend_takes", time(host.suspend_takes)},
                             {"resume_takes", time(host.resume_takes)}};
   in.reader.map(node, {table, label, "", {"watts"}});
@@ -83,10 +87,11 @@ void read_points(Reading& in, const YAML::Node& node, const std::string& label, 
 void read_power(Reading& in, const YAML::Node& node, const std::string& label, PowerModel& power) {
   if (!node) return;
   if (!node.IsMap()) return in.reader.fault(node.Mark(), label, "is not a section");
-  std::string idle, full, asleep, transition;
+  std::string idle, full, asleep, off, transition;
   const config::Table table{{"idle", Text{&idle, bad_watts}},
                             {"full", Text{&full, bad_watts}},
                             {"asleep", Text{&asleep, bad_watts}},
+                            {"off", Text{&off, bad_watts}},
                             {"transition", Text{&transition, bad_watts}}};
   in.reader.map(node, {table, label + ".", "", {"points"}});
   take_watts(power.awake.front(), idle);
@@ -96,6 +101,7 @@ void read_power(Reading& in, const YAML::Node& node, const std::string& label, P
     in.reader.fault(node["points"].Mark(), label + ".points",
                     "says what `idle` and `full` say; give either");
   take_watts(power.asleep, asleep);
+  take_watts(power.off, off);
   power.transition = power.awake.front();
   take_watts(power.transition, transition);
 }

@@ -4,6 +4,7 @@
 
 const MANY_HOSTS = 24, ROWS_OF_VMS = 3, LINES_KEPT = 100, BETWEEN_POINTS_MS = 10000;
 const LEAST_WAIT = 50; // thousandths of a core; every VM waits a little, even on an idle host
+const OF_POWEROFF = { suspending: "shutting down", asleep: "off", waking: "booting" };
 const hosts = new Map(), vms = new Map();
 const find = (id) => document.getElementById(id);
 const say = (id, text) => { if (find(id).textContent !== text) find(id).textContent = text; };
@@ -73,10 +74,10 @@ function hostBox(name) {
 function showHost(host) {
   const known = hosts.get(host.n) || hostBox(host.n);
   known.box.className = `host ${host.s}`;
-  known.state.textContent = `${host.s} ${age(host.f)}`;
+  known.state.textContent = `${(host.o !== undefined && OF_POWEROFF[host.s]) || host.s.replace("_", " ")} ${age(host.f)}`;
   known.power.textContent = host.w === undefined ? "" : (host.e ? "~" : "") + watts(host.w);
   known.load.style.width = `${host.m && host.s === "awake" ? Math.min(100, (100 * host.c) / host.m) : 0}%`;
-  known.why.textContent = known.why.title = host.y || "";
+  known.why.textContent = known.why.title = host.y || (host.o && host.s === "waking" ? `a boot takes about ${age(host.o)}` : "");
   for (const vm of host.v) showVm(known, host, vm);
 }
 
