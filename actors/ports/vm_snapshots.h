@@ -1,8 +1,9 @@
-// libvirt's metadata of a VM's snapshots and checkpoints. In names, "snapshots" means both.
+// libvirt's metadata of a VM's snapshots and checkpoints, and its autostart flag. In names,
+// "snapshots" means all three.
 //
 // libvirt keeps this metadata on one host. It refuses to migrate a VM with snapshots, and it drops
-// checkpoints in a migration. So the metadata travels through Redis (design.md §7). The data itself
-// is in the VM's disks, and nemuri never touches it.
+// checkpoints and the flag in a migration. So the metadata travels through Redis (design.md §7).
+// The data itself is in the VM's disks, and nemuri never touches it.
 #pragma once
 
 #include <string>
@@ -14,9 +15,9 @@ namespace actors::ports {
 
 using namespace std::string_view_literals;
 
-enum class SnapshotKind { snapshot, checkpoint };
+enum class SnapshotKind { snapshot, checkpoint, autostart };
 constexpr auto names(SnapshotKind) {
-  return std::array{"snapshot"sv, "checkpoint"sv};
+  return std::array{"snapshot"sv, "checkpoint"sv, "autostart"sv};
 }
 
 struct VmSnapshot {

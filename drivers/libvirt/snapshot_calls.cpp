@@ -47,6 +47,8 @@ class SnapshotReader {
     auto error = add(virDomainListAllSnapshots, VIR_DOMAIN_SNAPSHOT_LIST_TOPOLOGICAL);
     if (!error) error = add(virDomainListAllCheckpoints, VIR_DOMAIN_CHECKPOINT_LIST_TOPOLOGICAL);
     if (error) return *error;
+    if (int flag = 0; virDomainGetAutostart(domain_, &flag) == 0 && flag != 0)
+      all_.push_back({SnapshotKind::autostart, "flag", {}});
     return std::move(all_);
   }
 
@@ -88,7 +90,9 @@ Error failed_on(const std::string& verb, const VmSnapshot& one) {
   return failed(Errc::outcome_unknown, tried, last_fault(), "Redis has a copy");
 }
 
+// The autostart flag stays, because the VM must start on its source if the power fails now.
 std::optional<Error> remove_metadata(virDomainPtr domain, const VmSnapshot& one) {
+  if (one.kind == SnapshotKind::autostart) return std::nullopt;
   if (one.kind == SnapshotKind::snapshot) {
     const SnapshotRef found{virDomainSnapshotLookupByName(domain, one.name.c_str(), 0)};
     if (!found ||
@@ -106,6 +110,8 @@ std::optional<Error> remove_metadata(virDomainPtr domain, const VmSnapshot& one)
 // Does not validate a checkpoint's bitmap. libvirt does that before each backup, and the owner
 // needs the metadata to delete a bitmap that a crash has broken.
 bool redefine(virDomainPtr domain, const VmSnapshot& one, bool as_current) {
+  if (one.kind == SnapshotKind::autostart)
+    return virDomainIsPersistent(domain) == 0 || virDomainSetAutostart(domain, 1) == 0;
   const char* xml = one.xml.c_str();
   if (one.kind == SnapshotKind::checkpoint)
     return CheckpointRef{virDomainCheckpointCreateXML(
