@@ -29,10 +29,20 @@ struct Change {
   }
 };
 
-enum class AlertKind { stranded, lost, twice, faulty, held, ping_pong, not_ready, snapshots };
+enum class AlertKind {
+  stranded,
+  lost,
+  twice,
+  faulty,
+  held,
+  ping_pong,
+  not_ready,
+  snapshots,
+  not_started
+};
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv, "lost"sv,      "twice"sv,     "faulty"sv,
-                    "held"sv,     "ping_pong"sv, "not_ready"sv, "snapshots"sv};
+  return std::array{"stranded"sv,  "lost"sv,      "twice"sv,     "faulty"sv,     "held"sv,
+                    "ping_pong"sv, "not_ready"sv, "snapshots"sv, "not_started"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

@@ -15,6 +15,8 @@ using reactor::Instant;
 
 namespace {
 
+constexpr Duration kStorageIsLate{120'000};  // after a power cut, the first starts may fail
+
 // A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
 // true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
 bool old_cause_is_gone(const Change& change) {
@@ -92,6 +94,8 @@ void Alerts::take_vm(Instant now, const Change& change) {
   if (old_cause_is_gone(change)) clear(AlertKind::twice, change.id, change.reason);
   if (is_gone || code == snapshots_restored) clear(AlertKind::snapshots, change.id, change.reason);
   if (!is_gone && code == snapshots_not_restored) raise(AlertKind::snapshots, change, now, now);
+  if (code == autostart_failed) raise(AlertKind::not_started, change, now, now + kStorageIsLate);
+  if (!is_gone || code == autostart_over) clear(AlertKind::not_started, change.id, change.reason);
   if (code == ping_pong) raise(AlertKind::ping_pong, change, now, now);
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }

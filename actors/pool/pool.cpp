@@ -141,7 +141,7 @@ std::set<VmId> Pool::asking(reactor::Instant now) const {
 
 std::int64_t Pool::needed_by(const Host& host) {
   return static_cast<std::int64_t>(host.use.residents.size() + host.watched().size() +
-                                   host.to_start.size()) +
+                                   std::max(host.to_start.size(), host.autostart.pending.size())) +
          std::ssize(host.use.coming) + host.use.moves;
 }
 

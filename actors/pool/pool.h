@@ -44,7 +44,7 @@ struct Terms {
   }
 };
 
-/// The progress of an operator's command to start a VM.
+/// The progress of a VM's start.
 enum class StartStep {
   wanted,   ///< its host may still sleep
   checked,  ///< its host is awake, and the other hosts were asked once more
@@ -58,15 +58,61 @@ constexpr auto names(StartStep) {
   return std::array{"wanted"sv, "checked"sv, "no_room"sv, "ordered"sv, "late"sv, "started"sv};
 }
 
+enum class StartKind {
+  start,     ///< `nemuri start`
+  create,    ///< no host defines the VM yet
+  autostart  ///< its host has booted
+};
+constexpr auto names(StartKind) {
+  using namespace std::string_view_literals;
+  return std::array{"start"sv, "create"sv, "autostart"sv};
+}
+
 struct Start {
   std::string name;
-  Kib memory{};         ///< maximum; 0: not known yet
-  bool is_new = false;  ///< no host defines the VM yet
+  Kib memory{};  ///< maximum; 0: not known yet
+  StartKind kind = StartKind::start;
   StartStep step = StartStep::wanted;
   reactor::Instant until{};  ///< time limit of checked, no_room, late and started
   static void fields(auto& archive, auto& self) {
-    archive("name", self.name)("memory_kib", self.memory)("is_new", self.is_new);
+    archive("name", self.name)("memory_kib", self.memory)("kind", self.kind);
     archive("step", self.step)("until", self.until);
+  }
+};
+
+/// The VMs that a host's agent lists for autostart.
+struct Autostart {
+  struct Attempts {
+    reactor::Instant next{};
+    std::int64_t failures = 0;
+    static void fields(auto& archive, auto& self) {
+      archive("next", self.next)("failures", self.failures);
+    }
+  };
+  std::map<VmId, Attempts> pending;  ///< they keep the host awake
+  std::set<VmId> done;               ///< they have run since the host's boot, on any host
+  BootId boot;
+  static void fields(auto& archive, auto& self) {
+    archive("pending", self.pending)("done", self.done)("boot", self.boot);
+  }
+};
+
+/// What a host must show after a boot: that it can run a VM like those that it ran before.
+struct Readiness {
+  std::vector<VmId> witnesses;  ///< the last VMs that have left the host, newest last
+  BootId boot;                  ///< the last boot that has shown it
+  std::size_t checked = 0;      ///< how many of `witnesses` were checked in a newer boot
+
+  void add(const VmId& vm, const BootId& in_boot) {
+    constexpr std::size_t kMost = 4;
+    std::erase(witnesses, vm);
+    if (witnesses.size() >= kMost) witnesses.erase(witnesses.begin());
+    witnesses.push_back(vm);
+    boot = in_boot;
+    checked = 0;
+  }
+  static void fields(auto& archive, auto& self) {
+    archive("witnesses", self.witnesses)("boot", self.boot)("checked", self.checked);
   }
 };
 
@@ -112,7 +158,9 @@ struct Host {
   CapabilityCache capabilities;
   Terms terms;
   Admission admission;
-  std::map<VmId, Start> to_start;  ///< VMs that an operator wants to start here
+  std::map<VmId, Start> to_start;  ///< VMs that are about to start here
+  Autostart autostart;
+  Readiness readiness;
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
   bool reserve = false;            ///< stays awake for the next busy VM
@@ -135,7 +183,7 @@ struct Host {
     archive("terms", self.terms)("desk", self.admission)("to_start", self.to_start);
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
-    archive("queue", self.queue);
+    archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
   }
 };
 
@@ -208,11 +256,12 @@ struct Pool {
   std::map<VmId, PendingRestore> restores;
   Inventory inventory;
   RuleGroups rules;  ///< see use() and regroup()
+  Mcores headroom;   ///< CPU that stays free on awake hosts, because the others wake slowly
 
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
     archive("cpus", self.cpus)("migrations", self.migrations);
-    archive("restores", self.restores)("rules", self.rules);
+    archive("restores", self.restores)("rules", self.rules)("headroom", self.headroom);
     Inventory::fields(archive, self.inventory);
   }
 

@@ -37,20 +37,22 @@ std::vector<const Host*> unseen_hosts(const Pool& pool) {
 }
 
 // True if nemuri assumes that the VM is not on this host, although it cannot ask the host.
-bool is_skipped(const Host& host, const VmId& vm, bool is_new = false) {
+bool is_skipped(const Host& host, const VmId& vm, StartKind kind = StartKind::start) {
   const HostState state = host.actor.state();
   const bool away =
       state == HostState::unreachable || (state != HostState::awake && !host.actor.connected());
   const bool left_off = host.actor.in_maintenance() || state == HostState::switched_off;
-  return away && (left_off || (is_new && host.actor.info())) && !lists(host, vm);
+  const bool unlikely =
+      kind == StartKind::autostart || (kind == StartKind::create && host.actor.info());
+  return away && (left_off || unlikely) && !lists(host, vm);
 }
 
-std::optional<HostId> find_host(const Pool& pool, const VmId& id, bool is_new,
+std::optional<HostId> find_host(const Pool& pool, const VmId& id, StartKind kind,
                                 const std::vector<const Host*>& unseen) {
   const VmEntry& vm = pool.inventory.at(id);
   if (vm.runs()) return vm.home;
   const auto counts = [&](const HostId& host) {
-    return !is_skipped(pool.hosts.at(host), id, is_new);
+    return !is_skipped(pool.hosts.at(host), id, kind);
   };
   for (const auto& [host, copy] : vm.copies)
     if (!is_gone(copy.state) && counts(host)) return host;
@@ -112,7 +114,8 @@ Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm)
 
 // Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
 // may have missed a run, so it cannot know which one names the current disks.
-std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm) {
+std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm,
+                                            StartKind kind = StartKind::start) {
   const VmEntry& entry = pool.inventory.at(vm);
   const Copy& copy = entry.on(host.name());
   if (!copy.is_shut_off()) return std::nullopt;
@@ -122,7 +125,9 @@ std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, 
                     "is lost\" in docs/failures.md"};
   std::vector<std::string> others;
   for (const auto& [id, other] : entry.copies)
-    if (id != host.name() && other.is_shut_off()) others.push_back(id.text);
+    if (id != host.name() && other.is_shut_off() &&
+        !(kind == StartKind::autostart && other.is_old()))
+      others.push_back(id.text);
   if (!others.empty()) return also_defined_on(others, vm);
   if (!copy.is_old()) return std::nullopt;
   return Outdated{"it has probably run on another host since, and may still run there",
@@ -182,7 +187,8 @@ std::map<VmId, Defined> shut_off(const Pool& pool) {
   const auto unseen = unseen_hosts(pool);
   for (const auto& [id, vm] : pool.inventory.all())
     if (const auto last = last_host_of(vm); last && !vm.runs()) {
-      out[id] = {.last = &pool.hosts.at(*last), .may_run_on = find_host(pool, id, false, unseen)};
+      out[id] = {.last = &pool.hosts.at(*last),
+                 .may_run_on = find_host(pool, id, StartKind::start, unseen)};
       ++times[vm.on(*last).name];
     }
   for (auto& [id, known] : out)
@@ -203,15 +209,15 @@ bool may_try_start(const Pool& pool, const Host& host, const VmId& vm) {
 // If saved memory also forbids the start, the text names both reasons, but gives only the advice
 // about saved memory. The advice about definitions says `virsh start --force-boot`, which would
 // delete that memory.
-std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm) {
+std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm, StartKind kind) {
   std::string memory = why_not_without_memory(pool, host, vm);
-  const auto doubt = doubt_of_definition(pool, host, vm);
+  const auto doubt = doubt_of_definition(pool, host, vm, kind);
   if (!doubt) return memory;
   return memory.empty() ? doubt->why + "; " + doubt->advice : memory + "; besides, " + doubt->why;
 }
 
-std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new) {
-  return find_host(pool, vm, is_new, unseen_hosts(pool));
+std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, StartKind kind) {
+  return find_host(pool, vm, kind, unseen_hosts(pool));
 }
 
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {

@@ -20,14 +20,17 @@ std::string why_not_start(const Pool& pool, const VmId& vm, const Defined& defin
 /// no event for its removal. nemuri checks it again before the start.
 bool may_try_start(const Pool& pool, const Host& host, const VmId& vm);
 /// The part of why_not_start() that is about old definitions and saved memory. Empty: the VM may
-/// boot on this host.
-std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm);
+/// boot on this host. For an autostart, definitions that are known to be old do not count: the
+/// owner has chosen this one.
+std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm,
+                         StartKind kind = StartKind::start);
 
 /// A host on which the VM runs or may run, because the host has a part of it or does not answer.
 /// None: the VM can be started. A host in maintenance that does not answer is skipped, unless its
-/// agent's last report lists the VM. If `is_new`, the same applies to every host that has
-/// reported before.
-std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, bool is_new = false);
+/// agent's last report lists the VM. For `create`, the same applies to every host that has reported
+/// before, and for `autostart` to every host.
+std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm,
+                                 StartKind kind = StartKind::start);
 /// Returns the message that the VM cannot be started, because it may run on the host `on`.
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
 /// True if we do not know yet whether the VM is on this host, but will soon know.

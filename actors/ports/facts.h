@@ -115,13 +115,15 @@ struct HostInfo {
   std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in a command
   std::vector<InventoryVm> vms;
   std::optional<HostFacts> facts;  ///< none: an older agent does not report them
+  /// VMs that libvirt would have started at this boot, and that have not run here since.
+  std::optional<std::vector<VmId>> autostart{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
     archive("hello_ms", self.up_since)("capacity_mcores", self.capacity);
     archive("cores", self.cores)("memory_kib", self.memory);
     archive("address", self.address)("migration_address", self.migration_address);
     archive("version", self.version)("epoch", self.epoch)("vms", self.vms);
-    archive("facts", self.facts);
+    archive("facts", self.facts)("autostart", self.autostart);
   }
 };
 

@@ -97,8 +97,10 @@ void Reconciler::reconcile(bool changed) {
 }
 
 void Reconciler::reconcile(Host& host) {
+  if (!blind()) checks_.check_after_boot(host);
   if (!blind()) checks_.recheck(host);
   hosts_.reconcile(host);
+  if (!blind() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);
   inspector_.refresh(host);
   discovery_.poll(host, ticked_);

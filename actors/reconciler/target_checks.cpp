@@ -132,6 +132,38 @@ void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
   context_.touch_use(host);
 }
 
+// Otherwise a reserve without storage would show its fault only when a VM needs it, and the next
+// host would need another boot. A failed check is repeated, so a late mount does little harm.
+void TargetChecks::check_after_boot(Host& host) {
+  Readiness& readiness = host.readiness;
+  if (readiness.witnesses.empty() || readiness.boot == host.actor.boot() || !host.actor.answers())
+    return;
+  if (readiness.checked >= readiness.witnesses.size()) {
+    readiness = {readiness.witnesses, host.actor.boot()};
+    return;
+  }
+  context_.touch(host);
+  const VmId id = readiness.witnesses[readiness.checked];
+  const auto vm = pool_.vms.find(id);
+  const Host* source = vm == pool_.vms.end() ? nullptr : pool_.find(vm->second.actor.host());
+  const bool can_tell = source && source != &host && source->actor.answers() &&
+                        vm->second.actor.target().text.empty();
+  constexpr Duration kGivenUp{120'000};
+  if (can_tell && context_.now - host.actor.since() < kGivenUp) {
+    Check& check = find_or_begin(id, host.name());
+    const auto verdict = advance(check);
+    if (!verdict) return;
+    const bool of_host = check.at_target && verdict->no && !verdict->no->backend.empty();
+    if (of_host && may_pass_soon(check, *verdict->no)) {
+      check.at_source = check.at_target = std::nullopt;
+      check.restart_at = context_.now + kProbeAgain * 10;
+      return;
+    }
+    if (of_host) record(check, verdict->no);
+  }
+  ++readiness.checked;
+}
+
 // Checks one VM at a time. While a check is due, the host stays in the work queue.
 void TargetChecks::recheck(Host& host) {
   if (host.actor.rejections().all().empty()) return;

@@ -19,6 +19,8 @@ class TargetChecks {
   std::optional<ports::MigrationMode> check(const VmId& vm);
   /// Checks the host's rejections again when they are due. Call it for each host in the work queue.
   void recheck(Host& host);
+  /// Checks the storage and networks of a host that has booted, before a VM needs it.
+  void check_after_boot(Host& host);
   void take(const input::AgentReply& event);
   /// Drops the checks that nobody has asked for since the last tick, so that no old answer counts.
   void end_tick();

@@ -32,9 +32,11 @@ bool any_leaves(const Pool& pool, const Host& host) {
 }  // namespace
 
 void VmCommands::take(const input::StopAsked& event) {
-  for (auto& [id, host] : pool_.hosts)
+  for (auto& [id, host] : pool_.hosts) {
     if (host.to_start.contains(event.vm) && host.to_start.at(event.vm).step < StartStep::ordered)
       refuse(host, event.vm, "somebody typed `nemuri stop`");
+    end_autostart(host, event.vm);
+  }
   if (!pool_.vms.contains(event.vm) || !why_not_stop(pool_, event.vm).empty()) return;
   vms_.tell(event.vm, ToldToStop{});
   const Vm& vm = pool_.vms.at(event.vm);
@@ -43,7 +45,8 @@ void VmCommands::take(const input::StopAsked& event) {
 }
 
 void VmCommands::take(const input::CreateAsked& event) {
-  want(event.host, event.vm, {.name = event.name, .memory = event.memory, .is_new = true});
+  want(event.host, event.vm,
+       {.name = event.name, .memory = event.memory, .kind = StartKind::create});
 }
 
 void VmCommands::take(const input::StartAsked& event) {
@@ -55,7 +58,9 @@ void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   if (!host) return;
   host->to_start.try_emplace(vm, start);
   context_.touch_use(*host);
-  say(*host, vm, {.code = ReasonCode::start_asked});
+  say(*host, vm,
+      {.code = start.kind == StartKind::autostart ? ReasonCode::autostart_begun
+                                                  : ReasonCode::start_asked});
 }
 
 // Asks every connected host whether the VM runs there. Somebody may be starting it with `virsh
@@ -99,21 +104,32 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.actor.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
   if (host.actor.state() != HostState::awake || !host.actor.connected())
     return refuse(host, vm, "the host does not answer");
-  if (const auto other = may_run_on(pool_, vm, start.is_new)) {
+  if (const auto other = may_run_on(pool_, vm, start.kind)) {
     if (!is_asked(pool_, *other, vm)) return refuse(host, vm, why_it_may_run(pool_, vm, *other));
     if (start.step == StartStep::checked) return wait_for_answer(host, vm, start, *other);
     if (!pool_.hosts.at(*other).actor.connected()) return;
   }
-  const std::string why = start.step == StartStep::checked ? why_not_boot(pool_, host, vm) : "";
+  const std::string why =
+      start.step == StartStep::checked ? why_not_boot(pool_, host, vm, start.kind) : "";
   if (!why.empty()) return refuse(host, vm, why);
-  const bool fits =
-      pool_.memory_of(host) + host.admission.promised().memory <= host.terms.admission.most.memory;
-  if (start.step != StartStep::wanted && !fits) return wait_for_room(host, vm, start);
+  if (start.step != StartStep::wanted && !has_room(host, start))
+    return wait_for_room(host, vm, start);
   if (start.step == StartStep::checked) return command(host, vm, start);
   start.step = StartStep::checked;
   start.until = context_.now + kAnswersWithin;
   ask_hosts(vm);
   context_.touch_use(host);
+}
+
+// VMs that ran together before a power cut may have more memory than the host. If nemuri could not
+// make room for them, the free memory decides.
+bool VmCommands::has_room(const Host& host, const Start& start) const {
+  const Kib most = host.terms.admission.most.memory, promised = host.admission.promised().memory;
+  if (pool_.memory_of(host) + promised <= most) return true;
+  const auto failed = [](const auto& vm) { return vm.second.failures > 0; };
+  return start.kind == StartKind::autostart &&
+         std::ranges::any_of(host.autostart.pending, failed) &&
+         host.load.memory() + promised + start.memory <= host.actor.info()->memory;
 }
 
 // Delays the start until the host `other` says whether the VM runs there. If `other` is still
@@ -145,7 +161,7 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
 
 void VmCommands::command(const Host& host, const VmId& vm, Start& start) {
   start.step = StartStep::ordered;
-  if (start.is_new) return context_.ask(effect::Create{host.name(), vm});
+  if (start.kind == StartKind::create) return context_.ask(effect::Create{host.name(), vm});
   context_.ask(effect::Act{{host.name(), vm, DomainAct::start, start.name}});
 }
 
@@ -180,8 +196,10 @@ void VmCommands::check_started(Host& host, const VmId& vm, const Start& start) {
   if (host.use.residents.contains(vm)) {
     say(host, vm, {.code = ReasonCode::start_done});
     host.to_start.erase(vm);
+    end_autostart(host, vm);
   } else if (start.step == StartStep::started && !host.watched().contains(vm)) {
     refuse(host, vm, "it ended right after its start");
+    end_autostart(host, vm);
   } else if (context_.now >= start.until) {
     refuse(host, vm, "libvirt has not started it in time, and still may");
   } else {
@@ -190,7 +208,10 @@ void VmCommands::check_started(Host& host, const VmId& vm, const Start& start) {
 }
 
 void VmCommands::refuse(Host& host, const VmId& vm, std::string why) {
-  say(host, vm, {.code = ReasonCode::not_started, .detail = std::move(why)});
+  if (host.to_start.at(vm).kind == StartKind::autostart)
+    autostart_failed(host, vm, std::move(why));
+  else
+    say(host, vm, {.code = ReasonCode::not_started, .detail = std::move(why)});
   host.to_start.erase(vm);
   context_.touch_use(host);
 }

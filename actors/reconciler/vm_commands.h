@@ -1,4 +1,5 @@
-// Creates, starts and stops VMs for an operator.
+// Creates, starts and stops VMs for an operator. Also starts the VMs that are marked for
+// autostart, when their host has booted (autostart.cpp).
 //
 // A VM that waits to start already counts on its host. So nemuri wakes the host, reserves the VM's
 // memory, and moves other VMs away if necessary.
@@ -17,12 +18,19 @@ class VmCommands {
   void take(const input::StopAsked& event);
   void take(const input::StatusRead& event);
   void take(const input::ActDone& event);
+  void take(const input::InfoRead& event);
 
   /// Takes the next step for the VMs that wait for their start on this host.
   void go_on(Host& host);
+  /// Begins the next autostart that is due on this host.
+  void autostart(Host& host);
 
  private:
   void want(const HostId& on, const VmId& vm, const Start& start);
+  bool awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& attempts);
+  void end_autostart(Host& host, const VmId& vm);
+  void autostart_failed(Host& host, const VmId& vm, std::string why);
+  bool has_room(const Host& host, const Start& start) const;
   void ask_hosts(const VmId& vm);
   void step(Host& host, const VmId& vm, Start& start);
   void wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other);

@@ -238,10 +238,15 @@ Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
       return Error{Errc::refused, "this UUID is also the name of a VM on " + vm.actor.host().text +
                                       "; to stop that VM, give its own UUID " + id.text()};
   std::map<VmId, StartStep> starts;
-  for (const auto& [id, host] : pool.hosts)
+  const auto add = [&](const VmId& vm, const std::string& its_name, StartStep step) {
+    if (!pool.vms.contains(vm) && (uuid ? vm == *uuid : its_name == name)) starts.emplace(vm, step);
+  };
+  for (const auto& [id, host] : pool.hosts) {
     for (const auto& [vm, start] : host.to_start)
-      if (!pool.vms.contains(vm) && (uuid ? vm == *uuid : start.name == name))
-        starts.emplace(vm, start.step);
+      add(vm, start.name, start.step);
+    for (const auto& [vm, attempts] : host.autostart.pending)
+      add(vm, pool.name_of_vm(vm), StartStep::wanted);
+  }
   if (starts.empty()) {
     auto runs = find_vm(pool, name);
     const std::string why = runs.ok() ? why_not_stop(pool, runs.value()) : "";

@@ -93,7 +93,10 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   actors::clean_texts(vms);  // readers refuse control characters
   const bool other_vms = watch_.put(std::move(vms));
   machine_ = inventory.value().machine;
-  if (!other_vms && info_.facts == facts()) return;
+  const auto& pending = inventory.value().autostart;
+  const auto autostart = pending.empty() ? std::nullopt : std::optional{pending};
+  const bool other_starts = std::exchange(info_.autostart, autostart) != autostart;
+  if (!other_vms && !other_starts && info_.facts == facts()) return;
   if (first) info_.up_since = boottime();
   renew_info();
   if (first) sampling_.start();

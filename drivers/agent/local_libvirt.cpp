@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "drivers/agent/autostart.h"
 #include "drivers/agent/inspection.h"
 #include "drivers/agent/inventory.h"
 #include "drivers/libvirt_objects.h"
@@ -119,6 +120,7 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
 }
 
 Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
+  auto autostart = pending_autostart(connection, prober.settings().state_dir);
   std::string machine = read_machine(connection);
   const Domains domains{connection};
   if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
@@ -127,7 +129,7 @@ Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
   for (virDomainPtr domain : domains)  // a domain may have ended meanwhile
     if (auto vm = inspection.summary(definitions_of(domain))) inventory.push_back(*std::move(vm));
   std::ranges::sort(inventory, {}, &InventoryVm::vm);
-  return Inventory{std::move(machine), std::move(inventory)};
+  return Inventory{std::move(machine), std::move(inventory), std::move(autostart)};
 }
 
 Result<std::vector<std::string>> read_residents(virConnectPtr connection) {

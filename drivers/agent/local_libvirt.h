@@ -31,6 +31,7 @@ namespace drivers::agent {
 struct Inventory {
   std::string machine;  ///< the host's UUID in libvirt; empty: not known
   std::vector<actors::ports::InventoryVm> vms;
+  std::vector<actors::VmId> autostart;  ///< see pending_autostart()
 };
 
 class LocalLibvirt {

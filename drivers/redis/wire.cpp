@@ -61,6 +61,7 @@ bool good(const HostFacts& facts) {
 
 std::string fault_of(const HostInfo& info) {
   if (info.vms.size() > kMostVms) return "vms: " + std::to_string(info.vms.size()) + " VMs";
+  if (info.autostart && info.autostart->size() > kMostVms) return "autostart: too many VMs";
   if (info.capacity.count < 1 || info.capacity.count > kMostMcores)
     return "capacity_mcores: " + std::to_string(info.capacity.count);
   if (info.cores && (*info.cores < 1 || *info.cores > kMostVcpus))

@@ -81,7 +81,9 @@ void Models::ends(const Fault& fault) {
   if (fault.kind == FaultKind::shutdown_hangs) world_.finish_shutdown(*world_.find(fault.host));
   if (fault.kind == FaultKind::host_crash || fault.kind == FaultKind::switched_off) {
     const std::size_t host = *world_.find(fault.host);
-    if (faults_.now(FaultKind::host_crash, fault.host) || faults_.now(FaultKind::switched_off, fault.host)) return;
+    if (faults_.now(FaultKind::host_crash, fault.host) ||
+        faults_.now(FaultKind::switched_off, fault.host))
+      return;
     world_.boot(host);
     hypervisor_.reset(host);
   }

@@ -90,6 +90,7 @@ struct VmModel {
   std::int64_t dirty_bytes = 0;     ///< memory that it changes per second of CPU time
   LoadModel load;
   bool has_snapshot = false;
+  bool autostart = false;  ///< on every host that defines it
 };
 
 enum class FaultKind {

@@ -78,7 +78,16 @@ void SimAgent::booted() {
   gate_ = agent::CommandValidator{boot_};
   gate_.heard(epoch);
   revision_ = seq_ = 0;
+  hold_autostart();
   if (!dead_) begin_anew();
+}
+
+// As tools/debian/hold-autostart.
+void SimAgent::hold_autostart() {
+  autostart_.clear();
+  if (state_ == AgentState::down && !model().s3) return;
+  for (const auto& [vm, definition] : shared_.world.hosts()[host_].defined)
+    if (shared_.world.vms()[vm].model.autostart) autostart_.insert(vm);
 }
 
 void SimAgent::begin_anew() {
@@ -132,6 +141,10 @@ void SimAgent::put_info() {
                         std::nullopt,
                         {{.backends = {kShare}}}});
   }
+  for (const std::size_t vm : autostart_)
+    if (shared_.world.hosts()[host_].defined.contains(vm))
+      (info.autostart ? *info.autostart : info.autostart.emplace())
+          .push_back(shared_.world.vms()[vm].id);
   if (!silent()) shared_.outlet.write(std::move(info));
 }
 

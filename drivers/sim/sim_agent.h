@@ -34,6 +34,7 @@ class SimAgent {
   void reconnected();
   void hear(const actors::CommandId& id, const actors::ports::AgentCommand& command);
   void domains_changed();
+  void started(std::size_t vm) { autostart_.erase(vm); }
   void power_changed();
   /// A person shuts the host down.
   void stop();
@@ -51,6 +52,7 @@ class SimAgent {
   void end();
   void follow_name();
   void booted();
+  void hold_autostart();
   void power_off(std::optional<Duration> alarm);
   void begin_anew();
   void send_info(bool fresh);
@@ -103,6 +105,7 @@ class SimAgent {
   std::vector<Counter> counters_;                    ///< sorted by UUID, as in the stream `stats`
   std::optional<actors::ports::HostSample> frozen_;  ///< what samples_frozen repeats
   std::optional<Instant> told_to_sleep_;
+  std::set<std::size_t> autostart_;  ///< VMs that wait for their start since the boot
 };
 
 }  // namespace drivers::sim

@@ -70,7 +70,8 @@ void SimAgents::power_changed(std::size_t host) {
   agents_[host]->check();
 }
 
-void SimAgents::happened(std::size_t host, std::size_t /*vm*/, DomainEvent domain_event) {
+void SimAgents::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
+  if (shared_.world.domain(host, vm)) agents_[host]->started(vm);
   if (!changes_inventory(domain_event)) return;
   shared_.loop.after(kInventoryWritten, [this, host] { agents_[host]->domains_changed(); });
 }

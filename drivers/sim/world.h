@@ -152,6 +152,7 @@ class World {
   void end(std::size_t host, std::size_t vm, actors::ports::ShutoffReason how);
   void define(std::size_t host, std::size_t vm);
   void undefine(std::size_t host, std::size_t vm);
+  void mark_for_autostart(std::size_t vm) { vms_[vm].model.autostart = true; }
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
   void set_busy(std::size_t host, std::size_t vm, bool busy);

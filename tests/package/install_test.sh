@@ -101,7 +101,7 @@ make_machines() {
 network_of() { echo "${SCRATCH##*.}-$1"; }
 
 boot() { # boot MACHINE
-  local name=$1 network folder usage
+  local name=$1 network
   network=$(network_of "$name")
   ip netns add "$network"
   ip -n "$network" link add eth0 type veth peer name "$name" netns "$SWITCH"
@@ -109,6 +109,12 @@ boot() { # boot MACHINE
   ip -n "$network" link set lo up
   ip -n "$network" link set eth0 up
   ip -n "$SWITCH" link set "$name" master bridge up
+  power_on "$name"
+}
+power_on() { # power_on MACHINE
+  local name=$1 network folder usage
+  network=$(network_of "$name")
+  find /sys/fs/cgroup -depth -type d -path "*/$network*" -exec rmdir {} +
   for folder in /sys/fs/cgroup/{systemd,unified,cpuacct,}; do [ ! -e "$folder/cgroup.procs" ] || mkdir "$folder/$network"; done
   usage=/sys/fs/cgroup/cpuacct/$network # of a machine with cgroup v1
   [ -d "$usage" ] || usage=/sys/fs/cgroup/$network
@@ -171,6 +177,17 @@ stand_in_for_sleep() {
   POWER=$!
 }
 
+# srv3 becomes a server without S3. It has a VM that is marked for autostart, and that its owner has stopped.
+make_server() {
+  on srv1 'nemuri pool pause; nemuri wake srv3' && soon shows '^srv3 .* awake ' &&
+    sed s/vm1/vm2/ "$SCRATCH/srv2/root/vm.xml" >"$SCRATCH/srv3/root/vm.xml" &&
+    on srv3 'virsh define /root/vm.xml; virsh autostart vm2' &&
+    on srv1 'sed -i "s/name: srv3,/name: srv3, sleep_mode: poweroff,/" /etc/nemuri/conf.yaml
+      systemctl reload nemuri; nemuri pool resume'
+}
+is_off() { ! pgrep -f -- "--machine $1 --boot" && ! kill -0 "${INIT[$1]}"; }
+boot_server() { power_on srv3 && on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'; }
+
 check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb
 check "three machines with systemd" make_machines
@@ -201,6 +218,17 @@ check "to the second version" [ "$(version)" != "$OLD" ]
 check "both services run" units_are active
 check "the controller shows the VM" soon shows '^vm1 +srv1 '
 check "and that srv2 sleeps" soon shows "^srv2 .* asleep "
+check "srv3 has no S3 from now on" make_server
+check "its agent powers it off" soon is_off srv3
+check "the pool pauses" on srv1 'nemuri pool pause'
+check "srv3 boots" boot_server
+check "the controller shows srv3" soon shows '^srv3 .* awake '
+check "this boot starts no VM" on srv3 'virsh domstate vm2 | grep "shut off" && test -z "$(ls /var/lib/nemuri-agent/autostart)"'
+kill -KILL "${INIT[srv3]}"
+check "srv3 loses power" soon is_off srv3
+check "it boots, and libvirt starts no VM" eval 'power_on srv3 && on srv3 "virsh domstate vm2 | grep \"shut off\""'
+check "its agent starts" on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'
+check "nemuri starts the VM" soon shows '^vm2 +srv3 '
 check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "

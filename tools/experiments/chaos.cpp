@@ -17,7 +17,7 @@ namespace {
 constexpr Duration kLooks{40'000}, kBetweenLooks{1'000};  // a normal migration ends within kLooks
 constexpr Duration kGivenUp{10'000};                      // until an aborted precopy has ended
 constexpr Duration kSpare{60'000};
-constexpr Duration kSharedLink{180'000};  // VMs that leave a host together share its link
+constexpr Duration kSharedLink{180'000};   // VMs that leave a host together share its link
 constexpr Duration kBootsFail{3'600'000};  // a first shutdown and a first boot have long timeouts
 constexpr std::int64_t kKibPerGib = 1'048'576;
 constexpr std::uint64_t kOfFaults = 2;  // branch of the random generator; 1 is for the loads

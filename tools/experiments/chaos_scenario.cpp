@@ -144,11 +144,12 @@ std::vector<HostModel> equal_hosts(Random random) {
 
 // Turns most hosts into servers without S3. They boot faster than real ones, so that a seed has
 // several cycles. Some shutdowns hang, and people switch hosts off.
-void use_servers(Random random, Scenario& out) {
+void use_servers(Random random, bool with_faults, Scenario& out) {
   if (random.chance(500)) out.settings.power.max_cycles = random.between(0, 2);
   for (HostModel& host : out.hosts) {
     if (random.chance(200)) continue;
     host.s3 = false;
+    host.plan.wake_methods = {"wol"};
     host.alarm = random.chance(500);
     host.plan.verify = SuspendCheck::none;
     host.plan.reads_power = random.chance(750);
@@ -156,9 +157,32 @@ void use_servers(Random random, Scenario& out) {
     host.resume_takes = ms(random, 5'000, 45'000);
     const Duration at = ms(random, 0, kCalm.count() - 1'000);
     const auto kind = random.chance(500) ? FaultKind::shutdown_hangs : FaultKind::switched_off;
-    if (random.chance(200))
-      out.faults.push_back({kind, host.plan.name, at, std::min(at + ms(random, 1'000, 90'000), kCalm)});
+    if (random.chance(200) && with_faults)
+      out.faults.push_back(
+          {kind, host.plan.name, at, std::min(at + ms(random, 1'000, 90'000), kCalm)});
   }
+}
+
+// An autostart would also start a VM that its owner has stopped, so these VMs have no flag.
+void mark_for_autostart(Scenario& out) {
+  std::erase_if(out.faults, [](const Fault& one) { return one.kind == FaultKind::guest_off; });
+  for (std::size_t vm = 0; vm < out.vms.size(); ++vm)
+    out.vms[vm].autostart = std::ranges::all_of(out.deeds, [&](const ManualAction& deed) {
+      return deed.vm != vm || deed.kind == ManualActionKind::migrate ||
+             deed.kind == ManualActionKind::migrate_bare;
+    });
+}
+
+// All hosts and the controller lose power, and return one by one.
+void cut_power(Random random, Scenario& out) {
+  const Duration at = ms(random, 10'000, 120'000);
+  out.faults.push_back({FaultKind::controller_killed, {}, at, at + ms(random, 10'000, 60'000)});
+  std::erase_if(out.faults, [&](const Fault& one) {
+    return one.kind == FaultKind::controller_killed && one.at != at;
+  });
+  for (const HostModel& host : out.hosts)
+    out.faults.push_back(
+        {FaultKind::host_crash, host.plan.name, at, at + ms(random, 10'000, 60'000)});
 }
 
 std::vector<LoadStep> load(Random random, std::int64_t vcpus) {
@@ -212,7 +236,9 @@ Scenario chaos_scenario(ChaosSeed seed) {
   out.vms = vms(random.branch(4), out.hosts);
   out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
   out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
-  if (seed.seed % 4 == 3) use_servers(random.branch(9), out);
+  if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
+  if (seed.seed % 8 == 7) mark_for_autostart(out);
+  if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
   for (const HostModel& host : out.hosts)
     out.settings.hosts.push_back(host.plan);
   return out;

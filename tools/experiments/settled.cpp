@@ -162,10 +162,12 @@ class Look {
     const auto& power = reconciler_.pool().settings.power;
     const bool to_prove = power.wake_test == actors::WakeTestMode::required &&
                           !known.actor.record().woke_at();  // still waits for its test
-    if (awake && !used && known.actor.sleeps_if_empty() && !known.reserve && !to_prove &&
-        !is_tried_again(known))
+    if (awake && !used && known.autostart.pending.empty() && known.actor.sleeps_if_empty() &&
+        !known.reserve && !to_prove && !is_tried_again(known))
       wrong("awake for nothing", name);
     look_at_admission(known);
+    for (const auto& [vm, attempts] : known.autostart.pending)
+      if (attempts.failures == 0) wrong("not started, and nobody was told", vm.text());
   }
 
   // A precopy of a busy VM may never end. With the short cool-downs of a chaos run, the next

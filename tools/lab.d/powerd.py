@@ -38,14 +38,6 @@ def suspend(tool, home):
     return "ok" if done.returncode == 0 else "refused: " + done.stderr.strip()
 
 
-def shut_down(tool, home):
-    """With the file `hang-shutdown`, the host stays on."""
-    host = os.path.basename(home)
-    log(f"{host} asks to shut down")
-    words = ("agent", host, "stop") if os.path.exists(f"{home}/hang-shutdown") else ("shutdown", host)
-    subprocess.run([tool, *words], check=False)
-
-
 def serve(server, tool, home):
     connection, _ = server.accept()
     with connection:
@@ -56,7 +48,7 @@ def serve(server, tool, home):
                 connection.sendall(suspend(tool, home).encode() + b"\n")
             if request == b"shutdown":
                 connection.sendall(b"ok\n")
-                shut_down(tool, home)
+                subprocess.run([tool, "shutdown", os.path.basename(home)], check=False)
         except OSError as error:
             log(f"{home}: {error}")
 

@@ -1,0 +1,81 @@
+// Starts the VMs that libvirt would have started at a boot, unless they run elsewhere by now.
+// Source: design.md §6 "Autostart".
+#include "actors/backoff.h"
+#include "actors/pool/shut_off.h"
+#include "actors/reconciler/vm_commands.h"
+
+namespace actors {
+
+namespace {
+
+// After a power cut, some hosts boot slower than others, and one may be broken.
+constexpr Duration kWaitsForHosts{300'000};
+constexpr Duration kFirstRetry{15'000}, kLatestRetry{600'000};
+constexpr Duration kEachStart{1'000}, kMostAtOnce{600'000};  // each start asks all hosts
+
+}  // namespace
+
+// The agent's list lags behind, so a VM that has run must not become pending again in this boot.
+void VmCommands::take(const input::InfoRead& event) {
+  Host* host = pool_.find(event.host);
+  if (!host || !host->actor.info()) return;
+  const ports::HostInfo& info = *host->actor.info();
+  std::set<VmId> listed;
+  if (info.autostart && info.state == ports::AgentState::up)
+    listed.insert(info.autostart->begin(), info.autostart->end());
+  Autostart& all = host->autostart;
+  for (const auto& [vm, attempts] : std::map{all.pending})
+    if (!listed.contains(vm)) end_autostart(*host, vm);
+  const bool booted = std::exchange(all.boot, info.boot) != info.boot;
+  std::erase_if(all.done, [&](const VmId& vm) { return booted || !listed.contains(vm); });
+  for (const VmId& vm : listed)
+    if (!all.done.contains(vm)) all.pending.try_emplace(vm);
+}
+
+void VmCommands::autostart(Host& host) {
+  if (host.autostart.pending.empty() || !host.to_start.empty() || !host.actor.answers() ||
+      host.actor.in_maintenance() || host.searches.debt(context_.now) > kMostAtOnce)
+    return;
+  for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
+    auto& [id, attempts] = *next++;
+    const VmEntry& vm = pool_.inventory.at(id);
+    if (vm.is_followed() || vm.is_inherited() || !vm.on(host.name()).is_shut_off()) continue;
+    if (vm.runs()) {
+      if (pool_.connected(vm.home)) end_autostart(host, VmId{id});
+    } else if (context_.now >= attempts.next && !awaits_hosts(host, id, attempts)) {
+      host.searches.spend(context_.now, kEachStart);
+      return want(host.name(), id, {.name = pool_.name_of_vm(id), .kind = StartKind::autostart});
+    }
+  }
+}
+
+bool VmCommands::awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& attempts) {
+  constexpr Duration kAgain{1'000};
+  const reactor::Instant until = host.actor.connection().since + kWaitsForHosts;
+  const auto other = context_.now < until ? may_run_on(pool_, vm) : std::nullopt;
+  if (!other) return false;
+  if (std::exchange(attempts.next, context_.now + kAgain) == reactor::Instant{})
+    say(host, vm, {ReasonCode::autostart_waits, {(until - context_.now).count()}, {}, other->text});
+  return true;
+}
+
+void VmCommands::autostart_failed(Host& host, const VmId& vm, std::string why) {
+  constexpr std::int64_t kMostFailures = 16;
+  const auto found = host.autostart.pending.find(vm);
+  if (found == host.autostart.pending.end()) return;
+  Autostart::Attempts& attempts = found->second;
+  attempts.next = context_.now + doubled(kFirstRetry, attempts.failures, kLatestRetry);
+  attempts.failures = std::min(attempts.failures + 1, kMostFailures);
+  say(host, vm,
+      {.code = ReasonCode::autostart_failed, .detail = std::move(why), .clears_at = attempts.next});
+}
+
+void VmCommands::end_autostart(Host& host, const VmId& vm) {
+  const auto ended = host.autostart.pending.extract(vm);
+  if (!ended) return;
+  host.autostart.done.insert(vm);
+  if (ended.mapped().failures > 0) say(host, vm, {ReasonCode::autostart_over});
+  context_.touch_use(host);
+}
+
+}  // namespace actors
