@@ -193,6 +193,13 @@ std::int64_t ClusterView::hosts_needed() const {
   return left == 0 ? 0 : left + pool_->settings.power.failover_hosts;
 }
 
+Mcores ClusterView::free_cpu() const {
+  Mcores sum;
+  for (const HostView& room : all())
+    if (room.wait && room.vms > 0) sum = sum + minus(room.most, room.used).cpu;
+  return sum;
+}
+
 // `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a slow wake.
 ClusterView::Cost ClusterView::cost_of(const HostView& room, const Load& need,
                                        const VmActor* vm) const {

@@ -55,6 +55,8 @@ class ClusterView {
   /// How many usable hosts must be awake: those with VMs, plus spares for
   /// `power.failover_hosts`.
   std::int64_t hosts_needed() const;
+  /// The CPU that the hosts with VMs can still admit.
+  Mcores free_cpu() const;
 
  private:
   using Cost = std::array<std::int64_t, 7>;

@@ -218,12 +218,14 @@ class Packer {
   }
 
   // Moves all VMs of the host, or none. None if it would then stay awake for
-  // power.failover_hosts.
+  // power.failover_hosts or for the headroom.
   bool empty(const Host& host) {
     const std::size_t moves = proposals_.size();
     const bool no_spare = pool_.settings.power.failover_hosts == 0;
     const std::int64_t needed = no_spare ? 0 : cluster_.hosts_needed();
-    if (move_all(host) && (no_spare || cluster_.hosts_needed() < needed)) return true;
+    if (move_all(host) && (no_spare || cluster_.hosts_needed() < needed) &&
+        (pool_.headroom == Mcores{} || cluster_.free_cpu() >= pool_.headroom))
+      return true;
     cluster_.undo(moves);
     proposals_.resize(moves);
     return false;

@@ -55,27 +55,51 @@ std::int64_t Reserve::wanted(Instant now, Duration wake_takes,
   return most;
 }
 
+Mcores Reserve::headroom(Instant now, const Pool& pool) {
+  constexpr Duration kHostsReport{60'000};  // after a start; their first samples are no growth
+  if (observe_at_ == Instant{}) observe_at_ = now + kHostsReport;
+  if (now < observe_at_) return pool.headroom;
+  observe_at_ = now + Growth::kEvery;
+  const PowerProfile* fastest = nullptr;
+  Mcores load;
+  for (const Host* host : pool.in_order()) {
+    const PowerProfile& profile = host->actor.profile();
+    if (profile.may_sleep && (!fastest || profile.up_takes < fastest->up_takes)) fastest = &profile;
+    if (!host->use.residents.empty())
+      load = load + host->load.average(pool.settings).value_or(host->load.latest());
+  }
+  if (!fastest || !fastest->is_slow()) return {};
+  growth_.observe(now, load, fastest->up_takes);
+  return growth_.likely();
+}
+
 // Prefers awake hosts, so that we never wake one host while another falls asleep.
 std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
   const std::int64_t most = std::max(
       spare_hosts(pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  if (most == 0) return {};
+  Mcores free = pool.headroom > Mcores{} ? ClusterView{pool}.free_cpu() : Mcores{};
+  if (most == 0 && free >= pool.headroom) return {};
   const bool rotate = pool.settings.power.rotate;
   using Rank = std::tuple<int, bool, std::int64_t, std::size_t>;
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
-    if (const auto place = wait_for(*host);
-        place && Pool::needed_by(*host) == 0 && host->terms.spare)
+    if (const auto place = wait_for(*host); place && Pool::needed_by(*host) == 0 &&
+                                            host->terms.spare &&
+                                            !host->actor.rejections().why_not_ready())
       ranked.emplace_back(Rank{*place, host->actor.sleeps_if_empty(),
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
-  if (std::ssize(ranked) > most) ranked.resize(static_cast<std::size_t>(most));
   std::set<const Host*> out;
-  for (const auto& [rank, host] : ranked)
+  for (const auto& [rank, host] : ranked) {
+    // A host wakes only if half of the headroom is gone, so that it does not go on and off.
+    const bool is_up = host->reserve || host->actor.state() == HostState::awake;
+    if (std::ssize(out) >= most && (is_up ? free : free + free) >= pool.headroom) break;
     out.insert(host);
+    free = free + host->terms.admission.most.cpu;
+  }
   return out;
 }
 

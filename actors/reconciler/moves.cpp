@@ -150,8 +150,9 @@ void Moves::choose_reserve() {
   constexpr Duration kEvery{1'000};
   const PowerSettings& power = pool_.settings.power;
   const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
-  if ((power.reserve == 0 && power.failover_hosts == 0) || (!changed && context_.now < reserve_at_))
-    return;
+  const Mcores before = std::exchange(pool_.headroom, reserve_.headroom(context_.now, pool_));
+  const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || pool_.headroom > Mcores{};
+  if (before == pool_.headroom && (!wanted || (!changed && context_.now < reserve_at_))) return;
   reserve_at_ = context_.now + kEvery;
   const std::set<const Host*> chosen = reserve_.choose(context_.now, pool_);
   for (auto& [id, host] : pool_.hosts)

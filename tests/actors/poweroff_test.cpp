@@ -1,4 +1,5 @@
 // Servers without S3, with default settings: they shut down in 30 s, and boot for minutes.
+#include "actors/policy/growth.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -271,4 +272,45 @@ TEST_CASE("poweroff: a person switches a host on: it counts as booting, and stay
   CHECK(world.state("s1") == HostState::awake);
   CHECK(world.wakes("s1") == 0);
   CHECK(world.seen("s1").actor.record().tried() == 0);
+}
+
+TEST_CASE("poweroff: a host boots without its storage: an alert, before any VM needs it") {
+  World world = at_night();
+  one_peak(world);
+  reach(world, HostState::asleep);
+  world.fail("s1", FaultKind::storage_lost);
+  world.give(input::HostWanted{{"s1"}});
+  reach(world, HostState::awake);
+  world.run(1min);
+  CHECK(alerts(world, host_not_ready));
+  world.mend("s1", FaultKind::storage_lost);
+  world.run(1min);
+  CHECK(world.reconciler().alerts().open().empty());
+}
+
+TEST_CASE("poweroff: the pool keeps room for a growth that it has seen in three hours") {
+  Settings settings = of_servers(1);
+  settings.policy = "pack";
+  settings.power.max_cycles = 0;
+  World world = with_servers(settings);
+  world.add("a", "wh1", 100);
+  world.add("b", "wh1", 600);
+  world.run(10min);
+  for (int hour = 0; hour < 4; ++hour) {
+    CAPTURE(hour);
+    world.run(1h);
+    CHECK(world.up("s1") == (hour == 3));
+    world.load("a", 550);
+    REQUIRE(world.run_until([&] { return world.place("a") != world.place("b"); },
+                            hour == 3 ? 30s : 5min));
+    world.load("a", 100);
+  }
+}
+
+TEST_CASE("poweroff: a growth is forgotten after a day") {
+  Growth growth;
+  for (Duration at{}; at < 30h; at += 1min) {
+    growth.observe(reactor::Instant{at}, {at < 3h && at % 1h == 30min ? 5'000 : 1'000}, 4min);
+    CHECK(growth.likely() == Mcores{at >= 150min && at < 24h ? 4'000 : 0});
+  }
 }
