@@ -63,7 +63,7 @@ void count_samples(std::vector<Input>& inputs) {
 }  // namespace
 
 ports::JournalFields to_fields(JournalEntry entry) {
-  ports::JournalFields out{{"v", "2"},
+  ports::JournalFields out{{"v", std::to_string(kJournalFormat)},
                            {"kind", std::string{name_of(entry.kind)}},
                            {"run", entry.run},
                            {"turn", std::to_string(entry.turn)},
@@ -90,7 +90,8 @@ Result<JournalEntry> read_entry(const ports::JournalFields& fields) {
   in.number("t_ms", t);
   in.number("wall_ms", wall);
   const std::string* kind = in.find("kind");
-  if (version != 2 || !kind || !fields_detail::from_text(*kind, entry.kind)) in.fail("kind");
+  if (version != kJournalFormat || !kind || !fields_detail::from_text(*kind, entry.kind))
+    in.fail("kind");
   if (const std::string* run = in.find("run")) entry.run = *run;
   if (const std::string* by = in.find("version")) entry.version = *by;
   entry.t = reactor::Instant{Duration{t}};

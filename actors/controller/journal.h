@@ -9,6 +9,9 @@
 
 namespace actors {
 
+/// Increase this when earlier entries can no longer be read or replayed.
+inline constexpr std::int64_t kJournalFormat = 3;
+
 enum class EntryKind {
   start,     ///< a reconciler started; has the version and its full state
   turn,      ///< inputs, changes, effects

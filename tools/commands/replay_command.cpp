@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "actors/controller/replay.h"
+#include "actors/ports/text.h"
 #include "drivers/redis/long_entries.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/journal_source.h"
@@ -44,7 +45,7 @@ Result<std::vector<JournalEntry>> read_runs(JournalSource& source, const ReplayO
   auto all = std::move(entries).value();
   for (auto& fields : all) {
     if (!options.all_runs && !options.tail && field_of(fields, "run") != last) continue;
-    if (field_of(fields, "v") == "1") {
+    if (actors::to_number(field_of(fields, "v"), 1, actors::kJournalFormat - 1)) {
       ++old;
       continue;
     }
