@@ -27,7 +27,8 @@ void HostActor::update_profile(const HostTurn& turn) {
 
 void HostActor::report_sleep_mode(const HostTurn& turn) const {
   if (!may_sleep() || (!profile_.powers_off() && !turn.settings.dry_run)) return;
-  report(turn, {.code = sleeps_by, .detail = how_it_sleeps(config_, turn.settings.power, *info_->facts)});
+  report(turn,
+         {.code = sleeps_by, .detail = how_it_sleeps(config_, turn.settings.power, *info_->facts)});
 }
 
 Duration HostActor::time_until_ready(Instant now) const {

@@ -215,12 +215,14 @@ Instant PowerMachine::poll_at(const PowerProfile& profile) const {
 }
 
 // An unreachable host may be asleep, and a wake is harmless. Each method is tried once while
-// the host stays unreachable.
+// the host stays unreachable. If Redis knows nothing about the host, nemuri tries again later,
+// because nothing else would ever wake it.
 PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
   if (turn.profile.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
-  const auto next = first ? waking_.begin(turn.now)
-                          : waking_.failed(turn.now, waking_.requests() - 1, turn.profile);
+  const bool again = stranger_ && turn.now - waking_.turn_since() >= turn.settings.max_backoff;
+  const auto next = first || again ? waking_.begin(turn.now)
+                                   : waking_.failed(turn.now, waking_.requests() - 1, turn.profile);
   if (next) turn.out.effects.emplace_back(*next);
   return first ? Next{Step{unreachable, {.code = host_unseen}}} : Next{};
 }
@@ -416,7 +418,12 @@ PowerMachine::Next PowerMachine::give_up_wake(const Turn& turn) {
   return fail(turn, wake_timed_out, what_was_tried(turn.profile, waking_));
 }
 
+// A server that answers after a failed shutdown or boot has probably been repaired.
 PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
+  if (turn.profile.powers_off() && (down_ || goodbye_at_) && heard(turn) && sampled_ > since_) {
+    used(turn, {"it has booted after a fault"});
+    return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
+  }
   if (turn.now < until_) return {};
   Reason reason{.code = backoff_over, .values = {failures_}};
   if (heard(turn)) return Step{awake, std::move(reason)};

@@ -35,9 +35,11 @@ SleepMode sleep_mode(const HostConfig& config, const ports::HostFacts& facts) {
                                                              : SleepMode::suspend;
 }
 
-std::string how_it_sleeps(const HostConfig& config, const PowerSettings& settings, const ports::HostFacts& facts) {
+std::string how_it_sleeps(const HostConfig& config, const PowerSettings& settings,
+                          const ports::HostFacts& facts) {
   if (!config.may_sleep || never_sleeps(config, settings)) return "never sleeps, as conf.yaml says";
-  if (!facts.duties.empty() && !config.sleeps_on_duty) return "never sleeps, because other machines need it";
+  if (!facts.duties.empty() && !config.sleeps_on_duty)
+    return "never sleeps, because other machines need it";
   if (config.sleep == SleepChoice::suspend && facts.can_suspend == false)
     return "cannot sleep, because it has no S3; remove its sleep_mode from conf.yaml";
   const std::string mode = "sleeps by " + std::string{name_of(sleep_mode(config, facts))};

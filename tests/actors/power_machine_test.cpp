@@ -252,8 +252,10 @@ TEST_CASE("host: faulty: each failure doubles the back-off, up to its limit") {
 namespace {
 
 HostEvent any_event(Dice& dice) {
-  switch (dice.roll(14)) {
-    case 0: return Needed{dice.roll(2), dice.one_in(2), false, dice.one_in(4), dice.one_in(4)};
+  switch (dice.roll(15)) {
+    case 0:
+      return Needed{dice.roll(2), dice.one_in(2), false,
+                    dice.one_in(4) ? std::optional{10s} : std::nullopt, dice.one_in(4)};
     case 10: return WakeFailed{dice.roll(3)};
     case 1: return kNobody;
     case 2: return Connected{dice.one_in(2)};
@@ -266,6 +268,7 @@ HostEvent any_event(Dice& dice) {
     case 7: return CommandLost{"gone"};
     case 8: return PowerRead{static_cast<Power>(dice.roll(3))};
     case 11: return PowerRead{};
+    case 13: return ReportedStop{};
     case 12: return ManualUse{"by a test"};
     case 9:
       return SamplesIgnored{dice.one_in(2) ? std::optional{Reason{.code = ReasonCode::samples_zero}}
@@ -281,6 +284,8 @@ TEST_CASE("host: snapshot: from any of them the rest of the run comes out the sa
     Dice dice{seed};
     HostLife live;
     HostLife again;
+    if (seed % 2 == 1) live.plan.mode = ports::SleepMode::poweroff;
+    if (seed % 4 == 3) live.plan.verify = SuspendCheck::s3;
     for (int i = 0; i < 300; ++i) {
       again = live;
       again.actor = restored(live.actor);

@@ -114,14 +114,16 @@ class LogindBus {
 
   /// The double of Debian 12 does not know these methods.
   void add_poweroff() {
-    REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "CanPowerOff", "", "s", "ret = 'yes'"));
+    REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "CanPowerOff", "", "s",
+                 "ret = 'yes'"));
     REQUIRE(call(kService, kPath, kMock, "AddMethod", "sssss", kManager, "PowerOff", "b", "", ""));
   }
 
   /// How often the method was called.
   int suspends(const char* method = "Suspend") {
     sd_bus_message* reply = nullptr;
-    REQUIRE(sd_bus_call_method(bus_, kService, kPath, kMock, "GetMethodCalls", nullptr, &reply, "s", method) >= 0);
+    REQUIRE(sd_bus_call_method(bus_, kService, kPath, kMock, "GetMethodCalls", nullptr, &reply, "s",
+                               method) >= 0);
     REQUIRE(sd_bus_message_enter_container(reply, 'a', "(tav)") >= 0);
     int calls = 0;
     while (sd_bus_message_skip(reply, "(tav)") > 0)

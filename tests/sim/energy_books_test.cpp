@@ -3,6 +3,7 @@
 
 #include "actors/energy/books.h"
 #include "tools/commands/power_fit.h"
+#include "tools/experiments/experiment.h"
 #include "tools/experiments/simulation.h"
 
 using namespace drivers::sim;
@@ -72,6 +73,38 @@ TEST_CASE("energy books: by meter: within 2 % of what the hosts used, and two of
   CHECK(day.joules.used[static_cast<std::size_t>(actors::Cause::sleep)] > 0);
   CHECK(day.joules.ideal <= day.joules.total());
   CHECK(day.joules.total() < day.joules.all_awake);
+}
+
+// h1 is off for most of the time. Its alarm rings twice, and no VM needs it.
+constexpr const char* kServers = R"(
+length: 1800s
+conf: {power: {max_sleep: 10m}}
+link: {bandwidth_mb_s: 100}
+hosts:
+  - {name: "h{n}", count: 2, cores: 2, memory: 16GiB, s3: false, suspend_takes: 30s, resume_takes: 60s}
+vms:
+  - {name: a, on: h0, memory: 1GiB, load: [{at: 0s, cpu: 40%}]}
+)";
+
+TEST_CASE("energy books: the estimate knows hosts that are off or boot") {
+  Simulation run{std::get<Scenario>(read_scenario(kServers))};
+  EnergyBooks books{actors::ports::PowerModel{}};
+  for (Duration at{1'000}; at <= Duration{1'800'000}; at += Duration{1'000}) {
+    run.run_until(Instant{at});
+    books.book(Instant{at}, run.reconciler().pool());
+    const auto state = run.reconciler().pool().hosts.at({"h1"}).actor.state();
+    if (state == actors::HostState::asleep) CHECK(books.power_of({"h1"}) == 10'000);
+    if (state == actors::HostState::waking) CHECK(books.power_of({"h1"}) == 68'900);
+  }
+  CHECK(books.sum().used[static_cast<std::size_t>(actors::Cause::transition)] > 3 * 30 * 53);
+}
+
+TEST_CASE("summary: it counts wakes, useless wakes and cycles") {
+  const auto run =
+      experiments::run(std::get<Scenario>(read_scenario(kServers)), RunKind::postcopy, {});
+  CHECK(run.summary.wakes == 2);
+  CHECK(run.summary.useless_wakes == 2);
+  CHECK(run.summary.max_cycles_per_day == 3);
 }
 
 TEST_CASE("energy books: estimated: within 5 %, and nothing counts as measured") {

@@ -85,9 +85,9 @@ TEST_CASE("sim: a run leaves a table, a summary, its seconds, a journal and a re
   const Json runs = workspace.runs("result");
   REQUIRE(runs.size() == 1);
   const std::vector<std::string> keys{
-      "seed",          "policy",          "migration",  "energy_j",
-      "saved_pct",     "eliminated_pct",  "lost_cpu_s", "migrations",
-      "hosts_on_mean", "downtime_ms_p99", "slatah_pct", "pdm_pct"};
+      "seed",           "policy",     "migration",  "energy_j",      "saved_pct",
+      "eliminated_pct", "lost_cpu_s", "migrations", "hosts_on_mean", "downtime_ms_p99",
+      "slatah_pct",     "pdm_pct",    "wakes",      "useless_wakes", "max_cycles_per_day"};
   CHECK(runs[0].size() == keys.size());
   for (const std::string& key : keys)
     CHECK(runs[0].contains(key));

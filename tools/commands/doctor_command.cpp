@@ -66,7 +66,8 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   loop.run();
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)
-      out.hosts[i].sleep = how_it_sleeps(config.settings.hosts[i], config.settings.power, *info->facts);
+      out.hosts[i].sleep =
+          how_it_sleeps(config.settings.hosts[i], config.settings.power, *info->facts);
   return out;
 }
 

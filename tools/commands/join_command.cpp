@@ -68,9 +68,11 @@ ipmitool lan print 2>/dev/null | awk '/^IP Address  /{print "its BMC has the add
 )";
 
 std::string how_it_sleeps(const actors::Settings& settings, const std::string& host, bool has_s3) {
-  const auto config = std::ranges::find(settings.hosts, actors::HostId{host}, &actors::HostConfig::name);
+  const auto config =
+      std::ranges::find(settings.hosts, actors::HostId{host}, &actors::HostConfig::name);
   if (config == settings.hosts.end()) return "is not in conf.yaml";
-  return actors::how_it_sleeps(*config, settings.power, {.qemu_user = {}, .address_here = {}, .can_suspend = has_s3});
+  return actors::how_it_sleeps(*config, settings.power,
+                               {.qemu_user = {}, .address_here = {}, .can_suspend = has_s3});
 }
 
 /// Waits until the host has fetched the script, and then until its agent has reported.
@@ -123,8 +125,8 @@ int join(const JoinOptions& options) {
   const std::string script = fmt::format(
       kScript, fmt::arg("secret", secret.value()), fmt::arg("host", options.host),
       fmt::arg("pool", pool), fmt::arg("address", options.address), fmt::arg("redis", listen),
- fmt::arg("with_s3", how_it_sleeps(config->settings, options.host, true)),
- fmt::arg("without_s3", how_it_sleeps(config->settings, options.host, false)));
+      fmt::arg("with_s3", how_it_sleeps(config->settings, options.host, true)),
+      fmt::arg("without_s3", how_it_sleeps(config->settings, options.host, false)));
   const std::string token =
       drivers::redis::random_hex(16) + drivers::redis::certificate_in(secret.value());
   const std::string key = drivers::redis::Keys{pool}.join(token);

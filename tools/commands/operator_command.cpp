@@ -140,9 +140,12 @@ int wait_until_done(const char* command, const HostOptions& options, LeftIn left
 
 void say_if_empty(const Json& host) {
   const std::string name = host.value("name", "");
-  const Json& power = host["power"];
-  if (host["state"] == "asleep" && power["sleep_mode"] == "poweroff" && power.value("alarm_works", false))
-    fmt::print("{} is off, but its clock will switch it on (power.max_sleep); unplug it before you open it\n", name);
+  const Json power = host.value("power", Json::object());
+  if (host["state"] == "asleep" && power.value("alarm_works", false))
+    fmt::print(
+        "{} is off, but its clock will switch it on (power.max_sleep); unplug it before you open "
+        "it\n",
+        name);
   if (reason_if(host, "may_be_on").empty()) return fmt::print("no VM runs on {} any more\n", name);
   fmt::print("{} has not answered, so nemuri cannot see whether VMs run there\n", name);
 }

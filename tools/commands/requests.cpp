@@ -147,7 +147,8 @@ Requests::Answer Requests::want(const Request& request) {
   for (const HostId& id : request.hosts.value_or(std::vector<HostId>{})) {
     controller_.command(input::HostWanted{id});
     const auto& hosts = controller_.reconciler().pool().hosts;
-    if (hosts.contains(id) && hosts.at(id).actor.in_maintenance()) out["maintenance"].push_back(id.text);
+    if (hosts.contains(id) && hosts.at(id).actor.in_maintenance())
+      out["maintenance"].push_back(id.text);
   }
   return out;
 }

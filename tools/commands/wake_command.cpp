@@ -147,7 +147,8 @@ std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId
 
 /// Asks the controller to keep these hosts awake. It may be about to put one to sleep. Returns
 /// the hosts that are in maintenance. None: no controller answers.
-std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSettings& settings, const std::vector<HostId>& hosts) {
+std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSettings& settings,
+                                                    const std::vector<HostId>& hosts) {
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
@@ -173,7 +174,8 @@ int wake_them(const WakeOptions& options) {
   if (options.all && in_maintenance)
     for (const std::string& name : *in_maintenance) {
       std::erase(hosts, HostId{name});
-      std::printf("%s: not woken, because it is in maintenance; name it to wake it\n", name.c_str());
+      std::printf("%s: not woken, because it is in maintenance; name it to wake it\n",
+                  name.c_str());
     }
   const std::size_t failed = wake(config->drivers.wake, hosts, reactor::Duration{options.watch_ms});
   std::printf("%zu of %zu requests sent. `nemuri status` shows when a host is awake.\n",
