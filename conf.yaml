@@ -28,10 +28,7 @@ migration:
   mode: postcopy
 
 power:
-  idle_before_sleep: 5m           # an empty host stays awake for this time
   failover_hosts: 1               # enough memory stays awake for the VMs of one failed host
-  wake_method_timeout: 2m         # then nemuri tries the next entry of `wake`
-  wake_timeout: 5m                # then nemuri wakes another host
 
 energy:
   price: 0.30 EUR                 # of a kWh; nemuri reads the watts from the BMCs
