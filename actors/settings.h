@@ -123,7 +123,7 @@ struct PowerSettings {
   std::int64_t failover_hosts = 0;         ///< keep room awake for this many failed hosts
   std::vector<std::string> never_sleep;    ///< host names or labels
   bool rotate = false;                     ///< hosts sleep about equally often
-  Duration max_sleep{12LL * 3'600'000};    ///< a sleeping host wakes itself after this time; 0: off
+  std::optional<Duration> max_sleep;       ///< then a host wakes itself; 0: never; none: auto
   std::optional<std::int64_t> max_cycles;  ///< sleeps of a host in 24 h; 0: no limit; none: auto
   static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",

@@ -31,12 +31,14 @@ void HostActor::report_sleep_mode(const HostTurn& turn) const {
          {.code = sleeps_by, .detail = how_it_sleeps(config_, turn.settings.power, *info_->facts)});
 }
 
+// A boot that is overdue probably hangs, so each other host is better.
 Duration HostActor::time_until_ready(Instant now) const {
   const auto left_of = [&](Duration takes) {
     return std::max(takes - (now - since()), Duration{});
   };
   if (state() == suspending) return left_of(profile_.down_takes) + profile_.up_takes;
-  if (state() == waking) return left_of(profile_.up_takes);
+  const bool overdue = profile_.is_slow() && now - since() > profile_.up_takes * 3 / 2;
+  if (state() == waking) return overdue ? profile_.up_timeout : left_of(profile_.up_takes);
   return state() == awake ? Duration{} : profile_.up_takes;
 }
 
@@ -98,6 +100,7 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
 }
 
 // A host that has just woken waits one turn, because the next turn may choose it for the reserve.
+// After a power cut of the whole pool, only its last info shows that a host had VMs.
 Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
   if (in_maintenance()) return {};
   const PowerSettings& power = turn.settings.power;
@@ -110,11 +113,13 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
       may_begin_test(turn))
     begin_test(turn);
   const bool tested = power.wake_test == WakeTestMode::off || record_.proven(turn.now, power);
-  return {.vms = demand.vms,
+  const std::int64_t listed = info_ && !power_.heard_once() ? std::ssize(info_->vms) : 0;
+  return {.vms = std::max(demand.vms, listed),
           .may_suspend = free && (tested || test_ == WakeTest::running),
           .stranger = !info_ && demand.leads && !turn.settings.dry_run,
           .test_sleep = test_sleep(power),
-          .reserve = demand.reserve && test_ == WakeTest::none};
+          .reserve = demand.reserve && test_ == WakeTest::none,
+          .watched = demand.watched};
 }
 
 // Reports why the host stays awake although nothing needs it. Each reason is reported once.
@@ -156,8 +161,8 @@ void HostActor::send(const HostTurn& turn, ports::CommandKind kind) {
   const Duration ttl = std::min(Duration{10'000}, power.suspend_timeout);
   ports::AgentCommand command{kind, boot(), epoch_for(turn.epoch), ttl, suspend_command_};
   if (suspends && power.manual_grace > Duration{}) command.manual_grace = power.manual_grace;
-  if (suspends && power.max_sleep > Duration{})
-    command.wake_after = test_alarm_.value_or(power.max_sleep);
+  if (suspends && profile_.max_sleep > Duration{})
+    command.wake_after = test_alarm_.value_or(profile_.max_sleep);
   if (suspends && profile_.powers_off()) command.mode = profile_.mode;
   turn.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
@@ -168,15 +173,19 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
   const auto& [from, to, why] = change;
   const Waking& wake = power_.last_wake();
   const bool woken = from == waking && wake.requests() > 0;
-  const bool slept = info_ && (profile_.powers_off() || boot() == slept_boot_);
+  const bool slept =
+      info_ && (profile_.powers_off() ? !slept_boot_.text.empty() : boot() == slept_boot_);
   const bool proves = woken && to == awake && slept && !power_.refused_sleep();
   if (woken && to == awake)
     edit_record().woke(turn.now, config_, wake.method(), took,
                        wake.method() == 0 ? took : turn.now - wake.turn_since(), proves);
   if (woken && to == faulty) edit_record().failed(config_, wake.method());
-  const bool timed = !profile_.powers_off() || profile_.is_watched();
+  const bool timed =
+      why.code == confirmed_asleep && (!profile_.powers_off() || profile_.is_watched());
   if (from == suspending && to == asleep)
-    edit_record().slept(turn.now, timed ? std::optional{took} : std::nullopt);
+    edit_record().slept(timed ? std::optional{took} : std::nullopt);
+  if (why.code == shutdown_timed_out) edit_record().slept(took);  // so that the timeout grows
+  if (to == suspending && profile_.powers_off()) slept_boot_ = {};
   if (to == asleep) slept_boot_ = boot();
   const bool unsure = to == waking || to == faulty;
   const bool sure = to == awake || from == awake || (from == waking && to == asleep);
@@ -195,6 +204,7 @@ void HostActor::take(const HostTurn& turn, const ports::Reply& reply) {
     suspend_command_ = reply.command;
   if (suspend_command_ != reply.command) return;
   if (reply.kind == ports::ReplyKind::going_down && info_) {
+    if (suspends) edit_record().went_down(turn.now);
     info_->state = ports::AgentState::down;
     info_->vms.clear();  // the agent has just checked that there are none
     disconnect(turn);

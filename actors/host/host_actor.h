@@ -31,6 +31,7 @@ struct Demand {
   bool may_act = false;        ///< and it may begin something new
   bool reserve = false;        ///< the host stays awake for the next busy VM
   bool may_test = false;       ///< no other host is in a wake test
+  std::int64_t watched = 0;    ///< of `vms`: those that nemuri only looks for here
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.
@@ -147,6 +148,8 @@ class HostActor {
   void cancel_wake_test(const HostTurn& turn, std::string why);
 
   // Readiness for VMs.
+  /// The record is saved with this before the host sleeps.
+  void add_witness(const VmId& vm) { record_.add_witness(vm); }
   void quarantine(reactor::Instant until) { quarantined_until_ = until; }
   /// `if_ready`: the line for the tail if this makes the host ready.
   void set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready);
@@ -182,7 +185,7 @@ class HostActor {
   // These are in wake_test.cpp.
   bool may_begin_test(const HostTurn& turn) const;
   void begin_test(const HostTurn& turn);
-  bool must_test_alarm(const PowerSettings& settings) const;
+  bool must_test_alarm() const;
   std::optional<Duration> test_sleep(const PowerSettings& settings) const;
   void judge_test(const HostTurn& turn, const HostChanged& change, std::optional<Duration> woke_in);
   void judge_alarm(const HostTurn& turn, const HostChanged& change);
@@ -200,8 +203,8 @@ class HostActor {
   std::optional<CommandId> suspend_command_;
   BootId slept_boot_;  ///< the boot in which it fell asleep; empty: not known
   WakeTest test_ = WakeTest::none;
-  std::optional<Duration>
-      test_alarm_;              ///< set if the test is about the clock: when its alarm rings
+  /// Set if the test is about the clock. From the test's begin: when its alarm rings.
+  std::optional<Duration> test_alarm_;
   reactor::Instant test_at_{};  ///< no test begins by itself before this time
   Rejections rejections_;
   std::optional<reactor::Instant> quarantined_until_;

@@ -19,7 +19,6 @@ namespace {
 
 constexpr std::int64_t kMostFailures = 16;  // more are not counted: the pause is at its longest
 constexpr Duration kAfterInUse{10'000};     // pause before the next command to a host in use
-constexpr Duration kBetweenPowerReads{1'000};
 constexpr Duration kPollOften{10'000}, kPollSeldom{60'000};  // reads of the power state
 
 // The state diagram, design.md §7. tests/actors/power_machine_test.cpp has a case for every pair.
@@ -39,7 +38,7 @@ constexpr std::array<std::pair<HostState, HostState>, 21> kHostTransitions{{
     {waking, asleep},       // somebody had switched it on, and now off again
     {waking, faulty},       // not awake in time
     {faulty, awake},        // pause over: it answers
-    {faulty, asleep},       // pause over: it did not wake, and may be tried again
+    {faulty, asleep},       // pause over: it is off, and a wake may be tried again
     {faulty, waking},       // pause over: its agent said goodbye; a wake shows whether it sleeps
     {faulty, unreachable},  // pause over: no answer, and no goodbye
     {switched_off, awake},
@@ -60,8 +59,8 @@ bool sleeps(ports::Power power, const PowerProfile& profile) {
 
 // True if the host slept so long that its own alarm (`power.max_sleep`) may have woken it. The
 // alarm was set up to `down_timeout` before nemuri counted the host as asleep.
-bool woke_by_clock(Duration slept, const PowerProfile& profile, const PowerSettings& settings) {
-  return settings.max_sleep > Duration{} && slept + profile.down_timeout >= settings.max_sleep;
+bool woke_by_clock(Duration slept, const PowerProfile& profile) {
+  return profile.max_sleep > Duration{} && slept + profile.down_timeout >= profile.max_sleep;
 }
 
 template <class... T>
@@ -127,7 +126,8 @@ void PowerMachine::note(const Turn& turn) {
                           connected_ = link.up;
                         },
                         [&](const Needed& needed) {
-                          if (vms_ > 0 && needed.vms == 0) empty_since_ = turn.now;
+                          if (in_use_ && needed.vms <= needed.watched) empty_since_ = turn.now;
+                          in_use_ = needed.vms > needed.watched;
                           vms_ = needed.vms;
                           may_suspend_ = needed.may_suspend;
                           stranger_ = needed.stranger;
@@ -168,9 +168,19 @@ bool PowerMachine::heard(const Turn& turn) const {
   return connected_ && sampled_ && turn.now - *sampled_ < turn.settings.unreachable_after;
 }
 
+bool PowerMachine::reads_on(const PowerProfile& profile) const {
+  return profile.is_watched() && power_ == ports::Power::on;
+}
+
+// In `faulty`: the shutdown or the boot of a server has failed.
+bool PowerMachine::is_stuck(const PowerProfile& profile) const {
+  return profile.powers_off() && (down_ || goodbye_at_);
+}
+
 // No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
 PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
+  if (heard(turn) && stopped_ && turn.profile.powers_off()) used(turn, {"somebody switched it on"});
   if (heard(turn))
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   if (turn.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
@@ -208,7 +218,8 @@ void PowerMachine::poll_power(Turn& turn) {
 }
 
 Instant PowerMachine::poll_at(const PowerProfile& profile) const {
-  const bool by_nemuri = state_ == asleep || state_ == waking;
+  if (state_ == faulty && !is_stuck(profile)) return Instant::max();
+  const bool by_nemuri = state_ == asleep || state_ == waking || state_ == faulty;
   if (by_nemuri && !profile.is_watched()) return Instant::max();
   const bool at_rest = (state_ == asleep && !test_sleep_) || state_ == switched_off;
   return std::max(asked_power_.value_or(since_), since_) + (at_rest ? kPollSeldom : kPollOften);
@@ -299,8 +310,9 @@ PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
   if (turn.now >= until_) {
-    turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
     const bool hangs = goodbye_at_ && turn.profile.powers_off();
+    if (hangs && !power_) return Step{asleep, {.code = presumed_off}};
+    turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
     return fail(turn, hangs ? shutdown_timed_out : suspend_timed_out);
   }
   return proven(turn);
@@ -339,10 +351,8 @@ PowerMachine::Next PowerMachine::proven(Turn& turn) {
   if (!goodbye_at_) return {};
   if (const auto* said = turn.get<PowerRead>())
     return said->power && sleeps(*said->power, turn.profile) ? fell_asleep(turn) : Next{};
-  const Instant quiet_since = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
-  if (turn.now - quiet_since < turn.settings.unreachable_after) return {};
+  if (turn.now < verify_at(turn.profile, turn.settings)) return {};
   if (turn.profile.verify == SuspendCheck::none) return fell_asleep(turn);
-  if (asked_power_ && turn.now - *asked_power_ < kBetweenPowerReads) return {};
   asked_power_ = turn.now;
   turn.out.effects.emplace_back(AskPower{});
   return {};
@@ -357,11 +367,10 @@ PowerMachine::Next PowerMachine::fell_asleep(const Turn& turn) {
 PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
   const Duration slept = turn.now - since_;
   if (heard(turn)) {
-    if (!test_sleep_ && !woke_by_clock(slept, turn.profile, turn.settings))
-      used(turn, {"somebody woke it"});
+    if (!test_sleep_ && !woke_by_clock(slept, turn.profile)) used(turn, {"somebody woke it"});
     return Step{awake, {.code = woke_unexpectedly, .values = {slept.count()}}};
   }
-  if (turn.profile.is_watched() && power_ == ports::Power::on) return came_on(turn);
+  if (reads_on(turn.profile)) return came_on(turn);
   if (Next next = wake_if_needed(turn)) return next;
   poll_power(turn);
   return {};
@@ -379,8 +388,7 @@ PowerMachine::Next PowerMachine::wake_if_needed(Turn& turn) {
 
 // A person or the host's clock has switched it on. If its boot fails, people must hear of that.
 PowerMachine::Next PowerMachine::came_on(const Turn& turn) {
-  const bool by_clock =
-      test_sleep_ || woke_by_clock(turn.now - since_, turn.profile, turn.settings);
+  const bool by_clock = test_sleep_ || woke_by_clock(turn.now - since_, turn.profile);
   if (!by_clock && turn.settings.manual_grace > Duration{})
     used(turn, {.how = "somebody switched it on",
                 .until = turn.now + turn.profile.up_takes + turn.settings.manual_grace});
@@ -393,7 +401,7 @@ PowerMachine::Next PowerMachine::came_on(const Turn& turn) {
 // requests. After the deadline the host is faulty, and VMs use another host.
 PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (heard(turn)) {
-    failures_ = 0;
+    if (down_ || !turn.profile.powers_off()) failures_ = 0;
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
   if (Next failure = give_up_wake(turn)) return failure;
@@ -401,7 +409,7 @@ PowerMachine::Next PowerMachine::on_waking(Turn& turn) {
   if (waking_.requests() == 0)
     return power_ && power_ != ports::Power::on ? Next{Step{asleep, {.code = power_asleep}}}
                                                 : Next{};
-  if (turn.profile.is_watched() && power_ == ports::Power::on) return {};
+  if (reads_on(turn.profile)) return {};
   const auto* failed = turn.get<WakeFailed>();
   const auto next = failed ? waking_.failed(turn.now, failed->attempt, turn.profile)
                            : waking_.go_on(turn.now, turn.profile, turn.settings);
@@ -414,20 +422,23 @@ PowerMachine::Next PowerMachine::give_up_wake(const Turn& turn) {
   const bool known = turn.profile.is_watched() && power_ && waking_.requests() > 0;
   const bool stays_off = known && power_ != ports::Power::on;
   if (turn.now < (stays_off ? since_ + turn.settings.wake_timeout : until_)) return {};
-  if (turn.profile.is_watched() && power_ == ports::Power::on) return fail(turn, boot_timed_out);
+  if (reads_on(turn.profile)) return fail(turn, boot_timed_out);
   return fail(turn, wake_timed_out, what_was_tried(turn.profile, waking_));
 }
 
-// A server that answers after a failed shutdown or boot has probably been repaired.
+// A server that answers after a failed shutdown or boot has probably been repaired. While it is
+// on and does not answer, no wake can help.
 PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
-  if (turn.profile.powers_off() && (down_ || goodbye_at_) && heard(turn) && sampled_ > since_) {
+  if (is_stuck(turn.profile) && heard(turn) && sampled_ > since_) {
     used(turn, {"it has booted after a fault"});
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
-  if (turn.now < until_) return {};
+  poll_power(turn);
+  if (turn.now < until_ || reads_on(turn.profile)) return {};
   Reason reason{.code = backoff_over, .values = {failures_}};
   if (heard(turn)) return Step{awake, std::move(reason)};
   if (down_) return Step{asleep, std::move(reason)};
+  if (power_ == ports::Power::off && goodbye_at_) return Step{asleep, {.code = power_asleep}};
   if (goodbye_at_) return begin_wake(turn, std::move(reason));
   return Step{unreachable, std::move(reason)};
 }
@@ -445,13 +456,12 @@ std::optional<Instant> PowerMachine::due(const PowerProfile& profile,
     case awake:
       return std::min(missing_at(settings),
                       may_suspend_ ? idle_at(profile, settings) : Instant::max());
-    case suspending: return std::min(until_, verify_at(settings));
+    case suspending: return std::min(until_, verify_at(profile, settings));
     case waking: {
-      const bool asks =
-          waking_.requests() > 0 && !(profile.is_watched() && power_ == ports::Power::on);
+      const bool asks = waking_.requests() > 0 && !reads_on(profile);
       return std::min({until_, poll_at(profile), asks ? waking_.due(settings) : until_});
     }
-    case faulty: return until_;
+    case faulty: return std::min(poll_at(profile), reads_on(profile) ? Instant::max() : until_);
   }
   INVARIANT(false);
 }
@@ -475,11 +485,12 @@ Instant PowerMachine::idle_at(const PowerProfile& profile, const PowerSettings& 
   return why ? std::max(unneeded, *why->clears_at) : unneeded;
 }
 
-Instant PowerMachine::verify_at(const PowerSettings& settings) const {
+Instant PowerMachine::verify_at(const PowerProfile& profile, const PowerSettings& settings) const {
+  const Duration between_reads{profile.powers_off() ? 5'000 : 1'000};
   if (!goodbye_at_) return Instant::max();
   const Instant quiet = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
   return std::max(quiet + settings.unreachable_after,
-                  asked_power_ ? *asked_power_ + kBetweenPowerReads : quiet);
+                  asked_power_ ? *asked_power_ + between_reads : quiet);
 }
 
 PowerMachine::Step PowerMachine::begin_wake(Turn& turn, Reason reason) {

@@ -18,6 +18,7 @@ struct Needed {
   bool stranger = false;     ///< no host info yet; nemuri may wake the host to get it
   std::optional<Duration> test_sleep{};  ///< in a wake test: nemuri wakes the host after this time
   bool reserve = false;                  ///< the host stays awake for the next busy VM
+  std::int64_t watched = 0;              ///< of `vms`: a mere search for a VM does not count as use
 };
 struct Connected {
   bool up = false;  ///< libvirt answers
@@ -132,7 +133,7 @@ class PowerMachine {
                                                                            self.reserve_);
     archive("doubt", self.sample_fault_)("hand", self.manual_use_)("refused", self.refused_);
     archive("wanted", self.wanted_)("stopped", self.stopped_)("power", self.power_);
-    archive("released_at", self.released_at_);
+    archive("released_at", self.released_at_)("in_use", self.in_use_);
   }
 
  private:
@@ -170,9 +171,11 @@ class PowerMachine {
   std::optional<Reason> unneeded(reactor::Instant now, const PowerProfile& profile,
                                  const PowerSettings& settings) const;
   bool heard(const Turn& turn) const;
+  bool reads_on(const PowerProfile& profile) const;
+  bool is_stuck(const PowerProfile& profile) const;
   reactor::Instant unneeded_at(const PowerProfile& profile, const PowerSettings& settings) const;
   reactor::Instant missing_at(const PowerSettings& settings) const;
-  reactor::Instant verify_at(const PowerSettings& settings) const;
+  reactor::Instant verify_at(const PowerProfile& profile, const PowerSettings& settings) const;
 
   HostState state_ = HostState::unreachable;
   reactor::Instant since_{};                 ///< when the current state began
@@ -180,9 +183,9 @@ class PowerMachine {
   std::optional<reactor::Instant> sampled_;  ///< last fresh sample
   std::optional<reactor::Instant> disconnected_at_;  ///< when libvirt stopped answering
   bool connected_ = false;
-  reactor::Instant empty_since_{};  ///< when vms_ last became 0
+  reactor::Instant empty_since_{};  ///< when `in_use_` last became false
   std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
-  bool may_suspend_ = false;
+  bool in_use_ = true, may_suspend_ = false;
   bool stranger_ = false, reserve_ = false;
   std::optional<Duration> test_sleep_;
   std::optional<Reason> sample_fault_;  ///< why its samples are ignored
@@ -193,7 +196,7 @@ class PowerMachine {
   std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
   std::optional<ports::Power> power_;            ///< the last reading in the current state
-  bool stopped_ = false;                         ///< see ReportedStop; ends with the next sample
+  bool stopped_ = false;                         ///< see ReportedStop; ends when it is awake
   std::optional<reactor::Instant> released_at_;  ///< when an operator last told the host to sleep
   reactor::Instant not_before_{};                ///< earliest time of the next suspend
   std::optional<Reason> manual_use_;  ///< a person's last use of the host, and when it expires

@@ -15,12 +15,15 @@ constexpr Duration kUsualShutdown = 1min, kUsualBoot = 4min;
 constexpr Duration kFirstShutdownTimeout = 5min, kFirstBootTimeout = 15min;
 constexpr Duration kSlowService = 100s;
 constexpr std::int64_t kCyclesOfPoweroff = 4;
+constexpr Duration kAlarmOfSuspend = 12h, kAlarmOfPoweroff = std::chrono::days{7};
 
-// Twice the usual time, and room for one service that hangs until systemd gives up.
+// Twice the usual time, and room for one service that hangs until systemd gives up. One
+// measurement may be too short, for example if the controller has started during that boot.
 Duration timeout_for(const RecentTimes& times, bool powers_off, Duration first) {
   const auto slowest = times.percentile(95);
   if (!powers_off) return 2 * slowest.value_or(Duration{});
-  return slowest ? 2 * *slowest + kSlowService : first;
+  const Duration measured = slowest ? 2 * *slowest + kSlowService : Duration{};
+  return times.size() < 3 ? std::max(measured, first) : measured;
 }
 
 }  // namespace
@@ -47,7 +50,7 @@ std::string how_it_sleeps(const HostConfig& config, const PowerSettings& setting
   return facts.can_suspend == false ? mode + ", because it has no S3" : mode + " to RAM";
 }
 
-// A host in maintenance is never woken, because its operator may have switched it off.
+// A host in maintenance gets no wake methods, because its operator may have switched it off.
 PowerProfile power_profile(reactor::Instant now, const HostConfig& config, const HostRecord& record,
                            const PowerSettings& settings) {
   PowerProfile out;
@@ -64,6 +67,9 @@ PowerProfile power_profile(reactor::Instant now, const HostConfig& config, const
   out.down_timeout =
       std::max(settings.suspend_timeout, timeout_for(down, off, kFirstShutdownTimeout));
   out.up_timeout = std::max(settings.wake_timeout, timeout_for(up, off, kFirstBootTimeout));
+  // A failed wake measures nothing, so a timeout that is too short would never grow.
+  if (off && record.failed_last()) out.up_timeout = std::max(out.up_timeout, kFirstBootTimeout);
+  out.max_sleep = settings.max_sleep.value_or(off ? kAlarmOfPoweroff : kAlarmOfSuspend);
   // A host uses at least its idle power while it shuts down and boots. The first sleep measures.
   if (up.percentile(50) && out.is_slow()) out.pays_after = out.down_takes + out.up_takes;
   out.next_cycle_at =

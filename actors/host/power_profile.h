@@ -14,6 +14,7 @@ struct PowerProfile {
   std::vector<std::string> wake_methods;  ///< as in HostConfig; empty: nemuri does not wake it
   Duration down_takes{}, up_takes{};      ///< the median; before the first measurement, a guess
   Duration down_timeout{}, up_timeout{};
+  Duration max_sleep{};   ///< its own clock wakes it after this time; 0: never
   Duration pays_after{};  ///< a shorter sleep does not pay for its shutdown and boot
   /// When `power.max_cycles_per_day` allows the next sleep. None: it allows one now.
   std::optional<reactor::Instant> next_cycle_at;
@@ -29,7 +30,7 @@ struct PowerProfile {
     archive("wake_methods", self.wake_methods)("down_takes_ms", self.down_takes);
     archive("up_takes_ms", self.up_takes)("down_timeout_ms", self.down_timeout);
     archive("up_timeout_ms", self.up_timeout)("pays_after_ms", self.pays_after);
-    archive("next_cycle_at", self.next_cycle_at);
+    archive("next_cycle_at", self.next_cycle_at)("max_sleep_ms", self.max_sleep);
   }
 };
 

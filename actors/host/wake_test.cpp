@@ -21,8 +21,8 @@ void HostActor::cancel_wake_test(const HostTurn& turn, std::string why) {
   report(turn, {.code = wake_test_impossible, .detail = std::move(why)});
 }
 
-bool HostActor::must_test_alarm(const PowerSettings& settings) const {
-  return profile_.powers_off() && settings.max_sleep > Duration{} && !record_.alarm_works();
+bool HostActor::must_test_alarm() const {
+  return profile_.powers_off() && profile_.max_sleep > Duration{} && !record_.alarm_works();
 }
 
 // An operator may also test a host that sleeps already, or that stays awake for a while.
@@ -31,7 +31,7 @@ bool HostActor::may_begin_test(const HostTurn& turn) const {
   const bool idle = power_.idle(turn.now, profile_, power).has_value();
   if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
   return idle && test_ == WakeTest::none && power.wake_test == WakeTestMode::required &&
-         (!record_.proven(turn.now, power) || must_test_alarm(power)) && turn.now >= test_at_;
+         (!record_.proven(turn.now, power) || must_test_alarm()) && turn.now >= test_at_;
 }
 
 void HostActor::begin_test(const HostTurn& turn) {
@@ -62,7 +62,7 @@ void HostActor::judge_test(const HostTurn& turn, const HostChanged& change,
   test_alarm_.reset();
   if (of_alarm && from != suspending) return;
   if (woke_in) {
-    const bool goes_on = must_test_alarm(turn.settings.power);
+    const bool goes_on = must_test_alarm();
     if (goes_on) std::tie(test_, test_alarm_) = std::pair{WakeTest::asked, Duration{}};
     const auto method = wake_method_name(config_.wake_methods, power_.last_wake().method());
     return report(turn, {wake_test_passed, {woke_in->count(), goes_on ? 1 : 0}, {}, method});

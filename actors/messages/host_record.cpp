@@ -39,9 +39,24 @@ void HostRecord::set_sleep_mode(ports::SleepMode mode) {
   alarm_works_.reset();
 }
 
-void HostRecord::slept(Instant now, std::optional<Duration> took) {
+void HostRecord::slept(std::optional<Duration> took) {
   ++sleeps_;
   if (took) (sleep_took_ ? *sleep_took_ : sleep_took_.emplace()).add(*took);
+}
+
+std::span<const VmId> HostRecord::witnesses() const {
+  return witnesses_ ? *witnesses_ : std::span<const VmId>{};
+}
+
+void HostRecord::add_witness(const VmId& vm) {
+  constexpr std::size_t kMost = 4;
+  std::vector<VmId>& all = witnesses_ ? *witnesses_ : witnesses_.emplace();
+  std::erase(all, vm);
+  if (all.size() >= kMost) all.erase(all.begin());
+  all.push_back(vm);
+}
+
+void HostRecord::went_down(Instant now) {
   std::vector<Instant>& times = slept_at_ ? *slept_at_ : slept_at_.emplace();
   std::erase_if(times, [&](Instant then) { return now - then >= kCycleWindow; });
   if (std::ssize(times) >= kMostCyclesPerDay) times.erase(times.begin());

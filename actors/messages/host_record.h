@@ -7,6 +7,7 @@
 
 #include <map>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@ namespace actors {
 class RecentTimes {
  public:
   void add(Duration took);
+  std::size_t size() const { return took_.size(); }
   /// Percentile of the durations (nearest rank); none: there are none yet.
   std::optional<Duration> percentile(std::int64_t pct) const;
 
@@ -45,9 +47,11 @@ class HostRecord {
   /// A new mode forgets the measured times and the result of the wake test.
   void set_sleep_mode(ports::SleepMode mode);
   ports::SleepMode sleep_mode() const { return mode_.value_or(ports::SleepMode::suspend); }
-  /// Records a confirmed sleep. No `took`: nothing showed how long the host needed.
-  void slept(reactor::Instant now, std::optional<Duration> took);
-  /// When the host has slept fewer than `limit` times within a day. None: now, or `limit` is 0.
+  /// Counts a power cycle: the agent has announced that the host goes down.
+  void went_down(reactor::Instant now);
+  /// Records a sleep. No `took`: nothing showed how long the host needed.
+  void slept(std::optional<Duration> took);
+  /// When the host has gone down fewer than `limit` times within a day. None: now, or `limit` is 0.
   std::optional<reactor::Instant> next_cycle_at(reactor::Instant now, std::int64_t limit) const;
   /// Whether the host's clock can switch it on. None: not tested.
   std::optional<bool> alarm_works() const { return alarm_works_; }
@@ -81,6 +85,10 @@ class HostRecord {
   /// When the maintenance ends by itself. None: it lasts until an operator ends it.
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
+  /// The last VMs that have left the host, newest last. After a boot it must be fit for them.
+  std::span<const VmId> witnesses() const;
+  void add_witness(const VmId& vm);
+
   /// The host's services that other machines need.
   void serve(std::string duties) { duties_ = std::move(duties); }
   std::string duties() const { return duties_.value_or(std::string{}); }
@@ -102,6 +110,7 @@ class HostRecord {
   const RecentTimes& wake_times() const { return took_; }
   RecentTimes sleep_times() const { return sleep_took_.value_or(RecentTimes{}); }
   const std::vector<WakeMethodRecord>& methods() const { return methods_; }
+  bool failed_last() const { return last_.ends_with('-'); }
   /// False if more than one in ten of the last wakes failed.
   bool is_reliable() const;
   /// Converts its times to another clock.
@@ -114,6 +123,7 @@ class HostRecord {
     archive("may_be_on", self.may_be_on_)("duties", self.duties_);
     archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
     archive("alarm_works", self.alarm_works_)("switched_off", self.switched_off_);
+    archive("witnesses", self.witnesses_);
   }
 
  private:
@@ -133,6 +143,7 @@ class HostRecord {
   std::optional<BootId> boot_;
   std::optional<ports::SleepMode> mode_;
   std::optional<RecentTimes> sleep_took_;
+  std::optional<std::vector<VmId>> witnesses_;
   std::optional<std::vector<reactor::Instant>> slept_at_;  ///< in the last day, newest last
 };
 

@@ -32,6 +32,12 @@ std::int64_t spare_hosts(const Pool& pool) {
   return ClusterView{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
 
+/// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
+int cost_of_keeping(const HostActor& host) {
+  if (host.state() != HostState::awake && host.profile().next_cycle_at) return 2;
+  return host.sleeps_if_empty() ? 1 : 0;
+}
+
 }  // namespace
 
 void Reserve::demanded(Instant now, const PowerSettings& settings) {
@@ -61,10 +67,13 @@ Mcores Reserve::headroom(Instant now, const Pool& pool) {
   if (now < observe_at_) return pool.headroom;
   observe_at_ = now + Growth::kEvery;
   const PowerProfile* fastest = nullptr;
+  std::pair<bool, Duration> best;
   Mcores load;
   for (const Host* host : pool.in_order()) {
     const PowerProfile& profile = host->actor.profile();
-    if (profile.may_sleep && (!fastest || profile.up_takes < fastest->up_takes)) fastest = &profile;
+    const std::pair rank{!host->use.residents.empty(), profile.up_takes};  // empty hosts first
+    if (profile.may_sleep && host->actor.info() && wait_for(*host) && (!fastest || rank < best))
+      std::tie(fastest, best) = std::pair{&profile, rank};
     if (!host->use.residents.empty())
       load = load + host->load.average(pool.settings).value_or(host->load.latest());
   }
@@ -81,14 +90,14 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   Mcores free = pool.headroom > Mcores{} ? ClusterView{pool}.free_cpu() : Mcores{};
   if (most == 0 && free >= pool.headroom) return {};
   const bool rotate = pool.settings.power.rotate;
-  using Rank = std::tuple<int, bool, std::int64_t, std::size_t>;
+  using Rank = std::tuple<int, int, std::int64_t, std::size_t>;
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
     if (const auto place = wait_for(*host); place && Pool::needed_by(*host) == 0 &&
                                             host->terms.spare &&
                                             !host->actor.rejections().why_not_ready())
-      ranked.emplace_back(Rank{*place, host->actor.sleeps_if_empty(),
+      ranked.emplace_back(Rank{*place, cost_of_keeping(host->actor),
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique

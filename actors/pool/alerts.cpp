@@ -121,7 +121,8 @@ void Alerts::take_host(Instant now, const Change& change) {
     clear(AlertKind::not_ready, change.id, change.reason);
   if (change.from == change.to) return;
   const auto faulty = name_of(HostState::faulty);
-  const bool slept = change.to == name_of(HostState::asleep) && change.from != faulty &&
+  const bool slept = change.to == name_of(HostState::asleep) &&
+                     (change.from != faulty || code == power_asleep) &&
                      change.from != name_of(HostState::waking);
   if (change.to == faulty || code == went_off_in_use) raise(AlertKind::faulty, change, now, now);
   if (change.to == name_of(HostState::awake) || slept)

@@ -54,9 +54,13 @@ void Hosts::reconcile(Host& host) {
     return std::tuple{actor.state(), actor.in_maintenance(), actor.quarantined_until()};
   };
   const auto before = usable();
-  const Demand demand{Pool::needed_by(host), std::ssize(host.use.residents),
-                      !guard_.why_blind(),   guard_.may_act(),
-                      host.reserve,          !in_wake_test_};
+  const Demand demand{Pool::needed_by(host),
+                      std::ssize(host.use.residents),
+                      !guard_.why_blind(),
+                      guard_.may_act(),
+                      host.reserve,
+                      !in_wake_test_,
+                      std::ssize(host.watched())};
   context_.queue.set_deadline(host, actor.reconcile(turn(), host.load, demand));
   if (std::get<HostState>(before) != actor.state() && actor.state() == HostState::suspending)
     INVARIANT(Pool::needed_by(host) == 0 && guard_.may_act());

@@ -132,18 +132,19 @@ void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
   context_.touch_use(host);
 }
 
-// Otherwise a reserve without storage would show its fault only when a VM needs it, and the next
-// host would need another boot. A failed check is repeated, so a late mount does little harm.
+// Without this, a reserve that lacks its storage would show the fault only when a VM needs it, and
+// the next host would need another boot. A failed check is repeated, so a late mount does little
+// harm.
 void TargetChecks::check_after_boot(Host& host) {
   Readiness& readiness = host.readiness;
-  if (readiness.witnesses.empty() || readiness.boot == host.actor.boot() || !host.actor.answers())
-    return;
-  if (readiness.checked >= readiness.witnesses.size()) {
-    readiness = {readiness.witnesses, host.actor.boot()};
+  const auto witnesses = host.actor.record().witnesses();
+  if (witnesses.empty() || readiness.boot == host.actor.boot() || !host.actor.answers()) return;
+  if (readiness.checked >= witnesses.size()) {
+    readiness = {host.actor.boot()};
     return;
   }
   context_.touch(host);
-  const VmId id = readiness.witnesses[readiness.checked];
+  const VmId id = witnesses[readiness.checked];
   const auto vm = pool_.vms.find(id);
   const Host* source = vm == pool_.vms.end() ? nullptr : pool_.find(vm->second.actor.host());
   const bool can_tell = source && source != &host && source->actor.answers() &&

@@ -46,7 +46,10 @@ void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
   const bool gone = vm.state() == VmState::gone;
   if (Host* left = gone || vm.host() != host ? pool_.find(host) : nullptr) {
     restart_window(*left);
-    if (!gone) left->readiness.add(id, left->actor.boot());
+    if (!gone) {
+      left->actor.add_witness(id);
+      left->readiness = {left->actor.boot()};
+    }
     withdraw(host, id);
   }
   if (gone) pool_.forget(id);

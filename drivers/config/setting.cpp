@@ -51,6 +51,14 @@ std::optional<std::string> put(const Number& to, const std::string& text) {
   return {};
 }
 
+std::optional<std::string> put(const TimeOrAuto& to, const std::string& text) {
+  reactor::Duration time{};
+  if (text == "auto") return to.value->reset(), std::nullopt;
+  if (auto fault = put(to.of(time), text)) return *fault + "; or write auto";
+  *to.value = time;
+  return {};
+}
+
 std::optional<std::string> put(const NumberOrAuto& to, const std::string& text) {
   std::int64_t number = 0;
   if (text == "auto") return to.value->reset(), std::nullopt;
@@ -97,6 +105,10 @@ std::string show(const Setting& setting) {
                  [](const NumberOrAuto& from) {
                    return *from.value ? std::to_string(**from.value) : std::string{"auto"};
                  },
+                 [](const TimeOrAuto& from) {
+                   return *from.value ? show_quantity((*from.value)->count(), Measure::milliseconds)
+                                      : std::string{"auto"};
+                 },
                  [](const Flag& from) { return std::string{*from.value ? "true" : "false"}; },
                  [](const Choice& from) { return from.get(); },
                  [](const Text& from) { return from.value->empty() ? "\"\"" : *from.value; },
@@ -116,6 +128,10 @@ std::string allowed(const Setting& setting) {
       Overloaded{
           [](const Number& to) { return range_of(to); },
           [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.least, to.most); },
+          [](const TimeOrAuto& to) {
+            reactor::Duration any{};
+            return "auto, " + range_of(to.of(any));
+          },
           [](const Choice& to) { return fmt::format("{}", fmt::join(to.words, ", ")); },
           [](const auto&) { return std::string{}; }},
       setting.slot);
@@ -133,6 +149,7 @@ std::string expected(const Setting& setting) {
       Overloaded{
           [](const Number& to) { return string{expected(to.measure)}; },
           [](const NumberOrAuto&) { return string{"a number, or auto"}; },
+          [](const TimeOrAuto&) { return string{"a time, such as 12h, or auto"}; },
           [](const Flag&) { return string{"true or false"}; },
           [](const Choice& to) { return fmt::format("one of: {}", fmt::join(to.words, ", ")); },
           [](const Text&) { return string{"a text"}; },

@@ -32,6 +32,15 @@ struct NumberOrAuto {
   std::int64_t least = 0, most = 0;
 };
 
+/// A time within the limits (in ms), 0s, or `auto` (none).
+struct TimeOrAuto {
+  std::optional<reactor::Duration>* value;
+  std::int64_t least = 0, most = 0;
+  Number of(reactor::Duration& time) const {
+    return {&time, Measure::milliseconds, least, most, true};
+  }
+};
+
 struct Flag {
   bool* value;
 };
@@ -68,7 +77,8 @@ enum class Takes { effect_at_once, restart };
 
 struct Setting {
   std::string key;
-  std::variant<Number, NumberOrAuto, Flag, Choice, Text, Names, Command, WakeMethods> slot;
+  std::variant<Number, NumberOrAuto, TimeOrAuto, Flag, Choice, Text, Names, Command, WakeMethods>
+      slot;
   std::string_view help{};  ///< its text in docs/settings.md; empty: it is not listed there
   Takes takes = Takes::effect_at_once;
 };

@@ -186,8 +186,9 @@ Table power(actors::PowerSettings& p, DriverSettings& d) {
       {"power.manual_grace", time_or_zero(p.manual_grace, kSecond, kDay),
        "A host stays awake for this time after somebody woke it, typed in a terminal there, or "
        "started, stopped or defined a VM there."},
-      {"power.max_sleep", time_or_zero(p.max_sleep, 5 * kMinute, 30 * kDay),
-       "A host wakes by itself after this time, even without controller and network. 0s: never."},
+      {"power.max_sleep", TimeOrAuto{&p.max_sleep, 5 * kMinute, 30 * kDay},
+       "A host wakes by itself after this time, even without controller and network. 0s: never. "
+       "`auto`: 12h for `suspend`, and 7d for `poweroff`."},
       {"power.max_cycles_per_day", NumberOrAuto{&p.max_cycles, 0, actors::kMostCyclesPerDay},
        "How often a host may go to sleep within 24 hours. This never prevents a wake. 0: no limit. "
        "`auto`: 4 for `poweroff`, and no limit for `suspend`."},

@@ -62,7 +62,14 @@ void Waker::read(const HostId& host, Done<Power> done) {
         std::move(done), Errc::refused,
         "host " + host.text +
             " has no `power_command:` in conf.yaml, and no wake method that reads the power state");
-  enqueue(reads_, *found->second.reader, std::move(done), &PowerDriver::read);
+  Slot& slot = *found->second.reader;
+  slot.readers.push_back(std::move(done));
+  if (slot.readers.size() > 1) return;
+  const Done<Power> tell_all = [&slot](const Result<Power>& result) {
+    for (const auto& reader : std::exchange(slot.readers, {}))
+      reader(result);
+  };
+  enqueue(reads_, slot, tell_all, &PowerDriver::read);
 }
 
 template <class T>
@@ -95,7 +102,9 @@ void Waker::ended(Slot& slot) {
 void Waker::serve() {
   serve(wakes_);
   serve(reads_);
-  std::erase_if(slots_, [](const Slot& slot) { return slot.retired && slot.calls == 0; });
+  std::erase_if(slots_, [](const Slot& slot) {
+    return slot.retired && slot.calls == 0 && slot.readers.empty();
+  });
 }
 
 void Waker::serve(Queue& queue) {

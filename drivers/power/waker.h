@@ -39,8 +39,9 @@ class Waker final : public actors::ports::HostWake {
   struct Slot {
     std::unique_ptr<PowerDriver> way;
     bool busy = false;
-    std::size_t calls = 0;  ///< running or waiting
-    bool retired = false;   ///< deleted after its last call
+    std::size_t calls = 0;               ///< running or waiting
+    bool retired = false;                ///< deleted after its last call
+    std::vector<Done<Power>> readers{};  ///< they share one read, so a slow BMC gets no backlog
   };
   struct Host {
     std::vector<Slot*> wake;

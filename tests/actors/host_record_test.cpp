@@ -77,7 +77,7 @@ TEST_CASE("wake record: another way to sleep needs new times and a new test") {
 
 TEST_CASE("wake record: kept and read by a controller on another clock: as old as it is") {
   HostRecord record = with_wakes(3, 1, 4s);
-  record.slept({}, 30s);
+  record.slept(30s);
   const auto again = SavedHost::read(SavedHost{record}.to_text(1'000h), 998h);
   REQUIRE(again);
   CHECK(again->record.woke_at() == Instant{3h});

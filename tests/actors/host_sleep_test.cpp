@@ -149,7 +149,7 @@ TEST_CASE("host: asleep: nobody needs it: left alone; switched on by hand: awake
 
 TEST_CASE("host: asleep: woken by its own clock: that was no person") {
   HostLife life = sleeping_host();
-  life.after(life.settings.max_sleep - 5s, Connected{true});
+  life.after(12h - 5s, Connected{true});
   life.on(Sampled{});
   CHECK(life.on(kNobody).change->to == suspending);
 }

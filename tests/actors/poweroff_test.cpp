@@ -88,7 +88,12 @@ TEST_CASE("poweroff: a boot of six minutes needs no setting, and one request") {
   const HostActor& host = world.seen("s1").actor;
   CHECK(host.record().methods().front().woke == 1);
   CHECK(host.profile().up_takes / 10s == 36);
-  CHECK(host.profile().up_timeout < 15min);
+  CHECK(host.profile().up_timeout == 15min);
+  for (int boot = 0; boot < 2; ++boot) {
+    reach(world, HostState::asleep);
+    one_peak(world);
+  }
+  CHECK(world.seen("s1").actor.profile().up_timeout < 14min);
   world.check_replays();
 }
 
@@ -125,7 +130,7 @@ TEST_CASE("poweroff: the wake test accepts a boot, and finds out whether the ala
       CHECK(world.count("s1", alarm ? alarm_works : alarm_fails) == 1);
       CHECK(world.state("s1") == HostState::asleep);
       CHECK(world.seen("s1").actor.record().sleeps() == 3);
-      CHECK(world.orders("s1").end()[-2].command.wake_after == settings.power.max_sleep);
+      CHECK(world.orders("s1").end()[-2].command.wake_after == std::chrono::days{7});
     }
 }
 
@@ -185,7 +190,7 @@ TEST_CASE("poweroff: a shutdown hangs: an alert says what to do, and the host re
   world.run(30min);
   CHECK(world.reconciler().alerts().open().size() == 1);
   world.mend("s1", FaultKind::shutdown_hangs);
-  reach(world, HostState::awake, 1h);
+  reach(world, HostState::asleep, 1min);
   CHECK(world.reconciler().alerts().open().empty());
 }
 
@@ -196,6 +201,48 @@ TEST_CASE("poweroff: a host boots without its agent: an alert, and the VM takes 
   REQUIRE(world.run_until([&] { return world.out("a"); }, 25min));
   CHECK(world.place("a") == "s2");
   CHECK(alerts(world, boot_timed_out));
+}
+
+TEST_CASE("poweroff: a host whose boot hangs stays faulty, so no VM waits for it again") {
+  World world = at_night();
+  world.fail("s1", FaultKind::agent_dead);
+  world.give(input::HostWanted{{"s1"}});
+  reach(world, HostState::faulty);
+  CHECK_FALSE(world.run_until([&] { return world.state("s1") != HostState::faulty; }, 1h));
+  world.mend("s1", FaultKind::agent_dead);
+  CHECK(world.run_until([&] { return world.state("s1") != HostState::faulty; }, 10s));
+}
+
+TEST_CASE("poweroff: a host whose BMC cannot be read is not booted again and again") {
+  World world = with_servers(of_servers(1));
+  world.hardware("s1").plan.reads_power = false;
+  world.run(2h);
+  CHECK(world.state("s1") == HostState::asleep);
+  CHECK(world.count("s1", presumed_off) == 1);
+  CHECK(world.wakes("s1") == 0);
+}
+
+TEST_CASE("poweroff: a start on another host does not restart the wait of an empty host") {
+  World world = at_night();
+  world.define("c", "wh1");
+  one_peak(world);
+  world.run(3min);
+  world.give(input::StartAsked{vm_id("c"), {"wh1"}});
+  reach(world, HostState::suspending, 2min);
+  CHECK(world.place("c") == "wh1");
+}
+
+TEST_CASE("poweroff: after a power cut, a host that had VMs is switched on") {
+  World world = at_night();
+  world.load("a", 900);
+  REQUIRE(world.run_until([&] { return world.active("a"); }));
+  world.run(1min);
+  const auto wakes = world.wakes("s1");
+  world.fail("s1", FaultKind::agent_dead);  // so that it cannot report a shutdown
+  world.fail("s1", FaultKind::switched_off);
+  world.run_without_controller(1min);
+  world.run(1min);
+  CHECK(world.wakes("s1") > wakes);
 }
 
 TEST_CASE("poweroff: a host that does not power on is given up after three minutes") {
@@ -278,6 +325,8 @@ TEST_CASE("poweroff: a host boots without its storage: an alert, before any VM n
   World world = at_night();
   one_peak(world);
   reach(world, HostState::asleep);
+  world.run_without_controller(1s);
+  world.run(1min);
   world.fail("s1", FaultKind::storage_lost);
   world.give(input::HostWanted{{"s1"}});
   reach(world, HostState::awake);
