@@ -62,14 +62,15 @@ Writes drop_migration(const VmId& vm) {
 // A host can end any number of VMs while they migrate, so each source has a limit.
 Result<Writes> save_snapshots(const Rows& sources, const HostId& source, const VmId& vm,
                               const VmSnapshots& snapshots) {
-  constexpr int kMostOfSource = 16;
+  const bool only_flag =
+      snapshots.size() == 1 && snapshots[0].kind == ports::SnapshotKind::autostart;
+  const int most = only_flag ? 256 : 16;
   const std::string key = vm.text(), text = json_text(snapshots);
   if (text.size() > kMostSnapshotBytes) return Error{Errc::refused, kTooManySnapshots};
   const auto other = [&](const auto& row) { return row.first != key && row.second == source.text; };
-  if (std::ranges::count_if(sources, other) < kMostOfSource)
+  if (std::ranges::count_if(sources, other) < most)
     return Writes{{Table::snapshots, key, text}, {Table::snapshot_sources, key, source.text}};
-  return Error{Errc::refused, "Redis still holds the snapshots of " +
-                                  std::to_string(kMostOfSource) +
+  return Error{Errc::refused, "Redis still holds the snapshots of " + std::to_string(most) +
                                   " other VMs of this host; see docs/failures.md"};
 }
 

@@ -140,9 +140,11 @@ std::set<VmId> Pool::asking(reactor::Instant now) const {
 }
 
 std::int64_t Pool::needed_by(const Host& host) {
-  return static_cast<std::int64_t>(host.use.residents.size() + host.watched().size() +
-                                   std::max(host.to_start.size(), host.autostart.pending.size())) +
-         std::ssize(host.use.coming) + host.use.moves;
+  const auto waits = [&](const auto& vm) { return !host.to_start.contains(vm.first); };
+  const std::int64_t autostarts =
+      host.actor.in_maintenance() ? 0 : std::ranges::count_if(host.autostart.pending, waits);
+  return std::ssize(host.use.residents) + std::ssize(host.watched()) + std::ssize(host.to_start) +
+         autostarts + std::ssize(host.use.coming) + host.use.moves;
 }
 
 std::int64_t Pool::needed_by(const HostId& host) const {

@@ -90,29 +90,21 @@ struct Autostart {
     }
   };
   std::map<VmId, Attempts> pending;  ///< they keep the host awake
-  std::set<VmId> done;               ///< they have run since the host's boot, on any host
+  std::set<VmId> done;               ///< they need no start any more, but the agent's list may lag
   BootId boot;
+  bool lacks_room = false;  ///< nemuri could not make room for one of `pending`
   static void fields(auto& archive, auto& self) {
     archive("pending", self.pending)("done", self.done)("boot", self.boot);
+    archive("lacks_room", self.lacks_room);
   }
 };
 
-/// What a host must show after a boot: that it can run a VM like those that it ran before.
+/// How far a host has shown after its boot that it is fit for HostRecord::witnesses().
 struct Readiness {
-  std::vector<VmId> witnesses;  ///< the last VMs that have left the host, newest last
-  BootId boot;                  ///< the last boot that has shown it
-  std::size_t checked = 0;      ///< how many of `witnesses` were checked in a newer boot
-
-  void add(const VmId& vm, const BootId& in_boot) {
-    constexpr std::size_t kMost = 4;
-    std::erase(witnesses, vm);
-    if (witnesses.size() >= kMost) witnesses.erase(witnesses.begin());
-    witnesses.push_back(vm);
-    boot = in_boot;
-    checked = 0;
-  }
+  BootId boot;              ///< the last boot that has shown it
+  std::size_t checked = 0;  ///< how many witnesses were checked in a newer boot
   static void fields(auto& archive, auto& self) {
-    archive("witnesses", self.witnesses)("boot", self.boot)("checked", self.checked);
+    archive("boot", self.boot)("checked", self.checked);
   }
 };
 

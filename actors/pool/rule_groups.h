@@ -4,12 +4,13 @@
 // Matching names is slow. So it is done when a VM or a rule changes, and not for each plan.
 #pragma once
 
+#include "actors/ports/preflight.h"
 #include "actors/settings.h"
 
 namespace actors {
 
-/// Labels that affect only the VM that has them, so they need no group.
-inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
+using ports::kLeaveAlone;
+using ports::kNoPostcopy;
 
 /// Returns the rule of an `apart=`, `together=` or `hosts=` label. None: the label is of another
 /// kind, or malformed.

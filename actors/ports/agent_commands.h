@@ -17,10 +17,12 @@ enum class CommandKind {
   ack,           ///< the controller has received the reply `going_down`
   identify,      ///< write new host info
   end_incoming,  ///< close the connection of a VM that waits for a source that is gone
-  probe          ///< report the state of disks, networks and other resources
+  probe,         ///< report the state of disks, networks and other resources
+  end_autostart  ///< take a VM off the list of those that wait for their start; has no reply
 };
 constexpr auto names(CommandKind) {
-  return std::array{"suspend"sv, "cancel"sv, "ack"sv, "identify"sv, "end_incoming"sv, "probe"sv};
+  return std::array{"suspend"sv,      "cancel"sv, "ack"sv,          "identify"sv,
+                    "end_incoming"sv, "probe"sv,  "end_autostart"sv};
 }
 
 enum class SleepMode {
@@ -42,7 +44,7 @@ struct AgentCommand {
   std::optional<reactor::Duration> wake_after{};
   /// suspend: refuse it if somebody typed in a terminal of the host within this time
   std::optional<reactor::Duration> manual_grace{};
-  std::optional<VmId> vm{};  ///< end_incoming: the VM whose connection is to be closed
+  std::optional<VmId> vm{};  ///< only for end_incoming and end_autostart
   std::optional<Probe> probe{};
   std::optional<SleepMode> mode{};  ///< suspend: how the host sleeps; none: to RAM
   static void fields(auto& archive, auto& self) {

@@ -115,7 +115,8 @@ struct HostInfo {
   std::int64_t epoch = 0;  ///< the highest epoch that the agent has seen in a command
   std::vector<InventoryVm> vms;
   std::optional<HostFacts> facts;  ///< none: an older agent does not report them
-  /// VMs that libvirt would have started at this boot, and that have not run here since.
+  /// VMs that libvirt would have started at this boot, and that have not run here since. An agent
+  /// also writes an empty list, because Redis would keep the old one. None: an older agent.
   std::optional<std::vector<VmId>> autostart{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);

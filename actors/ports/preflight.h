@@ -59,6 +59,9 @@ struct GuestCpu {
   }
 };
 
+/// Labels that affect only the VM that has them.
+inline constexpr std::string_view kLeaveAlone = "manage=no", kNoPostcopy = "postcopy=no";
+
 /// What a VM needs from a host, according to its domain XML.
 struct VmRequirements {
   VmId vm;

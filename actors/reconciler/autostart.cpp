@@ -15,33 +15,42 @@ constexpr Duration kEachStart{1'000}, kMostAtOnce{600'000};  // each start asks 
 
 }  // namespace
 
-// The agent's list lags behind, so a VM that has run must not become pending again in this boot.
+// The agent's list lags behind, so a VM that is done must not become pending again in this boot. If
+// the list still has such a VM, the agent may have missed its command.
 void VmCommands::take(const input::InfoRead& event) {
   Host* host = pool_.find(event.host);
   if (!host || !host->actor.info()) return;
   const ports::HostInfo& info = *host->actor.info();
+  const bool is_up = info.state == ports::AgentState::up;
   std::set<VmId> listed;
-  if (info.autostart && info.state == ports::AgentState::up)
-    listed.insert(info.autostart->begin(), info.autostart->end());
+  if (info.autostart) listed.insert(info.autostart->begin(), info.autostart->end());
   Autostart& all = host->autostart;
   for (const auto& [vm, attempts] : std::map{all.pending})
-    if (!listed.contains(vm)) end_autostart(*host, vm);
+    if (!is_up || !listed.contains(vm)) {
+      end_autostart(*host, vm);
+      all.done.erase(vm);
+    }
   const bool booted = std::exchange(all.boot, info.boot) != info.boot;
-  std::erase_if(all.done, [&](const VmId& vm) { return booted || !listed.contains(vm); });
+  std::erase_if(all.done,
+                [&](const VmId& vm) { return booted || (is_up && !listed.contains(vm)); });
+  if (!is_up) return;
+  if (!all.done.empty()) cancel_autostart(*host, VmId{*all.done.begin()});
   for (const VmId& vm : listed)
     if (!all.done.contains(vm)) all.pending.try_emplace(vm);
 }
 
 void VmCommands::autostart(Host& host) {
-  if (host.autostart.pending.empty() || !host.to_start.empty() || !host.actor.answers() ||
-      host.actor.in_maintenance() || host.searches.debt(context_.now) > kMostAtOnce)
-    return;
+  if (!host.to_start.empty() || !host.actor.answers() || host.actor.in_maintenance()) return;
   for (auto next = host.autostart.pending.begin(); next != host.autostart.pending.end();) {
+    if (host.searches.debt(context_.now) > kMostAtOnce) return;
     auto& [id, attempts] = *next++;
     const VmEntry& vm = pool_.inventory.at(id);
     if (vm.is_followed() || vm.is_inherited() || !vm.on(host.name()).is_shut_off()) continue;
     if (vm.runs()) {
-      if (pool_.connected(vm.home)) end_autostart(host, VmId{id});
+      if (!pool_.connected(vm.home)) continue;
+      host.searches.spend(context_.now, kEachStart);
+      say(host, id, {.code = ReasonCode::autostart_elsewhere, .detail = vm.home.text});
+      cancel_autostart(host, VmId{id});
     } else if (context_.now >= attempts.next && !awaits_hosts(host, id, attempts)) {
       host.searches.spend(context_.now, kEachStart);
       return want(host.name(), id, {.name = pool_.name_of_vm(id), .kind = StartKind::autostart});
@@ -54,8 +63,9 @@ bool VmCommands::awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& a
   const reactor::Instant until = host.actor.connection().since + kWaitsForHosts;
   const auto other = context_.now < until ? may_run_on(pool_, vm) : std::nullopt;
   if (!other) return false;
-  if (std::exchange(attempts.next, context_.now + kAgain) == reactor::Instant{})
-    say(host, vm, {ReasonCode::autostart_waits, {(until - context_.now).count()}, {}, other->text});
+  if (std::exchange(attempts.next, context_.now + kAgain) != reactor::Instant{}) return true;
+  host.searches.spend(context_.now, kEachStart);
+  say(host, vm, {ReasonCode::autostart_waits, {(until - context_.now).count()}, {}, other->text});
   return true;
 }
 
@@ -70,10 +80,24 @@ void VmCommands::autostart_failed(Host& host, const VmId& vm, std::string why) {
       {.code = ReasonCode::autostart_failed, .detail = std::move(why), .clears_at = attempts.next});
 }
 
+// The VM has not run on this host, so its agent would list it for the next controller, too.
+void VmCommands::cancel_autostart(Host& host, const VmId& vm) {
+  constexpr Duration kExpires{60'000};
+  end_autostart(host, vm);
+  context_.ask(effect::SendCommand{host.name(),
+                                   {.kind = ports::CommandKind::end_autostart,
+                                    .boot = host.actor.boot(),
+                                    .epoch = host.actor.epoch_for(context_.epoch),
+                                    .ttl = kExpires,
+                                    .of = {},
+                                    .vm = vm}});
+}
+
 void VmCommands::end_autostart(Host& host, const VmId& vm) {
   const auto ended = host.autostart.pending.extract(vm);
   if (!ended) return;
   host.autostart.done.insert(vm);
+  if (host.autostart.pending.empty()) host.autostart.lacks_room = false;
   if (ended.mapped().failures > 0) say(host, vm, {ReasonCode::autostart_over});
   context_.touch_use(host);
 }

@@ -337,7 +337,7 @@ void Migrations::take(const input::AgentReply& event) {
 }
 
 void Migrations::take(const input::CommandSent& event) {
-  if (!event.vm) return;
+  if (!event.vm || event.command != ports::CommandKind::end_incoming) return;
   if (event.id) return tell(event.host, *event.vm, CloseSent{*event.id});
   tell(event.host, *event.vm, CloseAnswered{event.detail, false});
 }

@@ -35,7 +35,7 @@ void VmCommands::take(const input::StopAsked& event) {
   for (auto& [id, host] : pool_.hosts) {
     if (host.to_start.contains(event.vm) && host.to_start.at(event.vm).step < StartStep::ordered)
       refuse(host, event.vm, "somebody typed `nemuri stop`");
-    end_autostart(host, event.vm);
+    if (host.autostart.pending.contains(event.vm)) cancel_autostart(host, event.vm);
   }
   if (!pool_.vms.contains(event.vm) || !why_not_stop(pool_, event.vm).empty()) return;
   vms_.tell(event.vm, ToldToStop{});
@@ -126,9 +126,7 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
 bool VmCommands::has_room(const Host& host, const Start& start) const {
   const Kib most = host.terms.admission.most.memory, promised = host.admission.promised().memory;
   if (pool_.memory_of(host) + promised <= most) return true;
-  const auto failed = [](const auto& vm) { return vm.second.failures > 0; };
-  return start.kind == StartKind::autostart &&
-         std::ranges::any_of(host.autostart.pending, failed) &&
+  return start.kind == StartKind::autostart && host.autostart.lacks_room &&
          host.load.memory() + promised + start.memory <= host.actor.info()->memory;
 }
 
@@ -152,10 +150,12 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
   if (first || any_leaves(pool_, host))
     start.until = context_.now + host.terms.stay.hold + kLeavesWithin;
   const Kib if_alone = pool_.least_memory(start.memory) + pool_.beyond_reserve(host);
-  if (context_.now >= start.until || if_alone > host.terms.admission.most.memory)
+  if (context_.now >= start.until || if_alone > host.terms.admission.most.memory) {
+    host.autostart.lacks_room |= start.kind == StartKind::autostart;
     return refuse(host, vm,
                   "the host has too little free memory, and nemuri cannot make room; stop another "
                   "VM or program there");
+  }
   if (first) say(host, vm, {.code = ReasonCode::start_needs_room});
 }
 

@@ -29,6 +29,7 @@ class VmCommands {
   void want(const HostId& on, const VmId& vm, const Start& start);
   bool awaits_hosts(Host& host, const VmId& vm, Autostart::Attempts& attempts);
   void end_autostart(Host& host, const VmId& vm);
+  void cancel_autostart(Host& host, const VmId& vm);
   void autostart_failed(Host& host, const VmId& vm, std::string why);
   bool has_room(const Host& host, const Start& start) const;
   void ask_hosts(const VmId& vm);

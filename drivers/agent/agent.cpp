@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/ports/text.h"
+#include "drivers/agent/autostart.h"
 #include "drivers/agent/host_facts.h"
 #include "drivers/agent/incoming.h"
 #include "drivers/log.h"
@@ -25,6 +26,8 @@ using reactor::Result;
 
 constexpr Duration kInventoryLimit{5'000}, kInventoryAgain{1'000};
 constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
+constexpr Duration kStartLimit{120'000};
+constexpr int kStartEvery = 30, kStartTries = 10;  ///< every 30 sampling intervals
 constexpr Duration kLookAtEnd{20};
 constexpr Duration kLookUntilAsleep{100};
 
@@ -94,12 +97,23 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool other_vms = watch_.put(std::move(vms));
   machine_ = inventory.value().machine;
   const auto& pending = inventory.value().autostart;
-  const auto autostart = pending.empty() ? std::nullopt : std::optional{pending};
-  const bool other_starts = std::exchange(info_.autostart, autostart) != autostart;
+  const bool other_starts = std::exchange(info_.autostart, pending) != pending;
   if (!other_vms && !other_starts && info_.facts == facts()) return;
   if (first) info_.up_since = boottime();
   renew_info();
-  if (first) sampling_.start();
+  if (!first) return;
+  sampling_.start();
+  if (!pending.empty()) start_unmanaged_later(kStartTries);
+}
+
+// The controller comes first, because it knows whether a VM runs elsewhere. Storage may come late,
+// but a start after many minutes could be a second copy that nobody expects.
+void Agent::start_unmanaged_later(int tries_left) {
+  loop_.after(settings_.interval * kStartEvery, [this, tries_left] {
+    libvirt_.start_unmanaged(tries_left == 1, kStartLimit, [this, tries_left](const auto& all) {
+      if (tries_left > 1 && !(all.ok() && all.value())) start_unmanaged_later(tries_left - 1);
+    });
+  });
 }
 
 // The host's facts can change while the agent runs. For example, a VPN interface may get the
@@ -162,6 +176,9 @@ void Agent::follow(const ReceivedCommand& heard) {
     case CommandKind::ack: return power(AckHeard{heard.command.of.value_or(actors::CommandId{})});
     case CommandKind::end_incoming: return end_incoming(heard);
     case CommandKind::probe: return probe(heard);
+    case CommandKind::end_autostart:
+      end_autostart(settings_.state_dir, *heard.command.vm);
+      return look_at_inventory();
     case CommandKind::identify: break;
   }
   if (watch_.known()) renew_info();

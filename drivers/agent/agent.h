@@ -38,6 +38,7 @@ class Agent {
 
   void look_at_inventory();
   void have_inventory(const reactor::Result<Inventory>& inventory);
+  void start_unmanaged_later(int tries_left);
   actors::ports::HostFacts facts() const;
   void have_domains(const DomainList& domains);
   void have_sample(actors::ports::HostSample sample);

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 
-#include "actors/pool/rule_groups.h"
 #include "drivers/agent/files.h"
 #include "drivers/libvirt_objects.h"
 #include "drivers/log.h"
@@ -15,11 +15,11 @@ namespace drivers::agent {
 
 namespace {
 
-// An entry is the name of a VM with the autostart flag, or a UUID from libvirt-guests.
-Owned<virDomain> domain_named(virConnectPtr connection, const std::string& entry) {
-  const auto look_up =
-      actors::VmId::parse(entry) ? virDomainLookupByUUIDString : virDomainLookupByName;
-  return {look_up(connection, entry.c_str()), virDomainFree};
+// An entry is an empty file: name-NAME (the flag), uuid-UUID (libvirt-guests) or ended-UUID.
+constexpr std::string_view kByName = "name-", kByUuid = "uuid-";
+
+std::string ended_file(const std::string& state_dir, const actors::VmId& vm) {
+  return state_dir + "/autostart/ended-" + vm.text();
 }
 
 // A VM that is starting may still fail. A VM that has run in this boot has a reason for its end.
@@ -32,14 +32,22 @@ bool has_run(virDomainPtr domain) {
           reason != VIR_DOMAIN_SHUTOFF_SAVED);
 }
 
-}  // namespace
+struct Listed {
+  Owned<virDomain> domain;
+  actors::VmId vm;
+  bool is_managed = true;
+};
 
-std::vector<actors::VmId> pending_autostart(virConnectPtr connection,
-                                            const std::string& state_dir) {
+// Also removes the entries of VMs that have run or are gone.
+std::vector<Listed> read_list(virConnectPtr connection, const std::string& state_dir) {
   const std::string folder = state_dir + "/autostart/";
-  std::vector<actors::VmId> out;
+  std::vector<Listed> out;
   for (const std::string& entry : names_in(folder)) {
-    const Owned<virDomain> domain = domain_named(connection, entry);
+    const bool by_name = entry.starts_with(kByName);
+    if (!by_name && !entry.starts_with(kByUuid)) continue;
+    const auto look_up = by_name ? virDomainLookupByName : virDomainLookupByUUIDString;
+    Owned<virDomain> domain{look_up(connection, entry.substr(entry.find('-') + 1).c_str()),
+                            virDomainFree};
     if (domain ? has_run(domain.get()) : virGetLastErrorCode() == VIR_ERR_NO_DOMAIN) {
       unlink((folder + entry).c_str());
       continue;
@@ -47,14 +55,43 @@ std::vector<actors::VmId> pending_autostart(virConnectPtr connection,
     const auto xml = domain ? take_text(virDomainGetXMLDesc(domain.get(), 0)) : std::nullopt;
     const auto facts = xml::read_domain(xml.value_or(""));
     if (!facts) continue;
-    if (std::ranges::count(facts->requirements.labels, actors::kLeaveAlone) == 0)
-      out.push_back(facts->requirements.vm);
-    else if (virDomainCreate(domain.get()) < 0)
-      log::warn("cannot start {}, and tries again: {}", entry, virGetLastErrorMessage());
+    const actors::VmId& vm = facts->requirements.vm;
+    if (access(ended_file(state_dir, vm).c_str(), F_OK) == 0 ||
+        std::ranges::count(out, vm, &Listed::vm) > 0)
+      continue;
+    const bool is_managed =
+        std::ranges::count(facts->requirements.labels, actors::ports::kLeaveAlone) == 0;
+    out.push_back({std::move(domain), vm, is_managed});
   }
-  std::ranges::sort(out);
-  out.erase(std::unique(out.begin(), out.end()), out.end());
   return out;
+}
+
+}  // namespace
+
+std::vector<actors::VmId> pending_autostart(virConnectPtr connection,
+                                            const std::string& state_dir) {
+  std::vector<actors::VmId> out;
+  for (const Listed& one : read_list(connection, state_dir))
+    out.push_back(one.vm);
+  std::ranges::sort(out);
+  return out;
+}
+
+void end_autostart(const std::string& state_dir, const actors::VmId& vm) {
+  const std::ofstream created{ended_file(state_dir, vm)};
+}
+
+bool start_unmanaged(virConnectPtr connection, const std::string& state_dir, bool last_try) {
+  bool all = true;
+  for (const Listed& one : read_list(connection, state_dir)) {
+    if (one.is_managed || virDomainCreate(one.domain.get()) == 0) continue;
+    const std::string why = virGetLastErrorMessage();
+    log::warn("cannot start {}, and {}: {}", virDomainGetName(one.domain.get()),
+              last_try ? "gives up" : "tries again", why);
+    if (last_try) end_autostart(state_dir, one.vm);
+    all = false;
+  }
+  return all;
 }
 
 }  // namespace drivers::agent

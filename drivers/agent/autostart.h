@@ -1,5 +1,5 @@
 // The VMs that libvirt would have started at this boot. tools/debian/hold-autostart has listed
-// them, and has kept libvirt from starting them. Source: design.md §6 "Autostart".
+// them in `state_dir`, and has kept libvirt from starting them. Source: design.md §6 "Autostart".
 #pragma once
 
 #include <libvirt/libvirt.h>
@@ -11,9 +11,15 @@
 
 namespace drivers::agent {
 
-/// Returns the listed VMs that still wait for their start, sorted, and removes the others from the
-/// list. Starts VMs with the label `manage=no` itself: nemuri never moves them, and the controller
-/// may need them. Blocks.
+/// Returns the listed VMs that still wait for their start, sorted. Blocks.
 std::vector<actors::VmId> pending_autostart(virConnectPtr connection, const std::string& state_dir);
+
+/// Takes the VM off the list until the next boot.
+void end_autostart(const std::string& state_dir, const actors::VmId& vm);
+
+/// Starts the listed VMs with the label `manage=no`: the controller may be missing
+/// because it needs them. Returns false if a start has failed. `last_try`: then the VM leaves the
+/// list. Blocks.
+bool start_unmanaged(virConnectPtr connection, const std::string& state_dir, bool last_try);
 
 }  // namespace drivers::agent

@@ -164,6 +164,7 @@ LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
       inventory_(loop),
       residents_(loop),
       waiting_(loop),
+      starts_(loop),
       probes_(loop, kProbesAtOnce, kProbesWaiting) {
   virInitialize();
   virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
@@ -182,6 +183,13 @@ void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
     return read_inventories(connection, prober_);
   };
   ask<Inventory>(inventory_, limit, call, std::move(done));
+}
+
+void LocalLibvirt::start_unmanaged(bool last_try, Duration limit, Done<bool> done) {
+  const auto call = [this, last_try](virConnectPtr connection) -> Result<bool> {
+    return agent::start_unmanaged(connection, prober_.settings().state_dir, last_try);
+  };
+  ask<bool>(starts_, limit, call, std::move(done));
 }
 
 void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {

@@ -56,6 +56,9 @@ class LocalLibvirt {
   /// are only defined.
   void inventory(reactor::Duration limit, Done<Inventory> done);
 
+  /// Calls start_unmanaged() of autostart.h.
+  void start_unmanaged(bool last_try, reactor::Duration limit, Done<bool> done);
+
   /// One text for each active domain, such as "vm1 runs here". Each is a reason not to
   /// sleep.
   void residents(reactor::Duration limit, Done<std::vector<std::string>> done);
@@ -104,7 +107,7 @@ class LocalLibvirt {
   Connection connection_;  ///< mutex_ protects this and the next two members
   std::chrono::steady_clock::time_point next_try_{};
   std::chrono::milliseconds pause_;
-  Lane counters_, io_, inventory_, residents_, waiting_;  ///< last: their threads use the others
+  Lane counters_, io_, inventory_, residents_, waiting_, starts_;  ///< last: they use the others
   reactor::ThreadPool probes_;
 };
 

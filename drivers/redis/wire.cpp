@@ -87,9 +87,10 @@ Result<AgentCommand> decode_command(const Value& fields) {
   auto command = unflatten<AgentCommand>(fields, "order");
   if (command.ok() && command.value().of && !is_stream_id(command.value().of->text))
     return malformed("order", "of: no entry id: " + command.value().of->text);
-  const bool names_vm = command.ok() && command.value().vm.has_value();
-  if (command.ok() && names_vm != (command.value().kind == CommandKind::end_incoming))
-    return malformed("order", "vm: of an end_incoming, and only there");
+  const bool needs_vm = command.ok() && (command.value().kind == CommandKind::end_incoming ||
+                                         command.value().kind == CommandKind::end_autostart);
+  if (command.ok() && command.value().vm.has_value() != needs_vm)
+    return malformed("order", "vm: of an end_incoming or end_autostart, and only there");
   if (command.ok() &&
       command.value().probe.has_value() != (command.value().kind == CommandKind::probe))
     return malformed("order", "probe: missing, not understood, or in another kind of order");

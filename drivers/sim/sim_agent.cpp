@@ -175,6 +175,10 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
       return;
     case actors::ports::CommandKind::end_incoming: return end_incoming(id, *command.vm);
     case actors::ports::CommandKind::probe: return probe(id, *command.probe);
+    case actors::ports::CommandKind::end_autostart:
+      if (const auto vm = shared_.world.find(*command.vm); vm && autostart_.erase(*vm) > 0)
+        domains_changed();
+      return;
     case actors::ports::CommandKind::identify: return;
   }
 }

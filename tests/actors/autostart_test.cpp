@@ -80,6 +80,7 @@ TEST_CASE("autostart: a VM that somebody has started elsewhere gets no second co
   reboot(world, "wh1");
   CHECK(world.acts(DomainAct::start) == 0);
   CHECK(world.place("a") == "wh2");
+  CHECK(world.count("a", autostart_elsewhere) == 1);
 
   SUBCASE("after a power cut, only its newest definition starts") {
     cut_power(world);
@@ -96,6 +97,10 @@ TEST_CASE("autostart: a VM that somebody has started elsewhere gets no second co
     CHECK(world.place("a") == "");
     CHECK(has_alert(world));
     world.give(input::StopAsked{vm_id("a")});
+    CHECK_FALSE(has_alert(world));
+    world.run(5s);
+    world.run_without_controller(1s);
+    world.run(10min);
     CHECK_FALSE(has_alert(world));
   }
 }

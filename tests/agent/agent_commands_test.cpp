@@ -210,6 +210,35 @@ TEST_CASE("agent: end_incoming: a VM that is not here, or waits for nobody: refu
   CHECK(bench.controller.wait_for_replies(bench.controller.give(command), {"refused stale_order"}));
 }
 
+TEST_CASE("agent: it lists autostart VMs until they have run or the controller cancels them") {
+  Bench bench;
+  bench.settings.state_dir = bench.folder.file("state");
+  std::filesystem::create_directories(bench.settings.state_dir + "/autostart");
+  std::map<std::string, virDomainPtr> domains;
+  for (const std::string name : {"a", "b", "router"}) {
+    domains[name] = bench.libvirt.define(name, "");
+    const std::ofstream entry{bench.settings.state_dir + "/autostart/name-" + name};
+  }
+  virDomainSetMetadata(domains["router"], VIR_DOMAIN_METADATA_ELEMENT, "<labels>manage=no</labels>",
+                       "nemuri", "urn:nemuri", 0);
+  REQUIRE(bench.start_and_wait());
+  const auto listed = [&] { return bench.controller.info()->autostart.value().size(); };
+  CHECK(listed() >= 2);
+
+  AgentCommand cancel = Bench::command(CommandKind::end_autostart);
+  cancel.vm = vm_id("a");
+  bench.controller.give(cancel);
+  virDomainCreate(domains["b"]);
+  CHECK(bench.controller.wait([&] { return listed() == 0; }));
+  CHECK(virDomainIsActive(domains["a"]) == 0);
+  CHECK(virDomainIsActive(domains["router"]) == 1);
+  for (const auto& [name, domain] : domains) {
+    virDomainDestroy(domain);
+    virDomainUndefine(domain);
+    virDomainFree(domain);
+  }
+}
+
 TEST_CASE("agent: an order from before its start: never heard") {
   Bench bench;
   const auto command = bench.suspend();

@@ -70,6 +70,8 @@ class Servers(PoolTest):
         self.wait(actor="vm", name="vm0", text=f"was started on {self.server}")
         self.runs_once("vm0", self.server)
         self.assertEqual(self.state_on("h1", "vm1"), "shut off")
+        until(lambda: all(host["needed_by"] <= 1 for host in self.controller.status()["hosts"]),
+              30, "only vm0 needs a host")
 
     def crash_and_start_elsewhere(self):
         self.controller.command("pool", "pause")

@@ -46,10 +46,16 @@ echo "migration-address = ${{migration:-{address}}}" >> /etc/nemuri/agent.ini
 [ -z "$own" ] || printf '%s\n' "$own" >> /etc/nemuri/agent.ini
 systemctl restart nemuri-agent || exit
 host={host} address={address}
-if grep -qsw deep /sys/power/mem_sleep || grep -qs '^ *suspend-command' /etc/nemuri/agent.ini
+if grep -qsw mem /sys/power/state && grep -qsw deep /sys/power/mem_sleep ||
+  grep -qs '^ *suspend-command' /etc/nemuri/agent.ini
 then echo "$host: {with_s3}"
 else echo "$host: {without_s3}"
 fi
+marked=$(grep -Ls manage=no /etc/libvirt/qemu/autostart/*.xml | sed 's|.*/||; s|\.xml$||' | paste -sd ' ')
+[ -z "$marked" ] || echo "$host: after a boot, the controller now starts these VMs: $marked." \
+  "If it needs one of them, such as a router, give that VM the label manage=no; see docs/power.md"
+! grep -qs '^ON_SHUTDOWN=.\?suspend' /etc/default/libvirt-guests ||
+  echo "$host: nemuri starts no VM that has saved memory; set ON_SHUTDOWN=shutdown in /etc/default/libvirt-guests"
 )";
 
 // This script prints how the host can be woken. If the host's address belongs to a bridge, the
