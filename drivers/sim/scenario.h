@@ -205,6 +205,13 @@ constexpr auto names(RunKind) {
       "postcopy"sv};
 }
 
+/// What the runs `none` and `ideal` mean: see tools/experiments/baselines.h.
+enum class Baseline { same_hosts, paper };
+constexpr auto names(Baseline) {
+  using namespace std::string_view_literals;
+  return std::array{"same_hosts"sv, "paper"sv};
+}
+
 /// A result of the paper, to compare with the simulated one.
 struct PaperFigure {
   RunKind kind{};
@@ -226,6 +233,7 @@ struct Scenario {
   std::vector<VmModel> vms;
   std::vector<Fault> faults;
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
+  Baseline baseline = Baseline::same_hosts;
   std::vector<PaperFigure> paper;
   config::Faults warnings{};  ///< about old names in `conf`
 };

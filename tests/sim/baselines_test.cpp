@@ -3,8 +3,9 @@
 
 #include <doctest/doctest.h>
 
+#include "reactor/random.h"
 #include "tools/experiments/experiment.h"
-#include "tools/experiments/first_fit.h"
+#include "tools/experiments/power_floor.h"
 
 using namespace experiments;
 
@@ -28,8 +29,23 @@ vms:
   - {name: calm, on: wh, memory: 1GiB, load: [{at: 0s, cpu: 30%}]}
 )";
 
-Scenario two_vms() {
-  return std::get<Scenario>(read_scenario(kTwoVms));
+Scenario two_vms(const std::vector<Override>& overrides = {}) {
+  return std::get<Scenario>(read_scenario(kTwoVms, overrides));
+}
+
+const Override kAsInThePaper{"baseline", "paper"};
+
+constexpr const char* kFourOnEight = R"(
+length: 10s
+link: {bandwidth_mb_s: 100}
+hosts:
+  - {name: "h{n}", count: 8, cores: 4, memory: 7GiB}
+vms:
+  - {name: "vm{n}", count: 4, on: "h{n}", memory: 4GiB, resident: 25%, load: [{at: 0s, cpu: 10%}]}
+)";
+
+Scenario four_on_eight(const std::vector<Override>& overrides = {}) {
+  return std::get<Scenario>(read_scenario(kFourOnEight, overrides));
 }
 
 struct Last final : Audience {
@@ -38,30 +54,89 @@ struct Last final : Audience {
   std::vector<Second> seconds;
 };
 
-TEST_CASE("first fit: each goes to the first place that has room for it, by CPU and by memory") {
-  FirstFit fit{{{100, 10}, {100, 100}, {50, 100}}};
-  CHECK(fit.put({60, 5}) == 0);
-  CHECK(fit.put({60, 5}) == 1);
-  CHECK(fit.put({40, 6}) == 1);  // CPU would do at 0, memory not
-  CHECK(fit.put({40, 5}) == 0);
-  CHECK(fit.put({50, 100}) == 2);
-  CHECK(fit.put({1, 0}) == std::nullopt);
-  CHECK(fit.put({0, 0}) == 0);
-}
-
-TEST_CASE("first fit: one place") {
-  FirstFit fit{{{1, 1}}};
-  CHECK(fit.put({2, 1}) == std::nullopt);
-  CHECK(fit.put({1, 1}) == 0);
-}
-
-TEST_CASE("baseline none: a server node each, no warehouse node, nobody moves") {
-  const Scenario apart = each_on_its_own(two_vms());
-  REQUIRE(apart.hosts.size() == 2);
-  CHECK(apart.hosts[0].plan.role == actors::Role::server);
-  CHECK(apart.vms[1].on == apart.hosts[1].plan.name);
+Second ideal_of(const Scenario& scenario) {
   Last heard;
-  run_none(two_vms(), heard);
+  run_ideal(scenario, heard);
+  return heard.seconds.back();
+}
+
+TEST_CASE("baseline none: the same hosts, all awake, with every policy") {
+  for (const char* policy : {"pack", "paper2011"}) {
+    Last heard;
+    run_none(four_on_eight({{"conf.policy", policy}}), heard);
+    CHECK(heard.seconds.back().milliwatts == 8 * 53'000 + 47'000 / 10);
+    run_none(two_vms({{"conf.policy", policy}}), heard);
+    CHECK(heard.seconds.back().hosts_on == 3);
+  }
+}
+
+TEST_CASE("baseline ideal: as many hosts as the memory needs, with the scenario's overcommit") {
+  CHECK(ideal_of(four_on_eight()).milliwatts == 3 * 53'000 + 5 * 7'000 + 47'000 / 10);
+  const Override overcommit{"conf.pack.memory_overcommit", "400%"};
+  CHECK(ideal_of(four_on_eight({overcommit})).hosts_on == 1);
+  CHECK(ideal_of(four_on_eight({overcommit, {"vms.vm{n}.resident", "50%"}})).hosts_on == 2);
+}
+
+TEST_CASE("baseline ideal: a host may keep more VMs than it would accept") {
+  CHECK(ideal_of(four_on_eight({{"vms.vm{n}.on", "h0"}})).hosts_on == 1);
+}
+
+TEST_CASE("baseline ideal: the host with the least power runs the VMs, unless another must be on") {
+  const Override frugal{"hosts.s2.watts.idle", "20W"}, flat{"hosts.s2.watts.full", "20W"};
+  CHECK(ideal_of(two_vms({frugal, flat})).milliwatts == 20'000 + 2 * 7'000 + 15'000);
+  const Second second =
+      ideal_of(two_vms({{"hosts.wh.may_sleep", "false"}, {"hosts.wh.watts.idle", "100W"}}));
+  CHECK(second.milliwatts == 100'000 + 2 * 7'000 + 15'000);
+  CHECK(second.hosts_on == 1);
+}
+
+// VM n runs on the host that digit n of `placement` names. None: the VMs do not fit.
+std::optional<std::int64_t> power_of(const Scenario& pool, const std::vector<Ucores>& wanted,
+                                     std::size_t placement) {
+  std::vector<Ucores> cpu(pool.hosts.size()), memory(pool.hosts.size());
+  for (std::size_t vm = 0; vm < wanted.size(); ++vm, placement /= cpu.size()) {
+    cpu[placement % cpu.size()] += wanted[vm];
+    memory[placement % cpu.size()] += pool.vms[vm].memory.count;
+  }
+  std::int64_t sum = 0;
+  for (std::size_t n = 0; n < cpu.size(); ++n) {
+    const HostModel& host = pool.hosts[n];
+    const Ucores used = cpu[n] + host.overhead, all = host.cores * 1'000'000;
+    if (used > all || memory[n] > host.memory.count - pool.settings.memory_reserve.count) return {};
+    const bool on = memory[n] > 0 || !host.plan.may_sleep;
+    sum += (on ? awake_power(host.power, used, all) : host.power.asleep) - host.power.asleep;
+  }
+  return sum;
+}
+
+TEST_CASE("baseline ideal: no placement on unequal hosts needs less power") {
+  reactor::Random random{1};
+  Scenario pool = four_on_eight();
+  pool.hosts.resize(4);
+  for (int round = 0; round < 100; ++round) {
+    std::vector<Ucores> wanted;
+    for (HostModel& host : pool.hosts) {
+      host.cores = random.between(2, 4);
+      host.capacity = {host.cores * 1'000};
+      host.memory = {random.between(5, 20) << 20};
+      host.overhead = random.between(0, 300'000);
+      host.plan.may_sleep = random.chance(800);
+      host.power.awake = {random.between(30'000, 200'000)};
+      while (host.power.awake.size() < 4)
+        host.power.awake.push_back(host.power.awake.back() + random.between(0, 50'000));
+      wanted.push_back(random.between(0, 1'500'000));
+    }
+    std::int64_t best = INT64_MAX;
+    for (std::size_t placement = 0; placement < 256; ++placement)
+      best = std::min(best, power_of(pool, wanted, placement).value_or(best));
+    const PowerFloor::Least least = PowerFloor{pool}.at(wanted);
+    CHECK(least.awake_mw + least.load_mw <= best + 5);  // each host's power is rounded down
+  }
+}
+
+TEST_CASE("the paper's none: a server node each, no warehouse node, nobody moves") {
+  Last heard;
+  run_none(two_vms({kAsInThePaper}), heard);
   REQUIRE(heard.seconds.size() == 101);
   const Second& busy = heard.seconds[10];
   CHECK(busy.hosts_on == 2);
@@ -70,16 +145,16 @@ TEST_CASE("baseline none: a server node each, no warehouse node, nobody moves") 
   CHECK(busy.lost_ns == 0);
 }
 
-TEST_CASE("baseline ideal: packed anew each second; who has no VM sleeps") {
+TEST_CASE("the paper's ideal: First Fit each second; a host without VMs sleeps") {
   Last heard;
-  run_ideal(two_vms(), heard);
+  run_ideal(two_vms({kAsInThePaper}), heard);
   REQUIRE(heard.seconds.size() == 101);
-  const Second& busy = heard.seconds[49];
+  const Second& busy = heard.seconds[50];
   CHECK(busy.hosts_on == 2);
   CHECK(busy.hosts[0].vms == std::vector<VmCpu>{{0, 800'000}});
   CHECK(busy.hosts[1].vms == std::vector<VmCpu>{{1, 300'000}});
   CHECK(busy.milliwatts == 2 * 53'000 + 47'000 * 110 / 100 + 7'000 + 15'000);
-  const Second& calm = heard.seconds[50];
+  const Second& calm = heard.seconds[51];
   CHECK(calm.hosts_on == 1);
   CHECK(calm.hosts[0].milliwatts == 53'000 + 47'000 * 40 / 100);
   CHECK(calm.hosts[1].milliwatts == 7'000);

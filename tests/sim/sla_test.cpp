@@ -97,7 +97,7 @@ TEST_CASE("sla: ideal: what no host has room for is lacked; nobody migrates") {
   scenario.hosts.resize(1);
   Last heard;
   run_ideal(scenario, heard);
-  CHECK(heard.last.sla.lacking == 9 * kSecond);
+  CHECK(heard.last.sla.lacking == 10 * kSecond);
   CHECK(heard.last.sla.awake == 60 * kSecond);
   CHECK(*heard.last.sla.pdm_pct() == 0);
 }

@@ -4,7 +4,7 @@
 #include <numeric>
 
 #include "reactor/virtual_loop.h"
-#include "tools/experiments/first_fit.h"
+#include "tools/experiments/power_floor.h"
 #include "tools/experiments/recorder.h"
 
 namespace experiments {
@@ -17,104 +17,8 @@ constexpr Duration kSecond{1'000};
 constexpr std::int64_t kNsPerUcoreSecond = 1'000;
 constexpr Ucores kUcoresPerCore = 1'000 * kUcoresPerMcore;
 
-bool is_server(const HostModel& host) {
-  return host.plan.role == actors::Role::server;
-}
-
-/// Packs all VMs again at each look().
-class Packer {
- public:
-  Packer(const Scenario& scenario, World& world) : world_(world) {
-    for (const HostModel& host : scenario.hosts)
-      rooms_.push_back({host.capacity.count * kUcoresPerMcore - host.overhead,
-                        host.memory.count - scenario.settings.memory_reserve.count});
-    most_ = std::ranges::max_element(rooms_, {}, &Room::cpu)->cpu;
-    second_.hosts.resize(rooms_.size());
-    for (const SwitchModel& each : scenario.switches)
-      second_.switches.push_back(each.milliwatts);
-    wanted_.resize(world.vms().size(), -1);
-  }
-
-  const Second& look(Instant now) {
-    second_.at = now.time_since_epoch();
-    if (wants_changed()) pack();
-    if (second_.at > Duration{0}) second_.sla += each_second_;
-    return second_;
-  }
-
- private:
-  bool wants_changed() {
-    bool changed = false;
-    for (std::size_t vm = 0; vm < wanted_.size(); ++vm) {
-      const Ucores before = std::exchange(wanted_[vm], world_.vms()[vm].wants);
-      changed = changed || before != wanted_[vm];
-    }
-    return changed;
-  }
-
-  void pack() {
-    FirstFit fit{rooms_};
-    for (HostSecond& host : second_.hosts)
-      host.vms.clear();
-    for (std::size_t vm = 0; vm < wanted_.size(); ++vm) {
-      const Room need{std::min(wanted_[vm], most_), world_.vms()[vm].model.memory.count};
-      const auto host = fit.put(need);
-      second_.hosts[host ? *host : roomiest()].vms.push_back({vm, wanted_[vm]});
-    }
-    sum_up();
-  }
-
-  // If a VM fits nowhere, it goes to the host with the least load, and may lack CPU there.
-  std::size_t roomiest() const {
-    const auto load = [](const HostSecond& host) { return cpu_of(host); };
-    return static_cast<std::size_t>(std::ranges::min_element(second_.hosts, {}, load) -
-                                    second_.hosts.begin());
-  }
-
-  static Ucores cpu_of(const HostSecond& host) {
-    const auto add = [](Ucores sum, const VmCpu& vm) { return sum + vm.got; };
-    return std::accumulate(host.vms.begin(), host.vms.end(), Ucores{0}, add);
-  }
-
-  void sum_up() {
-    second_.wanted = std::accumulate(wanted_.begin(), wanted_.end(), Ucores{0});
-    second_.hosts_on = second_.lost_ns = 0;
-    each_second_ = {};
-    second_.milliwatts =
-        std::accumulate(second_.switches.begin(), second_.switches.end(), std::int64_t{0});
-    for (std::size_t place = 0; place < rooms_.size(); ++place)
-      sum_up(second_.hosts[place], world_.hosts()[place].model);
-  }
-
-  // The host's own overhead gets its CPU first, as in World. What VMs want beyond the rest is lost.
-  void sum_up(HostSecond& host, const HostModel& model) {
-    const bool on = !host.vms.empty();
-    const Ucores wanted = cpu_of(host);
-    const Ucores got = std::min(wanted, model.cores * kUcoresPerCore - model.overhead);
-    host.power = on ? HostPower::awake : HostPower::asleep;
-    second_.hosts_on += on ? 1 : 0;
-    second_.lost_ns += (wanted - got) * kNsPerUcoreSecond;
-    if (on) each_second_.awake += kSecond;
-    if (got < wanted) each_second_.lacking += kSecond;
-    each_second_.asked_ns += wanted * kNsPerUcoreSecond;
-    host.idle_milliwatts = model.power.awake.front();
-    host.milliwatts = on ? power_at(model, model.overhead + got) : power_asleep(model);
-    second_.milliwatts += host.milliwatts;
-  }
-
-  static std::int64_t power_at(const HostModel& model, Ucores used) {
-    return awake_power(model.power, used, model.capacity.count * kUcoresPerMcore);
-  }
-
-  World& world_;
-  std::vector<Room> rooms_;
-  Ucores most_ = 0;  ///< CPU of the largest host; a VM's need is cut to this for packing
-  std::vector<Ucores> wanted_;
-  Second second_;
-  Sla each_second_;  ///< added in each second until the VMs are packed again
-};
-
-}  // namespace
+/// The CPU that each VM wants.
+using Wanted = std::vector<Ucores>;
 
 Scenario all_awake(Scenario scenario) {
   for (HostModel& host : scenario.hosts)
@@ -124,7 +28,9 @@ Scenario all_awake(Scenario scenario) {
 
 Scenario each_on_its_own(const Scenario& scenario) {
   std::vector<HostModel> kinds;
-  std::ranges::copy_if(scenario.hosts, std::back_inserter(kinds), is_server);
+  std::ranges::copy_if(scenario.hosts, std::back_inserter(kinds), [](const HostModel& host) {
+    return host.plan.role == actors::Role::server;
+  });
   if (kinds.empty()) kinds = scenario.hosts;
   Scenario out = scenario;
   out.hosts.clear();
@@ -138,11 +44,95 @@ Scenario each_on_its_own(const Scenario& scenario) {
   return out;
 }
 
+Second all_asleep(const Scenario& scenario) {
+  Second out;
+  for (const HostModel& host : scenario.hosts)
+    out.hosts.push_back({.power = HostPower::asleep, .milliwatts = power_asleep(host), .vms = {}});
+  return out;
+}
+
+// The floor knows only sums. The first hosts get equal parts of them, as the load of one VM.
+Second at_floor(const Scenario& scenario, const PowerFloor& floor, const Wanted& wanted) {
+  const PowerFloor::Least least = floor.at(wanted);
+  Second out = all_asleep(scenario);
+  for (std::int64_t n = 0; n < least.hosts_on; ++n) {
+    const auto part = [&](std::int64_t sum) { return (sum + n) / least.hosts_on; };
+    HostSecond& host = out.hosts[static_cast<std::size_t>(n)];
+    host.power = HostPower::awake;
+    host.idle_milliwatts = host.milliwatts + part(least.awake_mw);
+    host.milliwatts = host.idle_milliwatts + part(least.load_mw);
+    host.vms = {{0, part(least.served)}};
+  }
+  out.lost_ns = (std::reduce(wanted.begin(), wanted.end()) - least.served) * kNsPerUcoreSecond;
+  if (out.lost_ns > 0) out.sla.lacking = kSecond;
+  return out;
+}
+
+struct Room {
+  Ucores cpu = 0;
+  std::int64_t memory = 0;
+};
+
+// Returns the VMs of each host. A VM that fits nowhere goes to the host with the most free CPU.
+std::vector<std::vector<VmCpu>> first_fit(const Scenario& scenario, const Wanted& wanted) {
+  std::vector<Room> rooms;
+  for (const HostModel& host : scenario.hosts)
+    rooms.push_back({host.capacity.count * kUcoresPerMcore - host.overhead,
+                     host.memory.count - scenario.settings.memory_reserve.count});
+  const Ucores largest = std::ranges::max(rooms, {}, &Room::cpu).cpu;
+  std::vector<std::vector<VmCpu>> out(rooms.size());
+  for (std::size_t vm = 0; vm < wanted.size(); ++vm) {
+    const Room need{std::min(wanted[vm], largest), scenario.vms[vm].memory.count};
+    auto room = std::ranges::find_if(rooms, [&](const Room& free) {
+      return need.cpu <= free.cpu && need.memory <= free.memory;
+    });
+    if (room == rooms.end()) room = std::ranges::max_element(rooms, {}, &Room::cpu);
+    *room = {room->cpu - need.cpu, room->memory - need.memory};
+    out[static_cast<std::size_t>(room - rooms.begin())].push_back({vm, wanted[vm]});
+  }
+  return out;
+}
+
+// The host's own overhead gets its CPU first, as in World. What VMs want beyond the rest is lost.
+Second packed(const Scenario& scenario, const Wanted& wanted) {
+  const auto vms = first_fit(scenario, wanted);
+  Second out = all_asleep(scenario);
+  for (std::size_t place = 0; place < vms.size(); ++place) {
+    if (vms[place].empty()) continue;
+    const HostModel& model = scenario.hosts[place];
+    Ucores asked = model.overhead;
+    for (const VmCpu& vm : vms[place])
+      asked += vm.got;
+    const Ucores used = std::min(asked, model.cores * kUcoresPerCore);
+    out.hosts[place] = {
+        .milliwatts = awake_power(model.power, used, model.capacity.count * kUcoresPerMcore),
+        .idle_milliwatts = model.power.awake.front(),
+        .vms = vms[place]};
+    out.lost_ns += (asked - used) * kNsPerUcoreSecond;
+    if (used < asked) out.sla.lacking += kSecond;
+  }
+  return out;
+}
+
+// Adds the switches and the sums. `sla` is then that of this second alone.
+Second summed_up(Second second, const Scenario& scenario, const Wanted& wanted) {
+  for (const SwitchModel& each : scenario.switches)
+    second.milliwatts += second.switches.emplace_back(each.milliwatts);
+  for (const HostSecond& host : second.hosts) {
+    second.milliwatts += host.milliwatts;
+    if (host.power == HostPower::awake) ++second.hosts_on;
+  }
+  second.sla.awake = second.hosts_on * kSecond;
+  second.sla.asked_ns = std::reduce(wanted.begin(), wanted.end()) * kNsPerUcoreSecond;
+  return second;
+}
+
+}  // namespace
+
 void run_none(const Scenario& scenario, Audience& audience) {
   reactor::VirtualLoop loop;
-  const bool shared =
-      scenario.settings.policy == "pack" && scenario.vms.size() > scenario.hosts.size();
-  World world{loop, shared ? all_awake(scenario) : each_on_its_own(scenario)};
+  const bool paper = scenario.baseline == Baseline::paper;
+  World world{loop, paper ? each_on_its_own(scenario) : all_awake(scenario)};
   const Migrator nobody_moves{loop, world, scenario.link};
   Recorder recorder{world, nobody_moves, scenario.switches, audience};
   for (Instant now{}; now <= Instant{scenario.length}; now += kSecond) {
@@ -151,13 +141,28 @@ void run_none(const Scenario& scenario, Audience& audience) {
   }
 }
 
+// Each second has the loads of its beginning.
 void run_ideal(const Scenario& scenario, Audience& audience) {
   reactor::VirtualLoop loop;
   World world{loop, scenario};
-  Packer packer{scenario, world};
+  const PowerFloor floor{scenario};
+  Wanted wanted(scenario.vms.size(), -1);
+  Second second;
+  Sla each_second, so_far;
   for (Instant now{}; now <= Instant{scenario.length}; now += kSecond) {
+    if (!std::ranges::equal(wanted, world.vms(), {}, {}, &Vm::wants)) {
+      std::ranges::transform(world.vms(), wanted.begin(), &Vm::wants);
+      second = summed_up(scenario.baseline == Baseline::paper ? packed(scenario, wanted)
+                                                              : at_floor(scenario, floor, wanted),
+                         scenario, wanted);
+      each_second = second.sla;
+    }
     loop.run_until(now);
-    audience.second_over(packer.look(now));
+    second.at = now.time_since_epoch();
+    second.wanted = world.totals().wanted;
+    if (now > Instant{}) so_far += each_second;
+    second.sla = so_far;
+    audience.second_over(second);
   }
 }
 

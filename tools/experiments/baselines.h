@@ -1,14 +1,12 @@
 // Two runs without a controller, to compare a controller with. They have the same loads and the
-// same power model. Source: paper §IV-C, Table IV, footnote 1.
+// same power model, and the network switches are on. They do not depend on the policy.
 //
-// `none` (no consolidation): no VM moves and no host sleeps. Every VM has its own host (a server
-// node, if the scenario has any), and there are no other hosts. Exception: with `pack` and more VMs
-// than hosts, the run uses the hosts of the scenario.
+// `none` (no consolidation): all hosts of the scenario are awake, and no VM moves.
+// `ideal`: each second, the hosts use the least power that the load allows (power_floor.h).
 //
-// `ideal`: each second, all VMs are packed again by First Fit, by their wanted CPU and their
-// memory. Moves take no time. Hosts without VMs draw the power of a sleeping host.
-//
-// In both runs, the network switches are on.
+// `baseline: paper` gives those of paper §IV-C, Table IV and footnote 1 instead. `none`: every VM
+// has its own host (a server node, if the scenario has any), and there are no other hosts. `ideal`:
+// each second, all VMs are packed again by First Fit, and hosts without VMs sleep.
 #pragma once
 
 #include "tools/experiments/books.h"
@@ -19,8 +17,5 @@ namespace sim = drivers::sim;
 
 void run_none(const sim::Scenario& scenario, Audience& audience);
 void run_ideal(const sim::Scenario& scenario, Audience& audience);
-
-/// The scenario of `none`, with one host for each VM.
-sim::Scenario each_on_its_own(const sim::Scenario& scenario);
 
 }  // namespace experiments

@@ -21,6 +21,12 @@ std::int32_t deciwatts(std::int64_t milliwatts) {
   return small(milliwatts / kMilliwattsPerDeciwatt);
 }
 
+// The paper's `none` has other hosts than the scenario. The usual `ideal` places no VMs.
+bool has_real_hosts(const Scenario& scenario, RunKind kind) {
+  const bool paper = scenario.baseline == drivers::sim::Baseline::paper;
+  return kind != (paper ? RunKind::none : RunKind::ideal);
+}
+
 }  // namespace
 
 report::Pool pool_of(const Scenario& scenario) {
@@ -38,7 +44,7 @@ report::Pool pool_of(const Scenario& scenario) {
 }
 
 Pictures::Pictures(const Scenario& scenario, RunKind kind)
-    : sums_only_(kind == RunKind::none),
+    : sums_only_(!has_real_hosts(scenario, kind)),
       recorder_(pool_of(scenario), scenario.length.count() / 1'000) {}
 
 void Pictures::second_over(const Second& second) {

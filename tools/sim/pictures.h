@@ -20,7 +20,7 @@ class Pictures final : public experiments::Audience {
  private:
   void add_host(const experiments::HostSecond& host, std::size_t place);
 
-  bool sums_only_;  ///< for RunKind::none, whose hosts are not those of the scenario
+  bool sums_only_;  ///< the run has no figures for single hosts of the scenario
   report::Recorder recorder_;
   std::vector<report::HostSecond> hosts_;
   std::vector<report::VmSecond> vms_;

@@ -51,7 +51,8 @@ void read_link(Reading& in, const YAML::Node& node) {
 
 void read_top(Reading& in, const YAML::Node& root) {
   const Table table{{"seed", Number{&in.out.seed, Measure::count, 0, 1'000'000'000'000}},
-                    {"length", time(in.out.length)}};
+                    {"length", time(in.out.length)},
+                    {"baseline", config::choice_of(in.out.baseline)}};
   in.reader.map(
       root, {table,
              "",

@@ -1,6 +1,8 @@
 # Paper §IV-C, Figures 8 and 9, Table IV: see README.md for every number's source.
 seed: 1
 length: 800s
+baseline: paper
+paper: {none: 390175, ideal: 294033, postcopy: 344204, precopy: 369877}
 conf:
   snapshot_every: 5m
 link:

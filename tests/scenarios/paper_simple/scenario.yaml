@@ -1,6 +1,7 @@
 # Paper §IV-B, Figures 5 to 7, with postcopy: see README.md for every number's source.
 seed: 1
 length: 300s
+baseline: paper
 conf:
   snapshot_every: 1m
 link:
