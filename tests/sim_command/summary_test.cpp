@@ -49,6 +49,14 @@ TEST_CASE("summary: each seed is held against its own baselines; without one not
   CHECK(!rows[4].saved_pct);
 }
 
+TEST_CASE("summary: a run that starves its VMs does not eliminate more than all") {
+  std::vector<RunSummary> rows{row(1, RunKind::none, 100), row(1, RunKind::ideal, 60),
+                               row(1, RunKind::postcopy, 50)};
+  compare_with_baselines(rows);
+  CHECK(*rows[2].saved_pct == 50);
+  CHECK(!rows[2].eliminated_pct);
+}
+
 TEST_CASE("summary: 10, 50 and 90 % of values") {
   CHECK(!spread_of({}));
   const report::Spread one = *spread_of({7});

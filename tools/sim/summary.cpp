@@ -41,7 +41,8 @@ void compare(RunSummary& row, std::int64_t none_mj, std::optional<std::int64_t> 
   if (none_mj == 0 || row.kind == RunKind::none) return;
   const std::int64_t mj = row.energy.total_mj();
   row.saved_pct = rounded(saved(mj) * 100 / static_cast<double>(none_mj));
-  if (ideal_mj && none_mj > *ideal_mj)
+  // A run that needs less than the ideal has not done the same work: its VMs lacked CPU.
+  if (ideal_mj && none_mj > *ideal_mj && mj >= *ideal_mj)
     row.eliminated_pct = rounded(saved(mj) * 100 / saved(*ideal_mj));
 }
 

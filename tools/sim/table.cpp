@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <functional>
 
 #include "actors/ports/fields.h"
@@ -48,7 +49,9 @@ const std::vector<Column>& columns() {
 using Line = std::vector<std::string>;
 
 std::string cell(std::optional<double> value, int places) {
-  return value ? fmt::format("{:.{}f}", *value, places) : "-";
+  if (!value) return "-";
+  const bool zero = std::round(*value * std::pow(10, places)) == 0;  // not "-0.0"
+  return fmt::format("{:.{}f}", zero ? 0 : *value, places);
 }
 
 std::string name_of(RunKind kind) {
