@@ -39,7 +39,7 @@ std::optional<Fault> strange_character(std::string_view text) {
 void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
   read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
   if (reader.places().contains("hosts")) read_hosts(reader, root["hosts"], into);
-  if (reader.places().contains("rules")) read_rules(reader, root["rules"], into.settings);
+  if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
   read_meters(reader, root["meters"], into);
   check_together(reader, into);
 }

@@ -9,8 +9,6 @@ namespace drivers::config {
 
 namespace {
 
-constexpr const char* kRules = "rules";
-
 void check(Reader& reader, const std::string& label, const YAML::Mark& mark,
            const actors::VmRule& rule) {
   if (rule.vms.empty() && !reader.faulty(label + "vms"))
@@ -81,15 +79,16 @@ void check_pair(Reader& reader, const std::string& label, const actors::VmRule& 
 
 }  // namespace
 
-void read_rules(Reader& reader, const YAML::Node& node, actors::Settings& into) {
+void read_rules(Reader& reader, const YAML::Node& node, const std::string& key,
+                actors::Settings& into) {
   if (!node.IsSequence())
-    return reader.fault(reader.places().at(kRules), kRules,
+    return reader.fault(reader.places().at(key), key,
                         "is not a list; expected `- vms: [...]` for each rule");
   for (const YAML::Node& entry : node) {
-    const std::string label = "rules[" + std::to_string(into.rules.size() + 1) + "].";
+    const std::string label = key + "[" + std::to_string(into.rules.size() + 1) + "].";
     actors::VmRule& rule = into.rules.emplace_back();
     if (!entry.IsMap()) {
-      reader.fault(entry.Mark(), kRules, "has an entry that is not a rule; expected `vms:`, ...");
+      reader.fault(entry.Mark(), key, "has an entry that is not a rule; expected `vms:`, ...");
       continue;
     }
     const Table table = rule_table(rule);
@@ -98,7 +97,7 @@ void read_rules(Reader& reader, const YAML::Node& node, actors::Settings& into) 
     reader.check_hosts(label + "hosts", rule.hosts, into.hosts);
     check_room(reader, label, entry.Mark(), rule, into.hosts);
     for (std::size_t i = 0; i + 1 < into.rules.size(); ++i)
-      check_pair(reader, label, rule, "rules[" + std::to_string(i + 1) + "]", into.rules[i],
+      check_pair(reader, label, rule, key + "[" + std::to_string(i + 1) + "]", into.rules[i],
                  into.hosts);
   }
 }

@@ -5,7 +5,8 @@
 
 namespace drivers::config {
 
-/// Call this after read_hosts(), because rules may name hosts.
-void read_rules(Reader& reader, const YAML::Node& node, actors::Settings& into);
+/// Call this after read_hosts(), because rules may name hosts. `key`: the list's name in faults.
+void read_rules(Reader& reader, const YAML::Node& node, const std::string& key,
+                actors::Settings& into);
 
 }  // namespace drivers::config

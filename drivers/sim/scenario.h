@@ -91,6 +91,7 @@ struct VmModel {
   LoadModel load;
   bool has_snapshot = false;
   bool autostart = false;  ///< on every host that defines it
+  std::vector<std::string> labels{};
 };
 
 enum class FaultKind {

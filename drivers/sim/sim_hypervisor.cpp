@@ -63,7 +63,8 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .machine = "pc",
           .cpu = {},
           .page_sizes = {},
-          .blockers = {}};
+          .blockers = {},
+          .labels = model.labels};
 }
 
 }  // namespace

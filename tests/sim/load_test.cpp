@@ -105,6 +105,16 @@ TEST_CASE("scenario: groups: what does not fit together is a fault") {
         std::string::npos);
 }
 
+TEST_CASE("scenario: rules name hosts and labels, and are checked as in conf.yaml") {
+  const std::string text = with(kGroups, "role: server", "labels: [fast]") +
+                           "conf: {rules: [{vms: [vm0], hosts: [fast, wh1]}]}";
+  CHECK(scenario_of(text).settings.rules.at(0).hosts == std::vector<std::string>{"fast", "wh1"});
+  CHECK(faults_of(with(text, "[fast]", "[slow]"))
+            .find("conf.rules[1].hosts: 'fast' is neither a host nor a label") !=
+        std::string::npos);
+  CHECK(faults_of(kGroups, {{"conf.rules", "none"}}).find("is not a list") != std::string::npos);
+}
+
 TEST_CASE("scenario: random modes: what can't be is a fault") {
   const auto modes = [](const std::string& text) {
     return faults_of(with(kGroups, "active_share: 42%", text));

@@ -31,6 +31,7 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
                             {"count", Number{&count, Measure::count, 1, kMostOfAGroup}},
                             {"role", config::choice_of(host.plan.role)},
                             {"may_sleep", Flag{&host.plan.may_sleep}},
+                            {"labels", config::Names{&host.plan.labels}},
                             {"verify", config::choice_of(host.plan.verify)},
                             {"cores", Number{&host.cores, Measure::count, 1, kMostCores}},
                             {"capacity_cores", Number{&capacity, Measure::count, 1, kMostCores}},

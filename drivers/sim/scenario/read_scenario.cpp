@@ -1,5 +1,6 @@
 
 #include "drivers/config/old_names.h"
+#include "drivers/config/rules.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
@@ -24,7 +25,7 @@ void read_conf(Reading& in, const YAML::Node& node) {
   if (!node.IsMap())
     return in.reader.fault(node.Mark(), "conf", "is not a section; expected settings of conf.yaml");
   config::Loaded conf{in.out.settings, {}};
-  config::read_settings(in.reader, node, "conf.", {}, conf);
+  config::read_settings(in.reader, node, "conf.", {"rules"}, conf);
   in.out.warnings = in.reader.warnings();
   in.out.settings = conf.settings;
 }
@@ -70,6 +71,8 @@ std::variant<Scenario, config::Faults> read_tree(const YAML::Node& root,
   read_conf(in, root["conf"]);
   read_link(in, root["link"]);
   read_hosts(in, root);
+  if (in.reader.places().contains("conf.rules"))
+    config::read_rules(in.reader, root["conf"]["rules"], "conf.rules", in.out.settings);
   if (!in.reader.places().contains("conf.policy"))
     in.out.settings.policy = in.roles ? "paper2011" : "pack";
   read_switches(in, root);

@@ -92,6 +92,7 @@ void read_vm(Reading& in, const YAML::Node& node, const std::string& label) {
   std::int64_t megabytes = 0, intensity = 0;
   const config::Table table{{"name", Text{&vm.name, bad_pattern}},
                             {"count", Number{&vms.count, Measure::count, 1, kMostOfAGroup}},
+                            {"labels", config::Names{&vm.labels}},
                             {"vcpus", Number{&vm.vcpus, Measure::count, 1, kMostCores}},
                             {"memory", Number{&vm.memory, Measure::kibibytes, 1, kMostKib}},
                             {"resident", Number{&vm.resident_pct, Measure::percent, 1, 100}},
