@@ -149,6 +149,41 @@ TEST_CASE("sim: a recorded run with other settings") {
   CHECK(workspace.run(what_if + " --set windw=5s").code == 2);
 }
 
+// Only `loose` can move; `manage` names it by its UUID. `ghost` never reports.
+constexpr const char* kWithRules = R"(
+length: 70s
+conf:
+  manage: ["db?", "f*", "00000000-*3"]
+  exclude: [fixed]
+  rules: [{vms: [tier=db], at_most: 1, hosts: [fast, ghost]}]
+link: {bandwidth_mb_s: 1000}
+hosts:
+  - {name: "h{n}", count: 2, labels: [fast], cores: 4, memory: 16GiB, verify: command}
+  - {name: "k{n}", count: 3, cores: 4, memory: 16GiB, verify: command}
+  - {name: ghost, cores: 4, memory: 16GiB}
+vms:
+  - {name: "db{n}", count: 2, on: "h{n}", labels: [tier=db], memory: 1GiB, load: &idle [{at: 0s, cpu: 5%}]}
+  - {name: loose, on: k0, memory: 1GiB, load: *idle}
+  - {name: fixed, on: k1, memory: 1GiB, load: *idle}
+  - {name: other, on: k2, memory: 1GiB, load: *idle}
+faults:
+  - {kind: host_crash, host: ghost, at: 0s, until: 1h}
+  - {kind: controller_killed, at: 0s, until: 5s}
+  - {kind: redis_emptied, at: 0s, until: 2s}
+)";
+
+TEST_CASE("replay: the simulation of a recorded run keeps its rules, `manage` and `exclude`") {
+  const Workspace workspace;
+  workspace.write("rules.yaml", kWithRules);
+  REQUIRE(workspace.run("sim rules.yaml --no-baselines --out result").code == 0);
+  CHECK(workspace.runs("result")[0]["migrations"] == 1);
+  REQUIRE(workspace.run("replay --file result/journal.ndjson --scenario again").code == 0);
+  const Ended again = workspace.run("sim again --no-baselines --no-journal --out second");
+  INFO(again.errors);
+  REQUIRE(again.code == 0);
+  CHECK(workspace.runs("second")[0]["migrations"] == 1);
+}
+
 TEST_CASE("replay: a difference is shown with its surroundings, and without control characters") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);

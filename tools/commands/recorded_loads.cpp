@@ -42,21 +42,40 @@ std::string unique_word(const std::string& name, const Vms& others) {
   return word;
 }
 
-/// The settings that differ from the defaults, as in conf.yaml. Leaves out lists and dry_run.
-Json conf_of(actors::Settings settings) {
-  settings.dry_run = false;
-  drivers::config::Loaded now{std::move(settings), {}};
-  drivers::config::Loaded usual{drivers::sim::default_settings(), {}};
-  const auto table = drivers::config::settings_table(now);
-  const auto defaults = drivers::config::settings_table(usual);
+/// The settings that differ from `defaults`, as in conf.yaml. Leaves out commands.
+Json changed(const drivers::config::Table& table, const drivers::config::Table& defaults) {
   Json out = Json::object();
   for (std::size_t i = 0; i < table.size(); ++i) {
     const std::string value = show(table[i]);
-    if (value == show(defaults[i]) || is_list(table[i])) continue;
+    const auto* names = std::get_if<drivers::config::Names>(&table[i].slot);
+    if (value == show(defaults[i]) || (is_list(table[i]) && !names)) continue;
     std::string key = "/" + std::string{table[i].key};
     std::ranges::replace(key, '.', '/');
-    out[Json::json_pointer{key}] = value;
+    out[Json::json_pointer{key}] = names ? Json(*names->value) : Json(value);
   }
+  return out;
+}
+
+/// The section `conf` of the scenario. A dry run is simulated with its moves.
+Json conf_of(actors::Settings settings) {
+  using namespace drivers::config;
+  settings.dry_run = false;
+  Loaded now{std::move(settings), {}}, usual{drivers::sim::default_settings(), {}};
+  Json out = changed(settings_table(now), settings_table(usual));
+  actors::VmRule empty;
+  for (actors::VmRule& rule : now.settings.rules)
+    out["rules"].push_back(changed(rule_table(rule), rule_table(empty)));
+  return out;
+}
+
+// A simulated VM has another UUID, and perhaps another name. It gets the real ones as labels, so
+// that the same patterns match it.
+std::set<std::string> labels_of(const actors::VmId& id, const actors::Vm& vm,
+                                const std::string& simulated_name) {
+  std::set<std::string> out{id.text()};
+  if (vm.name != simulated_name) out.insert(vm.name);
+  if (vm.requirements) out.insert(vm.requirements->labels.begin(), vm.requirements->labels.end());
+  out.erase("");
   return out;
 }
 
@@ -106,9 +125,12 @@ void RecordedLoads::look(reactor::Instant now, const Pool& pool) {
 void RecordedLoads::note_hosts(const Pool& pool) {
   settings_ = pool.settings;
   for (const auto& [id, host] : pool.hosts) {
-    if (!host.actor.info()) continue;
+    if (!host.actor.info() && settings_.rules.empty()) continue;  // rules may name any host
     HostSeen& seen = hosts_[id];
     seen.role = host.actor.config().role;
+    seen.labels = host.actor.config().labels;
+    if (!host.actor.info()) continue;
+    seen.reported = true;
     seen.cores = std::max(pool.capacity(host).count / kMcoresPerCore, std::int64_t{1});
     seen.memory = host.actor.info()->memory;
     seen.may_sleep = host.actor.may_sleep();
@@ -127,6 +149,7 @@ void RecordedLoads::note_loads(const Pool& pool) {
     VmSeen& seen = vms_.at(id);
     seen.vcpus = std::max(vm.vcpus, std::int64_t{1});  // a false host may report none
     seen.memory = vm.max_memory;
+    seen.labels = labels_of(id, vm, seen.name);
     const auto used = pool.average(id);
     const std::int64_t last = seen.per_mille.empty() ? 0 : seen.per_mille.back();
     seen.per_mille.resize(looks_, 0);
@@ -144,14 +167,16 @@ Json RecordedLoads::hosts() const {
     const auto& [id, host] = known;
     const bool used =
         std::ranges::any_of(vms_, [&](const auto& vm) { return vm.second.on == known.first; });
+    const auto watts = [&](std::int64_t mw) { return in_watts(known.second.reported ? mw : 0); };
     out.push_back({{"name", id.text},
+                   {"labels", host.labels},
                    {"cores", host.cores},
                    {"memory", std::to_string(host.memory.count) + "KiB"},
                    {"overhead", std::to_string(median(host.own_mcores) / 10) + "%"},
                    {"watts",
-                    {{"idle", in_watts(energy_.idle_mw)},
-                     {"full", in_watts(energy_.full_mw)},
-                     {"asleep", in_watts(energy_.asleep_mw)}}},
+                    {{"idle", watts(energy_.idle_mw)},
+                     {"full", watts(energy_.full_mw)},
+                     {"asleep", watts(energy_.asleep_mw)}}},
                    {"may_sleep", host.may_sleep},
                    {"asleep", !used && host.may_sleep}});
     if (settings_.policy == "paper2011") out.back()["role"] = name_of(host.role);
@@ -165,6 +190,7 @@ Json RecordedLoads::vms() const {
     out.push_back(
         {{"name", vm.name},
          {"on", vm.on.text},
+         {"labels", vm.labels},
          {"load", {{"format", "bitbrains"}, {"every", in_ms(kEvery)}, {"row", out.size() + 1}}}});
   return out;
 }

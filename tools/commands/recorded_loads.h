@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -30,8 +31,10 @@ class RecordedLoads {
  private:
   struct HostSeen {
     actors::Role role{};
-    std::int64_t cores = 0;
-    actors::Kib memory;
+    std::vector<std::string> labels;
+    bool reported = false;  ///< false: its size is unknown, and no VM fits there
+    std::int64_t cores = 1;
+    actors::Kib memory{1};
     bool may_sleep = true;
     std::vector<std::int64_t> own_mcores{};  ///< CPU of the host itself, at each look() while awake
   };
@@ -40,6 +43,7 @@ class RecordedLoads {
     actors::HostId on;  ///< its host when the recording begins
     std::int64_t vcpus = 1;
     actors::Kib memory{};
+    std::set<std::string> labels{};
     std::vector<std::int64_t> per_mille{};  ///< wanted CPU, as a share of all its vCPUs
   };
 
