@@ -133,6 +133,20 @@ std::optional<Mcores> HostLoad::average(const VmId& vm, const Settings& settings
   return load ? load->window.average(settings) : std::nullopt;
 }
 
+Mcores HostLoad::recent() const {
+  Window all;
+  for (const Slot& slot : slots_)
+    all.add(slot.dt, slot.cpu);
+  return all.mean();
+}
+
+Mcores HostLoad::own() const {
+  std::int64_t rest = latest_.count;
+  for (const VmLoad& load : vms_)
+    rest -= load.latest.count;
+  return {std::max<std::int64_t>(rest, 0)};
+}
+
 HostLoad::Share HostLoad::share(const VmId& vm, const Settings& settings) const {
   const VmLoad* load = find(vm);
   if (!load) return {};

@@ -25,6 +25,10 @@ class HostLoad {
 
   std::optional<Mcores> average(const Settings& settings) const;
   std::optional<Mcores> average(const VmId& vm, const Settings& settings) const;
+  /// The host's average over all samples of the window, also those from before a restart().
+  Mcores recent() const;
+  /// The CPU that the host used for other things than VMs, in the last sample.
+  Mcores own() const;
   /// A VM's part of the host's average. It is smaller than the VM's own average while the host's
   /// window contains time before the VM came.
   struct Share {

@@ -134,13 +134,20 @@ class Planner {
             no->code == ReasonCode::target_rejected || no->code == ReasonCode::forbidden ||
             no->code == ReasonCode::source_full)
           why = *std::move(no);
-      } else {
+      } else if (has_cpu_for(*host, id)) {
         best = host;
       }
     }
     if (!best) return proposals_.emplace_back(Stay{id, std::move(why)}), void();
     ++asked_[best->name()];
     proposals_.emplace_back(Move{id, best->name(), Motive::idle, {}});
+  }
+
+  // Paper §III-C knows one load of a warehouse node: "the latest 10-seconds CPU load average". This
+  // average still contains a VM that has just left, but the load that the admission uses does not.
+  bool has_cpu_for(const Host& warehouse, const VmId& vm) const {
+    return warehouse.use.residents.empty() ||
+           warehouse.load.recent() + pool_.need_of(vm).cpu <= warehouse.terms.admission.most.cpu;
   }
 
   std::pair<int, bool> cost(const Host& host) const {

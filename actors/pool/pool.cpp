@@ -56,10 +56,10 @@ preflight::HostSide side_of(const Host& host) {
           .clock_ahead = {}};
 }
 
-/// Estimates the host's load as the sum of its VMs' averages. Used while its own average is
+/// Estimates the host's load: its own use plus its VMs' averages. Used while the host's average is
 /// unknown: a VM has just left, or the host has just woken. None: a VM was measured too briefly.
 std::optional<Mcores> load_by_vms(const Pool& pool, const Host& host) {
-  Mcores sum;
+  Mcores sum = host.load.own();
   for (const VmId& vm : host.use.sorted) {
     const auto average = host.load.average(vm, pool.settings);
     if (!average && host.admission.state_of(vm) != RequestState::settling) return std::nullopt;

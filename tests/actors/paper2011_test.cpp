@@ -145,6 +145,28 @@ TEST_CASE("paper2011: asks to go back: the first warehouse node with room") {
   CHECK(only<Move>(bench.plan()).to == kWarehouse);
 }
 
+TEST_CASE("paper2011: asks to go back: a VM that has just left the warehouse node still counts") {
+  Bench bench{std::make_unique<Paper2011>()};
+  Host& host = bench.add(kWarehouse, Role::warehouse);
+  bench.vm("a", kWarehouse, 100);
+  asking(bench);
+  const auto use = [&](Duration t, std::int64_t mcores) {
+    host.load.take(kNow + t,
+                   {.host = kWarehouse,
+                    .t = 10s + t,
+                    .dt = 5s,
+                    .use = {.cpu = {mcores}},
+                    .vms = {{.vm = vm_id("a"), .use = {.cpu = {100}}}}},
+                   bench.pool.settings);
+  };
+  use(5s, 1'000);
+  use(10s, 1'000);
+  host.load.restart();
+  CHECK(only<Stay>(bench.plan()).why.code == ReasonCode::nowhere_to_go);
+  use(15s, 100);
+  CHECK(only<Move>(bench.plan()).to == kWarehouse);
+}
+
 TEST_CASE("paper2011: asks to go back: an awake one with a ticket before one without") {
   Bench bench{std::make_unique<Paper2011>()};
   Host& first = bench.add(kWarehouse, Role::warehouse);
@@ -157,6 +179,21 @@ TEST_CASE("paper2011: asks to go back: an awake one with a ticket before one wit
   Host& second = bench.pool.hosts.at(kSecond);
   second.admission.on(kNow, second.terms.admission, Asked{vm_id("y"), {}});
   CHECK(only<Move>(bench.plan()).to == kWarehouse);
+}
+
+TEST_CASE("admission: a host's own use also counts after its window has started again") {
+  Bench bench{std::make_unique<Paper2011>()};
+  Host& host = bench.add(kWarehouse, Role::warehouse);
+  bench.vm("a", kWarehouse, 600);
+  host.load.take(kNow + 10s,
+                 {.host = kWarehouse,
+                  .t = 20s,
+                  .dt = 10s,
+                  .use = {.cpu = {800}},
+                  .vms = {{.vm = vm_id("a"), .use = {.cpu = {600}}}}},
+                 bench.pool.settings);
+  host.load.restart();
+  CHECK(bench.pool.measure(host).used->cpu == Mcores{800});
 }
 
 TEST_CASE("paper2011: asks to go back: fits nowhere awake: a sleeping warehouse node is taken") {

@@ -1,4 +1,4 @@
-// The paper's scenarios (§IV-B, §IV-C) against its figures: when what happened, and what it cost.
+// The paper's simple scenario (§IV-B) against its figures. goals_test.py checks Table IV.
 #include <doctest/doctest.h>
 
 #include "tools/experiments/simulation.h"
@@ -7,16 +7,15 @@ using namespace tests;
 namespace {
 
 using drivers::sim::MigrationRecord;
-using drivers::sim::Override;
 using drivers::sim::Scenario;
 using experiments::Second;
 using experiments::Simulation;
 using reactor::Duration;
 using reactor::Instant;
 
-Scenario load(const std::string& name, const std::vector<Override>& overrides = {}) {
+Scenario load(const std::string& name) {
   const std::string file = NEMURI_SOURCE_DIR "/tests/scenarios/" + name + "/scenario.yaml";
-  auto loaded = drivers::sim::load_scenario(file, overrides);
+  auto loaded = drivers::sim::load_scenario(file);
   if (const auto* faults = std::get_if<drivers::config::Faults>(&loaded))
     for (const auto& fault : *faults)
       FAIL_CHECK(drivers::config::to_text(fault, file));
@@ -33,7 +32,6 @@ struct Run final : experiments::Audience {
 
   std::vector<MigrationRecord> migrations;
   std::int64_t asleep = 0;  ///< seconds of pm1 between the first return and the second overload
-  std::int64_t joules = 0;
 };
 
 Run run(const Scenario& scenario) {
@@ -41,10 +39,6 @@ Run run(const Scenario& scenario) {
   Simulation simulation{scenario, {.journal = false, .audience = &out}};
   simulation.run_until(Instant{scenario.length});
   CHECK(simulation.referee().broken().empty());
-  for (std::size_t host = 0; host < scenario.hosts.size(); ++host)
-    out.joules += simulation.models().world().counted(host).energy_uj / 1'000'000;
-  for (const auto& each : scenario.switches)
-    out.joules += each.milliwatts * scenario.length.count() / 1'000'000;
   return out;
 }
 
@@ -77,22 +71,6 @@ TEST_CASE("paper_simple: precopy: not back before 140 s, asleep for a quarter of
   CHECK(within(precopy.migrations[0].ended, 140, 170));
   CHECK(precopy.asleep * 100 / postcopy.asleep >= 15);
   CHECK(precopy.asleep * 100 / postcopy.asleep <= 35);
-}
-
-// Table IV: 344 204 Ws with postcopy, 369 877 Ws with precopy.
-TEST_CASE("paper_complex: postcopy costs less than precopy, and both about what Table IV says") {
-  std::int64_t postcopy = 0, precopy = 0;
-  constexpr int kSeeds = 5;
-  for (int seed = 1; seed <= kSeeds; ++seed) {
-    const Override drawn{"seed", std::to_string(seed)};
-    postcopy += run(load("paper_complex", {drawn})).joules;
-    precopy += run(load("paper_complex", {drawn, {"conf.migration.mode", "precopy"}})).joules;
-  }
-  CHECK(postcopy < precopy);
-  CHECK(postcopy / kSeeds > 344'204 * 85 / 100);
-  CHECK(postcopy / kSeeds < 344'204 * 115 / 100);
-  CHECK(precopy / kSeeds > 369'877 * 85 / 100);
-  CHECK(precopy / kSeeds < 369'877 * 115 / 100);
 }
 
 }  // namespace

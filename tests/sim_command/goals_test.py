@@ -1,4 +1,4 @@
-"""What `policy: pack` achieves with the scenarios whose READMEs give figures."""
+"""What the policies achieve with the scenarios whose READMEs give figures."""
 import json
 import os
 import statistics
@@ -10,13 +10,28 @@ SCENARIOS = os.path.join(os.path.dirname(__file__), "..", "scenarios")
 TRACES = os.environ.get("NEMURI_TRACES")
 
 
-def medians(scenario, *options):
+def simulate(scenario, *options):
     with tempfile.TemporaryDirectory(prefix="nm-") as out:
-        subprocess.run([os.environ["NEMURI"], "sim", f"{SCENARIOS}/{scenario}", "--policy", "pack", "--no-journal",
-                        "--out", out, *options], check=True)
+        subprocess.run([os.environ["NEMURI"], "sim", f"{SCENARIOS}/{scenario}", "--no-journal", "--out", out, *options],
+                       check=True)
         with open(f"{out}/summary.json") as file:
-            runs = [run for run in json.load(file)["runs"] if run["migration"] == "postcopy"]
+            return json.load(file)["runs"]
+
+
+def medians(scenario, *options):
+    runs = [run for run in simulate(scenario, "--policy", "pack", *options) if run["migration"] == "postcopy"]
     return lambda figure: statistics.median(run[figure] for run in runs)
+
+
+class Paper(unittest.TestCase):
+    def test_table_iv(self):
+        runs = simulate("paper_complex", "--seeds", "1..200", "--migration", "all")
+        for migration, paper, readme in (("ideal", 24.6, 22.2), ("postcopy", 11.8, 11.4), ("precopy", 5.2, 7.0)):
+            with self.subTest(migration):
+                saved = [run["saved_pct"] for run in runs if run["migration"] == migration]
+                self.assertAlmostEqual(statistics.median(saved), readme, delta=1)
+                deciles = statistics.quantiles(saved, n=10)
+                self.assertTrue(deciles[0] < paper < deciles[-1], deciles)  # the paper has a single run
 
 
 class Goals(unittest.TestCase):
