@@ -82,7 +82,7 @@ endif()
 # These files are compiled alone (see compile_together()): they take long, two libraries contain them, or
 # their system headers clash with others.
 set_source_files_properties(
-  actors/controller/journal.cpp actors/reconciler/state.cpp drivers/agent/suspend_machine.cpp
+  actors/controller/journal.cpp actors/reconciler/state.cpp actors/policy/pack_state.cpp drivers/agent/suspend_machine.cpp
   drivers/agent/incoming.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 
@@ -137,7 +137,7 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS ports inventory messages vm host migration pool energy policy reconciler controller)
+set(ROOMS ports history inventory messages vm host migration pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
 nemuri_library(views actors/views actors)

@@ -29,12 +29,13 @@ room() {  # room NAME [ROOM...]
 }
 forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/ports/'
 forbid actors '#include "actors/[a-z0-9_]+/' 'settings and reasons know no room' '^actors/[a-z]+/|"actors/ports/'
+room history
 room inventory
-room messages inventory
+room messages history inventory
 room vm
-room host messages
+room host history messages
 room migration inventory
-below='inventory messages vm host migration'
+below='history inventory messages vm host migration'
 room pool "$below"
 room policy "$below" pool
 room reconciler "$below" pool policy

@@ -57,9 +57,24 @@ Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup se
 
 void Controller::start_run() {
   ++runs_;
-  run_.reset(new Run{Reconciler{setup_.settings},
+  run_.reset(new Run{Reconciler{setup_.settings, setup_.policies},
                      {std::to_string(setup_.wall_clock().count()), setup_.version}});
   keep_state(EntryKind::start);
+  next_clock_ = {};
+}
+
+void Controller::set_clock() {
+  next_clock_ = loop_.now() + kSlot;
+  const Duration local = since_1970() + (setup_.utc_offset ? setup_.utc_offset() : Duration{});
+  if (std::chrono::abs(local - reconciler().pool().history.local_time) >= kSlot)
+    put(input::ClockSet{local});
+}
+
+void Controller::save_histories() {
+  const History& history = reconciler().pool().history;
+  if (std::exchange(run_->saved_slot, history.slot) == history.slot) return;
+  const ports::Writes writes = tables::save_histories(history, saved_[Table::histories]);
+  if (!writes.empty()) commit(writes);
 }
 
 // Cleans all texts from outside here: those of hosts, guests, libvirt and commands.
@@ -151,7 +166,7 @@ void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> d
   for (const auto& [table, key, text] : writes.value()) {
     if (table == Table::definitions || table == Table::snapshots) continue;
     saved_[table].erase(key);
-    if (text) saved_[table][key] = *text;
+    if (text) saved_[table][key] = table == Table::histories ? "" : *text;
   }
   ports_.store.commit(writes.value(), in_run(std::move(done)));
 }
@@ -187,7 +202,13 @@ void Controller::create(input::CreateAsked vm, std::string xml) {
 
 // These functions are not in the header, because every use of an Input is slow to compile.
 void Controller::tick() {
+  if (loop_.now() >= next_clock_) set_clock();
+  if (leading_ && run_->inbox.empty()) save_histories();
   put(input::Ticked{});
+}
+
+void Controller::calibrated(const HostId& host, const ports::Watts& watts) {
+  put(input::Calibrated{host, watts});
 }
 
 void Controller::domain_event(ports::EventReport domain_event) {
@@ -238,7 +259,10 @@ void Controller::leading(ports::Leadership lead) {
   if (!std::exchange(run_->has_led, true)) {
     event.records = tables::records(saved_[Table::hosts], since_1970());
     event.pause = saved_pause();
+    event.histories = tables::histories(saved_[Table::histories]);
   }
+  for (auto& [vm, text] : saved_[Table::histories])
+    text = std::string{};  // only the keys are needed from now on
   put(std::move(event));
   if (winding_down_) wind_down();
 }

@@ -31,6 +31,8 @@ struct ControllerSetup {
   /// false: writes no journal, but keeps the same timing. For simulations.
   bool journaled = true;
   std::function<void(const Change&)> changed{};  ///< gets each change as a struct; may be empty
+  std::function<Duration()> utc_offset{};        ///< of the local time now; empty: 0
+  PolicyFactory policies = make_policy;
 };
 
 class Controller final : public ports::HypervisorListener, public ports::StoreListener {
@@ -43,6 +45,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   bool end_turn();
   /// `records` must contain the saved records of the hosts that are added.
   void settings_changed(Settings settings, std::string difference, const ports::Rows& records);
+  void calibrated(const HostId& host, const ports::Watts& watts);
   /// A command of an operator. It gets a turn at once, so that the next command sees its result.
   void command(Input input) { commands({std::move(input)}); }
   /// Handles several commands in one turn.
@@ -80,6 +83,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
     Reconciler reconciler;
     Journal journal;
     bool has_led = false;
+    std::int64_t saved_slot = 0;  ///< History::slot when histories were last saved
     std::vector<Input> inbox{};
     std::map<VmId, std::string> definitions{};  ///< XML of the VMs to create
     /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
@@ -96,6 +100,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   }
 
   void start_run();
+  void set_clock();
+  void save_histories();
   void put(Input input);
   void keep(JournalEntry entry);
   void keep_state(EntryKind kind);
@@ -143,7 +149,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
   std::vector<ports::JournalFields> backlog_;  ///< journal entries that wait to be written
   std::size_t backlog_length_ = 0;             ///< in bytes; at most kLongestBacklog
-  reactor::Instant next_state_{};
+  reactor::Instant next_state_{}, next_clock_{};
 };
 
 }  // namespace actors

@@ -78,4 +78,26 @@ Writes drop_snapshots(const VmId& vm) {
   return {{Table::snapshots, vm.text()}, {Table::snapshot_sources, vm.text()}};
 }
 
+LoadHistories histories(const Rows& rows) {
+  LoadHistories out;
+  for (const auto& [key, text] : rows)
+    if (LoadHistory one; VmId::parse(key) && from_json_text(text, one))
+      out.emplace(*VmId::parse(key), std::move(one));
+  return out;
+}
+
+Writes save_histories(const History& history, const Rows& saved) {
+  constexpr std::int64_t kParts = 20;
+  Writes out;
+  std::int64_t part = history.slot;
+  for (const auto& [vm, one] : history.vms)
+    if (++part % kParts == 0 && one.length() >= kParts && history.slot - one.last_slot() < kParts)
+      out.push_back({Table::histories, vm.text(), json_text(one)});
+  if (history.slot % kParts != 0) return out;
+  for (const auto& [key, text] : saved)
+    if (const auto vm = VmId::parse(key); !vm || !history.find(*vm))
+      out.push_back({Table::histories, key});
+  return out;
+}
+
 }  // namespace actors::tables

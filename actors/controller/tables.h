@@ -12,6 +12,7 @@ namespace actors::tables {
 // These skip rows that do not parse. A host without a record is tested again.
 input::HostRecords records(const ports::Rows& hosts, Duration ahead);
 std::vector<ports::SavedMigration> moves(const ports::Rows& migrations);
+LoadHistories histories(const ports::Rows& rows);
 
 input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead);
 ports::Writes save_pause(const input::PauseAsked& pause, Duration ahead);
@@ -27,5 +28,9 @@ ports::Writes drop_migration(const VmId& vm);
 reactor::Result<ports::Writes> save_snapshots(const ports::Rows& sources, const HostId& source,
                                               const VmId& vm, const ports::VmSnapshots& snapshots);
 ports::Writes drop_snapshots(const VmId& vm);
+
+/// Saves one of twenty parts of the histories, so that each is saved every ten minutes. Deletes
+/// those of `saved` that `history` no longer has.
+ports::Writes save_histories(const History& history, const ports::Rows& saved);
 
 }  // namespace actors::tables

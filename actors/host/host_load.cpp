@@ -13,8 +13,7 @@ namespace {
 // Clocks of two machines drift apart. Up to 200 ppm more delay counts as drift.
 constexpr Duration kDriftStep{5'000};
 
-// A VM's usual load is its average over about this time.
-constexpr Duration kUsual{3'600'000};
+constexpr std::int64_t kSaturatedPct = 95;
 constexpr std::int64_t kUcoresPerMcore = 1'000;
 
 Duration drift(Duration from, Duration to) {
@@ -22,6 +21,15 @@ Duration drift(Duration from, Duration to) {
 }
 
 }  // namespace
+
+void CpuDemand::add(const CpuDemand& other, std::int64_t times) {
+  now.count += other.now.count * times;
+  lack.count += other.lack.count * times;
+  usual.count += other.usual.count * times;
+  rise.count += other.rise.count * times;
+  peak.count += other.peak.count * times;
+  variance += other.variance * times;
+}
 
 void HostLoad::Window::add(Duration dt, Mcores cpu) {
   covered += dt;
@@ -59,7 +67,8 @@ bool HostLoad::take(Instant now, const ports::HostSample& sample, const Settings
     drop_oldest();
   slots_.push_back({sample.t, sample.dt, latest_, {}});
   window_.add(sample.dt, latest_);
-  take_vms(sample, capacity);
+  saturated_ = capacity > Mcores{} && latest_.count * 100 >= capacity->count * kSaturatedPct;
+  take_vms(sample);
   const Kib rest = memory_without_vms();
   programs_ = std::min(rest, rest_before.value_or(rest));
   return true;
@@ -78,7 +87,11 @@ void HostLoad::drop_oldest() {
 }
 
 // Keeps vms_ sorted, so that find() is fast even if a host reports thousands of VMs.
-void HostLoad::take_vms(const ports::HostSample& sample, std::optional<Mcores> capacity) {
+//
+// A VM that waits for CPU lacks some, unless a quota is the cause. But the wait is only an upper
+// bound, because on a saturated host each vCPU is always ready to run. So we guess that the VM
+// wants a quarter more than it gets.
+void HostLoad::take_vms(const ports::HostSample& sample) {
   constexpr auto kId = &ports::VmSample::vm;
   std::vector<ports::VmSample> sorted;
   if (!std::ranges::equal(vms_, sample.vms, {}, &VmLoad::vm, kId)) {
@@ -94,7 +107,8 @@ void HostLoad::take_vms(const ports::HostSample& sample, std::optional<Mcores> c
     load.memory = vms[i].use.memory;
     load.io = vms[i].use.io;
     load.window.add(sample.dt, load.latest);
-    if (!capacity || load.latest + load.latest <= *capacity) load.learn(sample.dt);
+    load.lack = saturated_ ? std::min(vms[i].use.cpu_wait, {load.latest.count / 4}) : Mcores{};
+    load.slot.add(sample.dt, load.latest + load.lack);
     load.learn_wait(sample.dt, vms[i].use.cpu_wait);
   }
   sum_up();
@@ -182,15 +196,6 @@ Kib HostLoad::memory(const std::vector<VmId>& sorted) const {
   return sum;
 }
 
-// In the first hour this is the mean of all samples, so that a VM that has just booted does not
-// count as busy for an hour.
-void HostLoad::VmLoad::learn(Duration dt) {
-  learnt = std::min(learnt + dt, kUsual);
-  const std::int64_t now = latest.count * kUcoresPerMcore;
-  if (learnt > Duration{})
-    usual_ucores += (now - usual_ucores) * std::min(dt, learnt).count() / learnt.count();
-}
-
 // A moving average over about the window's length. It needs no second list of samples.
 void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
   if (window.covered > Duration{})
@@ -198,30 +203,36 @@ void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
         (latest_wait.count * kUcoresPerMcore - wait_ucores) * dt.count() / window.covered.count();
 }
 
-Mcores HostLoad::VmLoad::needed() const {
-  return std::max(window.covered > Duration{} ? window.mean() : latest,
-                  Mcores{usual_ucores / kUcoresPerMcore});
+// A quarter of the current load lasts. As far as the history is unknown, all of it lasts, and
+// varies like a count of random events.
+CpuDemand HostLoad::VmLoad::demand(bool saturated) const {
+  constexpr std::int64_t kAll = Outlook::kAll, kMcoresOfEvent = 30;
+  const Mcores now = saturated || window.covered <= Duration{} ? latest + lack : window.mean();
+  const std::int64_t known = outlook.known, trusted = known * 3 / 4;
+  return {now,
+          lack,
+          {(outlook.usual.count * trusted + now.count * (kAll - trusted)) / kAll},
+          outlook.rise,
+          outlook.peak,
+          (outlook.variance * known + now.count * kMcoresOfEvent * (kAll - known)) / kAll};
 }
 
-Mcores HostLoad::needed(const VmId& vm) const {
+CpuDemand HostLoad::demand(const VmId& vm) const {
   const VmLoad* load = find(vm);
-  return load ? load->needed() : Mcores{};
+  return load ? load->demand(saturated_) : CpuDemand{};
 }
 
-// Sums the CPU that the VMs need, plus the host's own use.
+// Averages lag behind a load that has just risen, so the last sample is a lower limit.
 void HostLoad::sum_up() {
   Mcores vms;
-  needed_ = {};
+  demand_ = {};
   for (const VmLoad& load : vms_) {
-    needed_ = needed_ + load.needed();
+    demand_.add(load.demand(saturated_));
     vms = vms + load.latest;
   }
-  needed_.count += std::max(latest_.count - vms.count, std::int64_t{0});
-}
-
-Mcores HostLoad::usual(const VmId& vm) const {
-  const VmLoad* load = find(vm);
-  return load ? Mcores{load->usual_ucores / kUcoresPerMcore} : Mcores{};
+  const Mcores own{std::max(latest_.count - vms.count, std::int64_t{0})};
+  demand_.add({.now = own, .lack = {}, .usual = own, .rise = {}, .peak = {}});
+  demand_.now = std::max(demand_.now, latest_);
 }
 
 Mcores HostLoad::cpu_wait(const VmId& vm) const {
@@ -241,13 +252,31 @@ ports::Io HostLoad::io(const VmId& vm) const {
   return load ? load->io : ports::Io{};
 }
 
-void HostLoad::came(const VmId& vm, Mcores usual) {
-  const auto found = std::ranges::find(vms_, vm, &VmLoad::vm);
-  if (found == vms_.end()) return;
-  found->window = {};
-  found->usual_ucores = usual.count * kUcoresPerMcore;
-  found->learnt = kUsual / 4;  // its last host may have measured it only briefly
+void HostLoad::came(const VmId& vm, const Outlook& outlook) {
+  VmLoad* load = edit(vm);
+  if (!load) return;
+  load->window = load->slot = {};
+  load->outlook = outlook;
   sum_up();
+}
+
+std::optional<Mcores> HostLoad::end_slot(const VmId& vm) {
+  VmLoad* load = edit(vm);
+  if (!load || load->slot.covered <= Duration{}) return std::nullopt;
+  return std::exchange(load->slot, {}).mean();
+}
+
+void HostLoad::expect(const VmId& vm, const Outlook& outlook) {
+  VmLoad* load = edit(vm);
+  if (!load) return;
+  demand_.add(load->demand(saturated_), -1);
+  load->outlook = outlook;
+  demand_.add(load->demand(saturated_));
+}
+
+HostLoad::VmLoad* HostLoad::edit(const VmId& vm) {
+  const VmLoad* found = find(vm);
+  return found ? &vms_[static_cast<std::size_t>(found - vms_.data())] : nullptr;
 }
 
 const HostLoad::VmLoad* HostLoad::find(const VmId& vm) const {

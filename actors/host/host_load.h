@@ -5,10 +5,28 @@
 // Source: design.md §1, §5 "Time"; bench.md (predicted slot).
 #pragma once
 
+#include "actors/history/load_history.h"
 #include "actors/ports/facts.h"
 #include "actors/settings.h"
 
 namespace actors {
+
+/// The CPU that a VM needs. That of several VMs is the sum.
+struct CpuDemand {
+  Mcores now;    ///< the average of the window; on a saturated host, with what it probably lacks
+  Mcores lack;   ///< the part of `now` that is a guess
+  Mcores usual;  ///< the expected average of the next hour, without `rise`
+  Mcores rise;   ///< see Outlook
+  Mcores peak;
+  std::int64_t variance = 0;
+
+  /// `times` is 1 or -1.
+  void add(const CpuDemand& other, std::int64_t times = 1);
+  static void fields(auto& archive, auto& self) {
+    archive("now", self.now)("lack", self.lack)("usual", self.usual)("rise", self.rise);
+    archive("peak", self.peak)("variance", self.variance);
+  }
+};
 
 class HostLoad {
  public:
@@ -39,13 +57,10 @@ class HostLoad {
   /// The VM's load in the last sample; 0 if it is not in it.
   Mcores latest(const VmId& vm) const;
   Mcores latest() const { return latest_; }
-  /// The VM's average over the window, or usual(), whichever is more.
-  Mcores needed(const VmId& vm) const;
-  /// The sum of needed() for all VMs here, plus the host's own use.
-  Mcores needed() const { return needed_; }
-  /// The VM's average load over about the last hour. Ignores samples in which it used over half of
-  /// the host's capacity: no host would keep that much free, so such a load moves the VM anyway.
-  Mcores usual(const VmId& vm) const;
+  /// Zero if the VM is not in the last sample.
+  CpuDemand demand(const VmId& vm) const;
+  /// The sum for all VMs in the last sample, plus the host's own use.
+  const CpuDemand& demand() const { return demand_; }
   /// CPU that the VM wanted but had to wait for, averaged over about the last window. Only for
   /// people: no decision uses it, and snapshots do not contain it.
   Mcores cpu_wait(const VmId& vm) const;
@@ -67,15 +82,19 @@ class HostLoad {
   /// Forgets everything, because the host's clock has jumped.
   void forget() { *this = {}; }
   void restart() { window_ = {}; }
-  /// Call this when the VM has arrived. `usual`: what it usually needed on its last host.
-  void came(const VmId& vm, Mcores usual);
+  /// Call this when the VM has arrived.
+  void came(const VmId& vm, const Outlook& outlook);
+  /// Returns the VM's average demand since the last call. None: there was no sample of it.
+  std::optional<Mcores> end_slot(const VmId& vm);
+  void expect(const VmId& vm, const Outlook& outlook);
 
   static void fields(auto& archive, auto& self) {
     archive("boot", self.boot_)("revision", self.revision_)("t_ms", self.t_)("offset",
                                                                              self.offset_);
     Window::fields(archive, self.window_);
     archive("slots", self.slots_)("latest", self.latest_)("vms", self.vms_);
-    archive("needed", self.needed_)("memory_kib", self.memory_)("programs_kib", self.programs_);
+    archive("demand", self.demand_)("saturated", self.saturated_);
+    archive("memory_kib", self.memory_)("programs_kib", self.programs_);
   }
 
  private:
@@ -110,27 +129,28 @@ class HostLoad {
     Mcores latest;
     Kib memory;
     Window window;
-    std::int64_t usual_ucores = 0;  ///< a slow average, in millionths of a core
-    reactor::Duration learnt{};     ///< time that `usual_ucores` covers, up to an hour
-    std::int64_t wait_ucores = 0;   ///< see cpu_wait()
+    Window slot{};  ///< see end_slot()
+    Mcores lack{};
+    Outlook outlook{};
+    std::int64_t wait_ucores = 0;  ///< see cpu_wait()
     ports::Io io{};
 
-    void learn(reactor::Duration dt);
     void learn_wait(reactor::Duration dt, Mcores latest_wait);
-    Mcores needed() const;
+    CpuDemand demand(bool saturated) const;
     static void fields(auto& archive, auto& self) {
       archive("vm", self.vm)("latest", self.latest)("memory_kib", self.memory);
       Window::fields(archive, self.window);
-      archive("usual_ucores", self.usual_ucores)("learnt_ms", self.learnt);
+      archive("slot", self.slot)("lack", self.lack)("outlook", self.outlook);
     }
   };
 
   void sum_up();
   Kib memory_without_vms() const;
   void drop_oldest();
-  void take_vms(const ports::HostSample& sample, std::optional<Mcores> capacity);
+  void take_vms(const ports::HostSample& sample);
   void line_up(const std::vector<ports::VmSample>& vms);
   const VmLoad* find(const VmId& vm) const;
+  VmLoad* edit(const VmId& vm);
 
   BootId boot_;
   std::int64_t revision_ = 0;
@@ -138,7 +158,9 @@ class HostLoad {
   std::optional<reactor::Duration> offset_;  ///< loop clock minus host clock
   std::vector<Slot> slots_;                  ///< oldest first; ten or so
   Window window_;
-  Mcores latest_, needed_;
+  Mcores latest_;
+  CpuDemand demand_;
+  bool saturated_ = false;  ///< in the last sample, the host used nearly all its CPU
   Kib memory_;
   ports::Io io_;
   std::optional<Kib> programs_;

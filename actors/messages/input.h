@@ -4,6 +4,7 @@
 // stream `stats:H`, and the journal stores only their range. Source: design.md §5 "journal".
 #pragma once
 
+#include "actors/history/history.h"
 #include "actors/messages/host_record.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/host_wake.h"
@@ -291,8 +292,9 @@ struct PowerDone {
 
 using HostRecords = std::map<HostId, SavedHost>;
 
-/// This controller leads, and this is the content of the store. A reconciler gets `records` and
-/// `pause` only once. After an interruption its own are the newest, and it saves them again.
+/// This controller leads, and this is the content of the store. A reconciler gets `records`,
+/// `pause` and `histories` only once. After an interruption its own are the newest, and it saves
+/// them again.
 struct Leading {
   static constexpr auto kKind = "leading"sv;
   std::int64_t epoch = 0;
@@ -300,10 +302,26 @@ struct Leading {
   std::vector<ports::SavedMigration> moves{};
   std::vector<VmId> snapshots{};  ///< the VMs that have saved snapshots
   std::optional<PauseAsked> pause{};
+  LoadHistories histories{};
   static void fields(auto& archive, auto& self) {
     archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
-    archive("snapshots", self.snapshots)("pause", self.pause);
+    archive("snapshots", self.snapshots)("pause", self.pause)("histories", self.histories);
   }
+};
+
+/// The first input of a reconciler. It comes again when the wall clock or the time zone changes.
+struct ClockSet {
+  static constexpr auto kKind = "clock_set"sv;
+  Duration local_time{};  ///< local time since 1970, minus the loop's clock
+  static void fields(auto& archive, auto& self) { archive("local_time_ms", self.local_time); }
+};
+
+/// What the host's meter has shown about its power.
+struct Calibrated {
+  static constexpr auto kKind = "calibrated"sv;
+  HostId host;
+  ports::Watts watts;
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("watts", self.watts); }
 };
 
 struct Blind {
@@ -348,6 +366,6 @@ using Input =
                  input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
                  input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
-                 input::SnapshotsRestored>;
+                 input::SnapshotsRestored, input::ClockSet, input::Calibrated>;
 
 }  // namespace actors

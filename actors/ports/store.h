@@ -69,7 +69,8 @@ enum class Table {
   migrations,        ///< SavedMigration
   definitions,       ///< XML; has the same keys as `migrations`
   snapshot_sources,  ///< the host from which the VM's snapshots came
-  snapshots          ///< VmSnapshots; has the same keys as `snapshot_sources`
+  snapshots,         ///< VmSnapshots; has the same keys as `snapshot_sources`
+  histories          ///< LoadHistory
 };
 using Rows = std::map<std::string, std::string>;
 using Tables = std::map<Table, Rows>;

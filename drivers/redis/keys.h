@@ -32,6 +32,7 @@ class Keys {
   std::string host(const actors::HostId& host) const { return prefix_ + "host:" + host.text; }
   std::string orders(const actors::HostId& host) const { return prefix_ + "orders:" + host.text; }
   std::string wakes(const actors::HostId& host) const { return prefix_ + "wakes:" + host.text; }
+  std::string histories() const { return prefix_ + "histories"; }
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }
   std::string definition(const std::string& vm) const { return prefix_ + "domain:" + vm; }

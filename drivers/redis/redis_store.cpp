@@ -57,7 +57,8 @@ return out)";
 
 /// Each of these tables is one hash. In the others each row has its own key, so that a person can
 /// read it.
-constexpr std::array kHashes{Table::pool, Table::migrations, Table::snapshot_sources};
+constexpr std::array kHashes{Table::pool, Table::migrations, Table::snapshot_sources,
+                             Table::histories};
 
 std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
   switch (table) {
@@ -66,6 +67,7 @@ std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
     case Table::migrations: return keys.moves();
     case Table::definitions: return keys.definition(row);
     case Table::snapshot_sources: return keys.snapshots();
+    case Table::histories: return keys.histories();
     case Table::snapshots: return keys.snapshots(row);
   }
   return {};

@@ -34,6 +34,13 @@ drivers::local::LineServer::Options command_options(const drivers::DriverSetting
           .longest_request = 1UL << 20};  // it may contain the definition of a VM
 }
 
+reactor::Duration utc_offset() {
+  const std::time_t now = std::time(nullptr);
+  tm parts{};
+  localtime_r(&now, &parts);
+  return std::chrono::seconds{parts.tm_gmtoff};
+}
+
 bool changes_policy(const actors::Settings& before, const actors::Settings& after) {
   std::map<actors::HostId, actors::Role> roles;
   for (const actors::HostConfig& host : before.hosts)
@@ -73,8 +80,10 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
       stream_(loop, store_settings(config_, holder, std::move(redis)), relay_),
       alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
-      energy_(loop, config_.drivers, hosts_.meter(),
-              [this]() -> const actors::Pool& { return controller_.reconciler().pool(); }),
+      energy_(
+          loop, config_.drivers, hosts_.meter(),
+          [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
+          [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
       page_(loop, config_.drivers.web_listen, controller_, energy_),
       requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
@@ -104,7 +113,8 @@ actors::ControllerSetup Running::setup() {
             commands_.publish(line);
             page_.publish(line);
           },
-      .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); }};
+      .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); },
+      .utc_offset = utc_offset};
 }
 
 // If the sockets are in the state folder, the groups in `socket` need the right to enter it. All

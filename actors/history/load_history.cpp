@@ -1,0 +1,140 @@
+#include "actors/history/load_history.h"
+
+#include <algorithm>
+
+namespace actors {
+
+namespace {
+
+constexpr std::int64_t kSlotsOfHalfHour = kSlotsOfHour / 2;
+constexpr std::size_t kHalfHoursOfDay = 48, kMostHalfHours = 8 * kHalfHoursOfDay;
+constexpr std::int64_t kUcoresPerMcore = 1'000;
+
+// The load of each character. Each step adds an eighth, up to about 300 cores.
+constexpr char kIdle = '#', kHighest = '~';
+constexpr auto kLoads = [] {
+  std::array<std::int32_t, 256> out{};
+  for (std::size_t code = kIdle + 1; code <= kHighest; ++code)
+    out[code] = out[code - 1] * 9 / 8 + 1;
+  return out;
+}();
+constexpr std::int64_t kMostMcores = kLoads[kHighest];
+
+std::int32_t load_of(char code) {
+  return kLoads[static_cast<unsigned char>(code)];
+}
+
+char code_of(std::int64_t load) {
+  const auto* above = std::lower_bound(&kLoads[kIdle + 1], &kLoads[kHighest], load);
+  return static_cast<char>(above - kLoads.data() - (*above - load > load - above[-1] ? 1 : 0));
+}
+
+void append(std::string& loads, std::int64_t count, char code, std::size_t most) {
+  loads.append(std::min(static_cast<std::size_t>(count), most), code);
+  if (loads.size() > most) loads.erase(0, loads.size() - most);
+}
+
+}  // namespace
+
+void LoadHistory::add(std::int64_t slot, Mcores load) {
+  load.count = std::clamp<std::int64_t>(load.count, 0, kMostMcores);
+  if (!recent_.empty()) skip_to(slot);
+  slot_ = slot;
+  append(recent_, 1, code_of(load.count), kRecentSlots);
+  sum_ += load.count;
+  ++summed_;
+  learn(load);
+  if (slot % (kSlotsOfHalfHour / 2) == 0 || summed_ == 1) rise_ = expected_rise();
+}
+
+// The clock goes back at the end of summer time. That hour is then recorded again.
+void LoadHistory::skip_to(std::int64_t slot) {
+  append(recent_, std::max<std::int64_t>(slot - slot_ - 1, 0), kIdle, kRecentSlots);
+  const std::int64_t passed = slot / kSlotsOfHalfHour - slot_ / kSlotsOfHalfHour;
+  if (passed == 0) return;
+  if (passed > 0) {
+    append(half_hours_, 1, code_of(sum_ / std::max<std::int64_t>(summed_, 1)), kMostHalfHours);
+    append(half_hours_, passed - 1, kIdle, kMostHalfHours);
+  } else {
+    half_hours_.erase(half_hours_.size() -
+                      std::min(static_cast<std::size_t>(-passed), half_hours_.size()));
+  }
+  sum_ = summed_ = 0;
+}
+
+// The variance comes from differences, so that a lasting change of the load hardly counts. Their
+// distance is a prime number of slots, which no usual cron job has as its period.
+void LoadHistory::learn(Mcores load) {
+  constexpr std::int64_t kDistance = 13;
+  const std::int64_t slots = std::ssize(recent_);
+  usual_ucores_ += (load.count * kUcoresPerMcore - usual_ucores_) / std::min(slots, kSlotsOfHour);
+  if (slots <= kDistance) return;
+  const std::int64_t step = load_of(recent_.back()) - load_of(recent_.end()[-1 - kDistance]);
+  variance_ += (step * step / 2 - variance_) / (slots - kDistance);
+}
+
+// One day alone predicts nothing. In the first week, a rise counts if both last days had it. Then
+// it must have come a week ago and on a day next to that, or on two days of the last week: on a
+// Monday these are last Monday and Tuesday, and on a Saturday only Friday had it.
+Mcores LoadHistory::expected_rise() const {
+  const auto yesterday = rise_on(1), day_before = rise_on(2), week_ago = rise_on(7);
+  if (!day_before) return {};
+  if (!week_ago) return std::min(*yesterday, *day_before);
+  std::array all{*yesterday, *rise_on(6), *week_ago};
+  std::ranges::sort(all);
+  return all[1];
+}
+
+// From the average of the last hour to the highest of the half hours that begin within 45 minutes.
+std::optional<Mcores> LoadHistory::rise_on(std::size_t days_ago) const {
+  const std::size_t then = days_ago * kHalfHoursOfDay - 1;
+  if (!half_hour(then + 2)) return std::nullopt;
+  const std::size_t ahead = slot_ % kSlotsOfHalfHour < kSlotsOfHalfHour / 2 ? 1 : 2;
+  Mcores highest;
+  for (std::size_t later = 0; later <= ahead; ++later)
+    highest = std::max(highest, *half_hour(then - later));
+  const std::int64_t before = (half_hour(then + 1)->count + half_hour(then + 2)->count) / 2;
+  return Mcores{std::max<std::int64_t>(highest.count - before, 0)};
+}
+
+std::optional<Mcores> LoadHistory::half_hour(std::size_t ago) const {
+  if (ago >= half_hours_.size()) return std::nullopt;
+  return Mcores{load_of(half_hours_[half_hours_.size() - 1 - ago])};
+}
+
+Outlook LoadHistory::outlook() const {
+  if (recent_.empty()) return {};
+  return {.known = std::min(std::ssize(recent_), kSlotsOfHour) * Outlook::kAll / kSlotsOfHour,
+          .usual = {usual_ucores_ / kUcoresPerMcore},
+          .rise = rise_,
+          .peak = {load_of(std::ranges::max(recent_))},
+          .variance = variance_};
+}
+
+std::int64_t LoadHistory::length() const {
+  return std::max(std::ssize(recent_), std::ssize(half_hours_) * kSlotsOfHalfHour);
+}
+
+Mcores LoadHistory::latest() const {
+  return {recent_.empty() ? 0 : load_of(recent_.back())};
+}
+
+void LoadHistory::add_to(std::span<std::int32_t> series, std::int64_t last) const {
+  const std::int64_t end = std::ssize(series) - std::max<std::int64_t>(last - slot_, 0);
+  const std::int64_t count = std::min(end, std::ssize(recent_));
+  for (std::int64_t back = 1; back <= count; ++back)
+    series[static_cast<std::size_t>(end - back)] += load_of(recent_.end()[-back]);
+}
+
+bool LoadHistory::is_valid() const {
+  const auto within = [](std::int64_t value, std::int64_t most) {
+    return value >= 0 && value <= most;
+  };
+  return recent_.size() <= kRecentSlots && half_hours_.size() <= kMostHalfHours &&
+         within(slot_, INT32_MAX) && within(summed_, INT32_MAX) &&
+         within(sum_, kMostMcores * summed_) &&
+         within(usual_ucores_, kMostMcores * kUcoresPerMcore) &&
+         within(variance_, kMostMcores * kMostMcores) && within(rise_.count, kMostMcores);
+}
+
+}  // namespace actors

@@ -1,0 +1,72 @@
+// The CPU load of one VM in the last hours and weeks, and what it lets us expect.
+//
+// A load is stored as one printable character on a logarithmic scale, with an error of up to 6 %.
+// So a full history has about 1 KB, also as JSON. Pure. Source: design.md §1 "History".
+#pragma once
+
+#include <span>
+#include <string>
+
+#include "actors/ports/fields.h"
+
+namespace actors {
+
+/// Time is cut into slots. They are numbered from 1970, in local time.
+inline constexpr reactor::Duration kSlot{30'000};
+inline constexpr std::int64_t kSlotsOfHour = 120;
+inline constexpr std::size_t kRecentSlots = 3 * kSlotsOfHour;
+
+/// What a VM's history says about its next hour.
+struct Outlook {
+  static constexpr std::int64_t kAll = 1'024;
+  std::int64_t known = 0;     ///< the part of the last hour that the history covers, of kAll
+  Mcores usual;               ///< the average of about the last hour
+  Mcores rise;                ///< how much the load rose after this time on earlier days
+  Mcores peak;                ///< the highest of the recent slots
+  std::int64_t variance = 0;  ///< of the load within some minutes; in mcores squared
+  static void fields(auto& archive, auto& self) {
+    archive("known", self.known)("usual", self.usual)("rise", self.rise)("peak", self.peak);
+    archive("variance", self.variance);
+  }
+};
+
+class LoadHistory {
+ public:
+  /// Records the average load in a slot. Slots that were left out count as idle.
+  void add(std::int64_t slot, Mcores load);
+  Outlook outlook() const;
+
+  std::int64_t last_slot() const { return slot_; }
+  /// The time that the history covers, in slots.
+  std::int64_t length() const;
+  Mcores latest() const;
+  /// Adds the recent loads in mcores to `series`, whose last element is the slot `last`.
+  void add_to(std::span<std::int32_t> series, std::int64_t last) const;
+  /// The average load in the half hour that ended `ago` half hours before the current one began.
+  /// None: the history is shorter.
+  std::optional<Mcores> half_hour(std::size_t ago) const;
+
+  /// False if a history that was read from outside would make the calculations overflow.
+  bool is_valid() const;
+  static void fields(auto& archive, auto& self) {
+    archive("slot", self.slot_)("recent", self.recent_)("half_hours", self.half_hours_);
+    archive("sum", self.sum_)("summed", self.summed_)("usual_ucores", self.usual_ucores_);
+    archive("variance", self.variance_)("rise", self.rise_);
+  }
+
+ private:
+  void skip_to(std::int64_t slot);
+  void learn(Mcores load);
+  Mcores expected_rise() const;
+  std::optional<Mcores> rise_on(std::size_t days_ago) const;
+
+  std::int64_t slot_ = 0;
+  std::string recent_;                 ///< up to kRecentSlots loads; the last is `slot_`
+  std::string half_hours_;             ///< up to eight days; the last ended before that of `slot_`
+  std::int64_t sum_ = 0, summed_ = 0;  ///< the loads of the current half hour, and their number
+  std::int64_t usual_ucores_ = 0;      ///< millionths of a core
+  std::int64_t variance_ = 0;
+  Mcores rise_;
+};
+
+}  // namespace actors

@@ -1,0 +1,45 @@
+#include "actors/reconciler/recorder.h"
+
+#include <utility>
+
+namespace actors {
+
+void Recorder::take(const input::Leading& event) {
+  for (const auto& [vm, history] : event.histories)
+    if (history.is_valid()) pool_.history.vms.insert_or_assign(vm, history);
+}
+
+void Recorder::take(const input::Calibrated& event) {
+  if (Host* host = pool_.find(event.host)) host->metered = event.watts;
+}
+
+void Recorder::tick() {
+  const std::int64_t slot = pool_.history.slot_before(context_.now);
+  if (std::exchange(pool_.history.slot, slot) == slot) return;
+  for (auto& [id, host] : pool_.hosts)
+    record(host);
+  if (pool_.history.vms.size() > pool_.vms.size()) forget_old();
+}
+
+// A VM that migrates runs slowly, and on two hosts. So its last load counts again.
+void Recorder::record(Host& host) {
+  for (const VmId& vm : host.use.sorted) {
+    const std::optional<Mcores> load = host.load.end_slot(vm);
+    if (!load) continue;
+    LoadHistory& history = pool_.history.vms[vm];
+    const bool moves = host.use.moves > 0 && pool_.migration_of(vm);
+    history.add(pool_.history.slot, moves ? history.latest() : *load);
+    host.load.expect(vm, history.outlook());
+  }
+}
+
+// A VM that has not run for four times as long as its history covers is unlikely to return. So VMs
+// that a build farm creates and deletes do not pile up.
+void Recorder::forget_old() {
+  std::erase_if(pool_.history.vms, [this](const auto& known) {
+    const std::int64_t unseen = pool_.history.slot - known.second.last_slot();
+    return std::abs(unseen) > 4 * known.second.length() + kSlotsOfHour / 12;
+  });
+}
+
+}  // namespace actors

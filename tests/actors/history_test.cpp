@@ -1,0 +1,96 @@
+// What the pool remembers of its VMs' loads, and what it expects of them.
+#include "actors/policy/cost.h"
+#include "actors/ports/json.h"
+#include "tests/actors/pools.h"
+
+using namespace actors;
+
+namespace {
+
+constexpr std::int64_t kDay = 24 * kSlotsOfHour;
+
+/// Works from 8:00 to 17:00 on the first five days of each week. Ends before `end`.
+LoadHistory desktop(std::int64_t end) {
+  LoadHistory out;
+  for (std::int64_t slot = 0; slot < end; ++slot) {
+    const std::int64_t hour = slot % kDay / kSlotsOfHour;
+    out.add(slot, {slot / kDay % 7 < 5 && hour >= 8 && hour < 17 ? 1'000 : 0});
+  }
+  return out;
+}
+
+Mcores rise_at(std::int64_t day, std::int64_t minute) {
+  return desktop(day * kDay + minute * 2).outlook().rise;
+}
+
+/// 2 cores in each of these slots, and nearly nothing in the others.
+Series peaks_at(const std::vector<std::size_t>& slots) {
+  Series out;
+  out.fill(10);
+  for (const std::size_t slot : slots)
+    out[slot] = 2'000;
+  return out;
+}
+
+}  // namespace
+
+TEST_CASE("history: the morning is expected from the third day, and only shortly before it") {
+  CHECK(rise_at(1, 7 * 60 + 40) == Mcores{});
+  CHECK(rise_at(2, 7 * 60 + 40) > Mcores{900});
+  CHECK(rise_at(2, 6 * 60) == Mcores{});
+  CHECK(rise_at(2, 12 * 60) == Mcores{});
+}
+
+TEST_CASE("history: after a week, Monday has a morning and Saturday has none") {
+  CHECK(rise_at(14, 7 * 60 + 40) > Mcores{900});
+  CHECK(rise_at(12, 7 * 60 + 40) == Mcores{});
+}
+
+TEST_CASE("history: its size is bounded, whatever the loads and the clock do") {
+  LoadHistory history = desktop(20 * kDay);
+  history.add(INT32_MAX, {INT64_MAX});
+  history.add(0, {-5});
+  CHECK(history.is_valid());
+  CHECK(to_json(desktop(20 * kDay)).dump().size() < 1'200);
+}
+
+TEST_CASE("history: peaks that repeat count more than one, until they have stopped") {
+  const auto excess = [](const std::vector<std::size_t>& slots) {
+    return peak_excess(peaks_at(slots), {1'000});
+  };
+  CHECK(excess({}) == Mcores{});
+  CHECK(excess({325, 335, 345, 355}) > excess({355}));
+  CHECK(excess({225, 235, 245, 255}) == excess({355}));
+  CHECK(excess({355}) > Mcores{});
+  Series boot{};
+  boot[350] = 2'000;
+  CHECK(peak_excess(boot, {1'000}) == Mcores{});
+  CHECK(peak_excess(peaks_at({345, 355}), {2'000}) == Mcores{});
+}
+
+TEST_CASE("history: it follows a VM to another host, and survives a restart") {
+  Settings settings = pool_of(2, 0);
+  World world{settings};
+  world.add("a", "wh1", 400);
+  world.run(70min);
+  world.load("a", 0);
+  world.run_without_controller(10s);
+  world.come_up("wh2");
+  world.move("a", "wh2");
+  world.run(2min);
+  REQUIRE(world.place("a") == "wh2");
+  CHECK(world.seen("wh2").load.demand().now < Mcores{100});
+  CHECK(world.seen("wh2").load.demand(vm_id("a")).usual > Mcores{250});
+  world.check_replays();
+}
+
+TEST_CASE("history: that of a deleted VM is forgotten") {
+  World world{pool_of(1, 0)};
+  world.add("a", "wh1");
+  world.run(2min);
+  world.stop("a");
+  world.run(1min);
+  CHECK(world.pool().history.find(vm_id("a")) != nullptr);
+  world.run(20min);
+  CHECK(world.pool().history.vms.empty());
+}
