@@ -4,6 +4,7 @@
 
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/hypervisor.h"
+#include "actors/ports/power_model.h"
 
 namespace actors {
 
@@ -47,12 +48,13 @@ struct HostConfig {
   std::vector<std::string> wake_methods;  ///< names of its ways of waking, in order: "wol", "ipmi"
   SleepChoice sleep = SleepChoice::automatic;
   bool reads_power = false;  ///< a BMC or a command tells its power state
+  ports::Watts watts{};      ///< counts until a meter has measured the host
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("role", self.role)("may_sleep", self.may_sleep);
     archive("sleeps_on_duty", self.sleeps_on_duty);
     archive("verify", self.verify)("libvirt_uri", self.libvirt_uri);
     archive("labels", self.labels)("wake_ways", self.wake_methods);
-    archive("sleep_mode", self.sleep)("reads_power", self.reads_power);
+    archive("sleep_mode", self.sleep)("reads_power", self.reads_power)("watts", self.watts);
   }
 };
 
@@ -197,6 +199,8 @@ struct Settings {
   std::string policy = "paper2011";
   Duration window{10'000};
   std::int64_t pack_overload_now_pct = 95, pack_overload_average_pct = 80;
+  /// CPU time that a VM lacks costs this many times the energy that it would have used.
+  std::int64_t pack_performance = 25;
   std::int64_t overload_threshold_pct = 90;
   std::int64_t min_relief_pct = 10;
   std::int64_t max_outgoing = 1;
@@ -228,6 +232,7 @@ struct Settings {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
     archive("pack_overload_average_pct", self.pack_overload_average_pct);
+    archive("pack_performance", self.pack_performance);
     archive("distribution_threshold_pct", self.overload_threshold_pct);
     archive("distribution_min_relief_pct", self.min_relief_pct);
     archive("distribution_parallel", self.max_outgoing);

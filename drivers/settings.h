@@ -119,6 +119,7 @@ struct HostPower {
   std::vector<WakeMethodSettings> wake;    ///< in the order they are tried
   std::vector<std::string> power_command;  ///< prints on, asleep or off; empty: ask the BMC
   std::int64_t asleep_below_mw = 15'000;   ///< for `suspend.verify: watts`
+  std::int64_t idle_mw = 0, full_mw = 0;   ///< 0: as in EnergySettings
 };
 
 struct WakeSettings {
@@ -150,16 +151,12 @@ struct MeterSettings {
 
 /// The meters, the estimated power of a host without a meter, and the cost of a kilowatt-hour.
 struct EnergySettings {
-  std::int64_t idle_mw = 100'000, full_mw = 250'000, asleep_mw = 5'000, off_mw = 10'000;
+  actors::ports::Watts watts;
   std::vector<MeterSettings> meters;
   reactor::Duration meter_every{10'000};
   bool bmc = true;         ///< read the watts from the BMCs, too
   std::string price;       ///< price per kWh, such as "0.30 EUR"; empty: not known
   std::int64_t co2_g = 0;  ///< grams of CO2 per kWh; 0: not known
-
-  actors::ports::PowerModel model() const {
-    return {{idle_mw, full_mw}, asleep_mw, idle_mw, off_mw};
-  }
 };
 
 struct DriverSettings {

@@ -1,6 +1,7 @@
 // An estimate of a host's power from its state and its CPU load. Pure.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <vector>
 
@@ -16,6 +17,21 @@ struct PowerModel {
   /// use 0.15 Wh together. That leaves 50 W for the suspend, about the power of an idle host.
   std::int64_t transition = 53'000;
   std::int64_t off = 10'000;  ///< power of a server that is off, with its BMC
+};
+
+/// What a policy knows of a host's power, in milliwatts. Between `idle` and `full` it is linear.
+struct Watts {
+  std::int64_t idle = 100'000, full = 250'000;
+  std::int64_t asleep = 5'000, off = 10'000;
+
+  static Watts of(const PowerModel& model) {
+    return {model.awake.front(), model.awake.back(), model.asleep, model.off};
+  }
+  PowerModel model() const { return {{idle, full}, asleep, idle, off}; }
+  friend auto operator<=>(const Watts&, const Watts&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("idle", self.idle)("full", self.full)("asleep", self.asleep)("off", self.off);
+  }
 };
 
 /// A booting server uses this share of its idle power. Source: Batsim's figures for a server of

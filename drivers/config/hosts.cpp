@@ -83,6 +83,15 @@ std::vector<std::string> names_of(const std::vector<WakeMethodSettings>& ways) {
   return out;
 }
 
+actors::ports::Watts watts_of(const HostPower& host, actors::ports::Watts pool) {
+  if (host.idle_mw > 0) {
+    pool.full = pool.idle > 0 ? pool.full * host.idle_mw / pool.idle : host.idle_mw;
+    pool.idle = host.idle_mw;
+  }
+  if (host.full_mw > 0) pool.full = host.full_mw;
+  return pool;
+}
+
 void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded& into) {
   const std::string label = node.IsMap() ? label_of(node, place) : std::string{};
   if (!node.IsMap()) {
@@ -100,6 +109,7 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
   host.plan.wake_methods = names_of(host.power.wake);
   host.plan.reads_power =
       !host.power.power_command.empty() || std::ranges::any_of(host.power.wake, reads);
+  host.plan.watts = watts_of(host.power, into.drivers.energy.watts);
   into.drivers.wake.hosts.emplace(host.plan.name, std::move(host.power));
   into.settings.hosts.push_back(std::move(host.plan));
 }

@@ -77,30 +77,34 @@ Table basics(actors::Settings& s, DriverSettings& d) {
 }
 
 Table policies(actors::Settings& s) {
-  return {{"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
-           "A host is overloaded if it uses this share of its CPU now, and `overload_average` over "
-           "`window`. VMs then leave until the rest need at most `admission.max_cpu`."},
-          {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
-           "See `overload_now`. Lower: shorter peaks cause migrations."},
-          {"pack.memory_overcommit", share(s.memory_overcommit_pct, 100, 400),
-           "With 150%, VMs with 192 GiB may share a host with 128 GiB, as long as they do not use "
-           "it all. If they need more, nemuri moves some away. Until then the host needs swap "
-           "space, or Linux kills a VM. A VM with shared memory (memfd) takes its full size on "
-           "both hosts when it migrates, so it leaves only if its own host has room for that. Keep "
-           "100% if a VM has locked or preallocated memory."},
-          {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
-           "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
-           "below `admission.max_cpu`."},
-          {"paper2011.return_threshold", share(s.return_threshold_pct, 1, 99),
-           "A VM returns to a warehouse node when it uses less than this share of its vCPUs."},
-          {"paper2011.min_relief", share(s.min_relief_pct, 0, 100),
-           "If the busiest VM cannot move, another one leaves, but only if it uses this share of "
-           "the host's CPU."},
-          {"paper2011.max_outgoing", count(s.max_outgoing, 1, 64),
-           "How many VMs may leave one warehouse node at the same time."},
-          {"paper2011.vms_per_server_node", count(s.vms_per_server_node, 1, 1'000),
-           "How many busy VMs share a server node. No VM leaves a server node because of an "
-           "overload."}};
+  return {
+      {"pack.performance", count(s.pack_performance, 2, 1'000),
+       "CPU time that a VM does not get costs this many times the energy that it would have "
+       "used. Higher: more hosts stay awake, and overloads are rarer ([planner.md](planner.md))."},
+      {"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
+       "A host is overloaded if it uses this share of its CPU now, and `overload_average` over "
+       "`window`. VMs then leave until the rest need at most `admission.max_cpu`."},
+      {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
+       "See `overload_now`. Lower: shorter peaks cause migrations."},
+      {"pack.memory_overcommit", share(s.memory_overcommit_pct, 100, 400),
+       "With 150%, VMs with 192 GiB may share a host with 128 GiB, as long as they do not use "
+       "it all. If they need more, nemuri moves some away. Until then the host needs swap "
+       "space, or Linux kills a VM. A VM with shared memory (memfd) takes its full size on "
+       "both hosts when it migrates, so it leaves only if its own host has room for that. Keep "
+       "100% if a VM has locked or preallocated memory."},
+      {"paper2011.overload_threshold", share(s.overload_threshold_pct, 10, 100),
+       "A warehouse node with this load is overloaded, and its busiest VM leaves. Must not be "
+       "below `admission.max_cpu`."},
+      {"paper2011.return_threshold", share(s.return_threshold_pct, 1, 99),
+       "A VM returns to a warehouse node when it uses less than this share of its vCPUs."},
+      {"paper2011.min_relief", share(s.min_relief_pct, 0, 100),
+       "If the busiest VM cannot move, another one leaves, but only if it uses this share of "
+       "the host's CPU."},
+      {"paper2011.max_outgoing", count(s.max_outgoing, 1, 64),
+       "How many VMs may leave one warehouse node at the same time."},
+      {"paper2011.vms_per_server_node", count(s.vms_per_server_node, 1, 1'000),
+       "How many busy VMs share a server node. No VM leaves a server node because of an "
+       "overload."}};
 }
 
 Table admission(actors::Settings& s) {
@@ -312,12 +316,12 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
 }
 
 Table energy(EnergySettings& e) {
-  return {{"energy.idle", power(e.idle_mw),
+  return {{"energy.idle", power(e.watts.idle),
            "Power of an idle host that has no meter. The default is a guess, so "
            "[measure](energy.md) a host."},
-          {"energy.full", power(e.full_mw), "Its power with all cores busy."},
-          {"energy.asleep", power(e.asleep_mw), "Its power while it is suspended."},
-          {"energy.off", power(e.off_mw), "Its power while it is off, with its BMC."},
+          {"energy.full", power(e.watts.full), "Its power with all cores busy."},
+          {"energy.asleep", power(e.watts.asleep), "Its power while it is suspended."},
+          {"energy.off", power(e.watts.off), "Its power while it is off, with its BMC."},
           {"energy.bmc", Flag{&e.bmc},
            "Measure each host with the BMC in its `wake`, unless the host is in `meters`."},
           {"energy.meter_every", time(e.meter_every, kSecond, kMinute),
@@ -373,6 +377,11 @@ Table host_table(actors::HostConfig& plan, HostPower& power) {
       {"libvirt_uri", Text{&plan.libvirt_uri, bad_libvirt_uri}, "Overrides `libvirt.uri`."},
       {"sleep_mode", choice_of(plan.sleep),
        "`auto`: `suspend` if the host has S3, otherwise `poweroff`."},
+      {"energy.idle", config::power(power.idle_mw),
+       "The idle power of this host, if it has no meter. `pack` prefers hosts that use little. 0W: "
+       "as `energy.idle` of the pool."},
+      {"energy.full", config::power(power.full_mw),
+       "Its power with all cores busy. 0W: in the same ratio to its idle power as for the pool."},
       {"suspend.verify", choice_of(plan.verify),
        "How nemuri checks that the host sleeps. `none`: it no longer answers. `command`: "
        "`power_command` prints `asleep`. `s3`: its BMC or AMT reports that it sleeps or is off. "

@@ -33,13 +33,13 @@ Duration midnight_before(Duration now) {
 }
 
 EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
-                               actors::ports::Meter& meter, Pool pool)
+                               actors::ports::Meter& meter, Pool pool, Calibrated calibrated)
     : loop_(loop),
       pool_(std::move(pool)),
+      calibrated_(std::move(calibrated)),
       files_(settings.state_dir + "/energy"),
       files_of_vms_(settings.state_dir + "/energy/vms"),
-      books_(settings.energy.model()),
-      assumed_(settings.energy.model()),
+      books_(settings.energy.watts.model()),
       minute_(start_of(kMinute)),
       hour_(start_of(kHour)),
       midnight_(midnight_before(minute_)),
@@ -48,7 +48,6 @@ EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::DriverSetting
     if (minute.at >= midnight_) earlier_ += minute.joules;
     fits_[minute.name].add(minute.joules);
   });
-  calibrate();
   meter.watch(books_);
   timer_.start(kSecond, kSecond);
 }
@@ -59,14 +58,22 @@ EnergyRecorder::~EnergyRecorder() {
 }
 
 void EnergyRecorder::configure(const drivers::EnergySettings& settings) {
-  assumed_ = settings.model();
-  books_.configure(assumed_);
-  calibrate();
+  books_.configure(settings.watts.model());
+  calibrate_at_ = {};
 }
 
 void EnergyRecorder::calibrate() {
-  for (const auto& [host, fit] : fits_)
-    books_.calibrate({host}, fit.model(assumed_));
+  using actors::ports::Watts;
+  calibrate_at_ = loop_.now() + kMinute;
+  const auto near = [](std::int64_t a, std::int64_t b) { return std::abs(a - b) * 30 <= a; };
+  for (const auto& [id, host] : pool_().hosts) {
+    const Watts& assumed = host.actor.config().watts;
+    actors::ports::PowerModel model = fits_[id.text].model(assumed.model());
+    model.off = assumed.off;
+    const Watts watts = Watts::of(model), known = host.watts();
+    books_.calibrate(id, std::move(model));
+    if (!near(watts.idle, known.idle) || !near(watts.full, known.full)) calibrated_(id, watts);
+  }
 }
 
 actors::ports::Joules EnergyRecorder::today() const {
@@ -76,6 +83,7 @@ actors::ports::Joules EnergyRecorder::today() const {
 }
 
 void EnergyRecorder::second() {
+  if (loop_.now() >= calibrate_at_) calibrate();
   books_.book(loop_.now(), pool_());
   const Duration now = wall_clock();
   const bool known = books_.power().all_awake > 0;
@@ -93,7 +101,6 @@ void EnergyRecorder::close_minute() {
   say_if_new(files_.append(minutes));
   for (const auto& minute : minutes)
     fits_[minute.name].add(minute.joules);
-  calibrate();
   if (const Duration midnight = midnight_before(minute_);
       std::exchange(midnight_, midnight) != midnight) {
     earlier_ = {};

@@ -16,9 +16,11 @@ namespace commands {
 class EnergyRecorder {
  public:
   using Pool = std::function<const actors::Pool&()>;
+  /// Gets a host's measured power, if the pool's figures for it are wrong by a few per cent.
+  using Calibrated = std::function<void(const actors::HostId&, const actors::ports::Watts&)>;
 
   EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
-                 actors::ports::Meter& meter, Pool pool);
+                 actors::ports::Meter& meter, Pool pool, Calibrated calibrated);
   /// Writes the last, incomplete minute and hour.
   ~EnergyRecorder();
   EnergyRecorder(const EnergyRecorder&) = delete;
@@ -45,10 +47,11 @@ class EnergyRecorder {
 
   reactor::Loop& loop_;
   Pool pool_;
+  Calibrated calibrated_;
   drivers::energy::MinuteFiles files_, files_of_vms_;
   actors::EnergyBooks books_;
-  actors::ports::PowerModel assumed_;
   std::map<std::string, PowerFit> fits_;  ///< by host
+  reactor::Instant calibrate_at_{};
   reactor::Duration minute_, hour_, midnight_;
   actors::ports::Joules earlier_;      ///< energy that earlier controllers recorded today
   actors::ports::Joules at_midnight_;  ///< the total energy at midnight

@@ -130,7 +130,8 @@ void RecordedLoads::note_hosts(const Pool& pool) {
     seen.role = host.actor.config().role;
     seen.labels = host.actor.config().labels;
     if (!host.actor.info()) continue;
-    seen.reported = true;
+    seen.watts = host.watts();
+    books_.calibrate(id, seen.watts.model());
     seen.cores = std::max(pool.capacity(host).count / kMcoresPerCore, std::int64_t{1});
     seen.memory = host.actor.info()->memory;
     seen.may_sleep = host.actor.may_sleep();
@@ -167,16 +168,15 @@ Json RecordedLoads::hosts() const {
     const auto& [id, host] = known;
     const bool used =
         std::ranges::any_of(vms_, [&](const auto& vm) { return vm.second.on == known.first; });
-    const auto watts = [&](std::int64_t mw) { return in_watts(known.second.reported ? mw : 0); };
     out.push_back({{"name", id.text},
                    {"labels", host.labels},
                    {"cores", host.cores},
                    {"memory", std::to_string(host.memory.count) + "KiB"},
                    {"overhead", std::to_string(median(host.own_mcores) / 10) + "%"},
                    {"watts",
-                    {{"idle", watts(energy_.idle_mw)},
-                     {"full", watts(energy_.full_mw)},
-                     {"asleep", watts(energy_.asleep_mw)}}},
+                    {{"idle", in_watts(host.watts.idle)},
+                     {"full", in_watts(host.watts.full)},
+                     {"asleep", in_watts(host.watts.asleep)}}},
                    {"may_sleep", host.may_sleep},
                    {"asleep", !used && host.may_sleep}});
     if (settings_.policy == "paper2011") out.back()["role"] = name_of(host.role);

@@ -9,16 +9,11 @@
 
 #include "actors/energy/books.h"
 #include "actors/pool/pool.h"
-#include "drivers/settings.h"
 
 namespace commands {
 
 class RecordedLoads {
  public:
-  /// `energy`: the power that the hosts use.
-  explicit RecordedLoads(const drivers::EnergySettings& energy)
-      : energy_(energy), books_(energy.model()) {}
-
   /// Call this after each entry of the journal.
   void look(reactor::Instant now, const actors::Pool& pool);
   /// Writes scenario.yaml and loads.csv.gz. Errors: refused (no load was recorded, or one of the
@@ -32,7 +27,7 @@ class RecordedLoads {
   struct HostSeen {
     actors::Role role{};
     std::vector<std::string> labels;
-    bool reported = false;  ///< false: its size is unknown, and no VM fits there
+    actors::ports::Watts watts{0, 0, 0, 0};  ///< 0 if it never reported; then no VM fits there
     std::int64_t cores = 1;
     actors::Kib memory{1};
     bool may_sleep = true;
@@ -56,8 +51,7 @@ class RecordedLoads {
   std::map<actors::HostId, HostSeen> hosts_;
   std::map<actors::VmId, VmSeen> vms_;
   actors::Settings settings_;
-  drivers::EnergySettings energy_;
-  actors::EnergyBooks books_;
+  actors::EnergyBooks books_{{}};
   reactor::Instant next_{};
   reactor::Duration lacked_{};
   std::size_t looks_ = 0;

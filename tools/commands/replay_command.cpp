@@ -141,11 +141,10 @@ int simulate(const RecordedLoads& loads, std::int64_t migrations, const ReplayOp
   return sim_tool::simulate(then);
 }
 
-int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOptions& options,
-        const drivers::EnergySettings& energy) {
+int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOptions& options) {
   const bool compares = options.what_if || !options.scenario.empty();
   actors::Replay replay;
-  RecordedLoads loads{energy};
+  RecordedLoads loads;
   std::int64_t migrations = 0;
   for (JournalEntry& next : entries) {
     JournalEntry entry = std::move(next);  // frees its state and samples after this turn
@@ -191,7 +190,7 @@ int replay(const ReplayOptions& options) {
   if (options.tail) return print_tail(entries.value(), options.lines);
   std::vector<JournalEntry> chosen = std::move(entries).value();
   if (options.from_snapshot) keep_from_snapshot(chosen);
-  return run(*source, std::move(chosen), options, config->drivers.energy);
+  return run(*source, std::move(chosen), options);
 }
 
 }  // namespace commands

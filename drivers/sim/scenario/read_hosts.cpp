@@ -50,6 +50,7 @@ void read_host(Reading& in, const YAML::Node& node, const std::string& label) {
   host.capacity.count = (capacity > 0 ? capacity : host.cores) * kMcoresPerCore;
   host.overhead = parse_percent(overhead).value_or(0);
   read_power(in, node["watts"], label + "watts", host.power);
+  host.plan.watts = actors::ports::Watts::of(host.power);
   for (std::int64_t n = 0; n < count; ++n) {
     host.plan.name.text = numbered(name, n);
     add_host(in, node, label, host);
