@@ -20,8 +20,17 @@ std::optional<LoadStep> LoadTape::next(const std::vector<LoadStep>& steps) {
   return steps[place_++];
 }
 
+bool LoadTape::is_at_work(const LoadModes& modes) {
+  constexpr Duration kDay = std::chrono::days{1};
+  if (modes.work_lasts == Duration{}) return true;
+  if (std::exchange(day_, at_ / kDay) != day_)
+    login_ = kDay * day_ + modes.work_from - modes.work_varies +
+             random_.between(Duration{}, 2 * modes.work_varies);
+  return day_ % 7 < 5 && at_ >= login_ && at_ < login_ + modes.work_lasts;
+}
+
 std::optional<LoadStep> LoadTape::next(const LoadModes& modes) {
-  const bool active = random_.chance(modes.active_pct * kPerMillePerPct);
+  const bool active = is_at_work(modes) && random_.chance(modes.active_pct * kPerMillePerPct);
   const Ucores cpu = active ? random_.between(modes.active_from, modes.active_to)
                             : random_.between(modes.idle_from, modes.idle_to);
   const Duration begins = at_;

@@ -21,10 +21,13 @@ class LoadTape {
   std::optional<LoadStep> next(const std::vector<LoadStep>& steps);
   std::optional<LoadStep> next(const LoadModes& modes);
   std::optional<LoadStep> next(const LoadTrace& trace);
+  bool is_at_work(const LoadModes& modes);
 
   reactor::Random random_;
   std::size_t place_ = 0;  ///< index of the next entry, for a list or a trace
   Duration at_{};          ///< when the next mode begins
+  std::int64_t day_ = -1;
+  Duration login_{};  ///< when the work of `day_` begins
 };
 
 }  // namespace drivers::sim

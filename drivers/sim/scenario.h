@@ -70,6 +70,9 @@ struct LoadModes {
   Ucores active_from = 700'000, active_to = 1'000'000;
   Ucores idle_from = 0, idle_to = 300'000;
   Duration lasts_from{30'000}, lasts_to{60'000};
+  /// If `work_lasts` is above 0, the VM is idle outside of its working hours. They begin at
+  /// `work_from`, up to `work_varies` earlier or later, on the first five days of each week.
+  Duration work_from{}, work_varies{}, work_lasts{};
 };
 
 /// A row of a trace. Each value holds until the next one, and the last one forever.

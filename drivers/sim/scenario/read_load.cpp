@@ -69,7 +69,10 @@ LoadModes read_modes(Reading& in, const YAML::Node& node, const Place& place) {
                             {"idle_from", Text{&idle_from, bad_percent}},
                             {"idle_to", Text{&idle_to, bad_percent}},
                             {"lasts_from", time(modes.lasts_from)},
-                            {"lasts_to", time(modes.lasts_to)}};
+                            {"lasts_to", time(modes.lasts_to)},
+                            {"work_from", time(modes.work_from)},
+                            {"work_varies", time(modes.work_varies)},
+                            {"work_lasts", time(modes.work_lasts)}};
   in.reader.map(node, {table, place.label + ".", "", {}});
   need(in, node, place.label + ".", {"active_share"});
   take_percent(modes.active_from, active_from);
