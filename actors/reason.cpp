@@ -30,6 +30,8 @@ std::string value_text(std::int64_t value, char unit) {
     case 'k':
       return value < 1024 ? fmt::format("{} KiB", value) : fmt::format("{} MiB", value / 1024);
     case 'd': return duration_text(value);
+    case 'w': return fmt::format("{} W", value / 1000);
+    case 'j': return fmt::format("{} kJ", value / 1'000'000);
     case 'p': return fmt::format("{} %", value);
     default: return fmt::format("{}", value);
   }

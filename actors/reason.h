@@ -20,10 +20,13 @@ enum class Motive {
   idle,        ///< the VM's load is low, so it asks to leave its host
   evacuation,  ///< it leaves for a maintenance, for a rule, or to make room for a start
   drain,       ///< its host is emptied, so that it can sleep
+  exchange,    ///< it makes room for a busier VM, whose host may be its target
+  rebalance,   ///< its host is likely to have too little CPU soon
   found        ///< not known: this controller did not begin the migration
 };
 constexpr auto names(Motive) {
-  return std::array{"asked"sv, "overload"sv, "idle"sv, "evacuation"sv, "drain"sv, "found"sv};
+  return std::array{"asked"sv, "overload"sv, "idle"sv,      "evacuation"sv,
+                    "drain"sv, "exchange"sv, "rebalance"sv, "found"sv};
 }
 constexpr bool saves_power(Motive motive) {
   return motive == Motive::idle || motive == Motive::drain;
@@ -36,8 +39,9 @@ enum class ReasonCode {
 };
 
 /// The name and the text of a code. `{0m}` is values[0] as cores, `k` as memory, `d` as a duration,
-/// `n` as a plain number, `p` as per cent. `{about}` and `{detail}` insert these fields. `{words}`
-/// is the detail in quotes, so that a host's text cannot pass for nemuri's own.
+/// `n` as a plain number, `p` as per cent, `w` mW as watts, `j` mJ as kJ. `{about}` and `{detail}`
+/// insert these fields. `{words}` is the detail in quotes, so that a host's text cannot pass for
+/// nemuri's own.
 struct ReasonText {
   std::string_view name, text;
 };

@@ -18,6 +18,11 @@ bool promises(RequestState state) {
 
 }  // namespace
 
+AdmissionLimits limits_for(Motive motive, AdmissionLimits limits) {
+  if (motive == Motive::exchange) limits.most.cpu = {INT64_MAX};
+  return limits;
+}
+
 AdmissionChanges Admission::on(reactor::Instant now, const AdmissionLimits& limits,
                                const AdmissionEvent& event) {
   Turn turn{now, limits};
@@ -109,7 +114,7 @@ void Admission::serve(Turn& turn) {
   std::int64_t free = turn.limits.tickets - tickets_out();
   const bool refuses_all = why_closed().has_value();
   for (Request& request : requests_) {
-    const bool turn_has_come = request.state == queued && (free > 0 || refuses_all);
+    const bool turn_has_come = request.state == RequestState::queued && (free > 0 || refuses_all);
     if (request.state != asked && !turn_has_come) continue;
     answer(request, turn);
     if (request.state == granted) --free;
@@ -117,7 +122,7 @@ void Admission::serve(Turn& turn) {
 }
 
 void Admission::answer(Request& request, Turn& turn) {
-  if (auto reason = refusal(turn.limits, {request.cpu, request.memory}))
+  if (auto reason = refusal(limits_for(request.motive, turn.limits), {request.cpu, request.memory}))
     return change(request, closed, *std::move(reason), turn);
   if (tickets_out() < turn.limits.tickets) return grant(request, turn);
   enqueue(request, turn);
@@ -134,7 +139,8 @@ void Admission::grant(Request& request, Turn& turn) {
 
 void Admission::enqueue(Request& request, Turn& turn) {
   if (waiting() < turn.limits.queue_limit)
-    return change(request, queued, why(tickets_in_use, {tickets_out(), turn.limits.tickets}), turn);
+    return change(request, RequestState::queued,
+                  why(tickets_in_use, {tickets_out(), turn.limits.tickets}), turn);
   change(request, closed, why(queue_full, {waiting(), turn.limits.queue_limit}), turn);
 }
 
@@ -170,6 +176,13 @@ Load Admission::promised() const {
     if (request.state != settling) sum.memory = sum.memory + request.memory;
   }
   INVARIANT(sum.cpu.count >= 0 && sum.memory.count >= 0);
+  return sum;
+}
+
+Load Admission::queued() const {
+  Load sum;
+  for (const Request& request : requests_)
+    if (request.state == RequestState::queued) sum = sum + Load{request.cpu, request.memory};
   return sum;
 }
 

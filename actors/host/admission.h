@@ -23,6 +23,9 @@ struct AdmissionLimits {
   }
 };
 
+/// In an exchange, a quiet VM may come to an overloaded host, because a busier one leaves for it.
+AdmissionLimits limits_for(Motive motive, AdmissionLimits limits);
+
 // Events, all of one host.
 
 /// A VM that arrived, but was not measured for a full window yet.
@@ -103,6 +106,8 @@ class Admission {
   std::int64_t tickets_out() const;
   std::int64_t waiting() const { return count(RequestState::queued); }
   Load promised() const;
+  /// What the VMs in the queue need.
+  Load queued() const;
   std::optional<RequestState> state_of(const VmId& vm) const;
   /// VMs that arrived, but were not measured for a full window yet.
   std::vector<VmId> newcomers() const;

@@ -9,7 +9,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-constexpr Duration kSlowWake = 30s;
 // Rack servers boot in two to seven minutes. systemd gives each service 90 s to stop.
 constexpr Duration kUsualShutdown = 1min, kUsualBoot = 4min;
 constexpr Duration kFirstShutdownTimeout = 5min, kFirstBootTimeout = 15min;

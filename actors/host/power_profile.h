@@ -7,6 +7,8 @@
 
 namespace actors {
 
+inline constexpr Duration kSlowWake{30'000};
+
 struct PowerProfile {
   ports::SleepMode mode = ports::SleepMode::suspend;
   bool may_sleep = true;

@@ -380,6 +380,14 @@ std::optional<Finding> obstacle(const Move& move) {
   return first_finding(move, no);
 }
 
+std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const HostSide& host) {
+  const Move move{vm, host, host};
+  Report report{move, no};
+  for (const auto check : {guest_kind, huge_pages})
+    check(move, report);
+  return report.found().empty() ? std::nullopt : std::optional{report.found().front()};
+}
+
 std::optional<Finding> why_precopy(const Move& move) {
   return first_finding(move, precopy);
 }

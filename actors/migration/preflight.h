@@ -89,6 +89,9 @@ std::vector<Finding> examine(const Move& move);
 /// Returns the first `no`; none: the host can run the VM. Skips warnings, to be fast for policies.
 std::optional<Finding> obstacle(const Move& move);
 
+/// Like obstacle(), for a VM that does not run yet.
+std::optional<Finding> obstacle_to_start(const ports::VmRequirements& vm, const HostSide& host);
+
 /// Returns why the VM must move by precopy instead of `move.mode`. None: that mode is safe.
 std::optional<Finding> why_precopy(const Move& move);
 

@@ -2,9 +2,6 @@
 
 #include <algorithm>
 
-#include "actors/policy/places.h"
-#include "actors/pool/doubt.h"
-
 namespace actors {
 
 namespace {
@@ -13,16 +10,6 @@ constexpr std::int64_t kFull = 1'000;
 
 std::int64_t share(std::int64_t used, std::int64_t most) {
   return most > 0 ? used * kFull / most : kFull;
-}
-
-Load minus(const Load& a, const Load& b) {
-  return {{std::max(a.cpu.count - b.cpu.count, std::int64_t{0})},
-          {std::max(a.memory.count - b.memory.count, std::int64_t{0})}};
-}
-
-void take_out(HostView& room, const Load& vm) {
-  room.used = minus(room.used, vm);
-  --room.vms;
 }
 
 // How many empty hosts the VMs need in addition to the `free` memory of other hosts.
@@ -37,181 +24,278 @@ std::int64_t more_hosts_for(std::vector<Kib> vms, std::vector<Kib> free, Kib of_
   return std::ssize(free) - before;
 }
 
-}  // namespace
-
-bool HostView::fits(const Load& need) const {
-  const Load sum = used + need;
-  return sum.memory <= most.memory && (vms == 0 || sum.cpu <= most.cpu);
-}
-
-std::int64_t HostView::fullness(const Load& need) const {
-  const Load sum = used + need;
-  return std::max(share(sum.cpu.count, most.cpu.count), share(sum.memory.count, most.memory.count));
-}
-
-HostView ClusterView::read(const Host& host) const {
-  const std::int64_t tickets = host.admission.tickets_out();
-  HostView room{
-      .host = &host,
-      .used = Load{host.load.needed(), pool_->memory_of(host)} + host.admission.promised(),
-      .most = host.terms.admission.most,
-      .vms = std::ssize(host.use.residents) + std::ssize(host.to_start) + tickets,
-      .free_tickets = host.terms.admission.tickets - tickets - host.admission.waiting(),
-      .wait = wait_for(host),
-      .awake = host.actor.state() == HostState::awake,
-      .may_sleep = host.actor.sleeps_if_empty(),
-      .refused_sleep = host.actor.power().refused_sleep()};
-  for (const VmId& vm : host.use.leaving)
-    if (!pool_->in_state(VmState::asking).contains(vm))
-      take_out(room, {host.load.needed(vm), pool_->memory_of(vm)});
-  return room;
-}
-
-std::vector<HostView>& ClusterView::all() const {
-  views_.reserve(hosts_.size());
-  for (const Host* host : hosts_.subspan(views_.size()))
-    views_.push_back(read(*host));
-  return views_;
-}
-
-// Null: the host is no target. For example, it was removed from conf.yaml.
-HostView* ClusterView::find(const Host& host) const {
-  const auto found = std::ranges::lower_bound(
-      all(), host.position, {}, [](const HostView& room) { return room.host->position; });
-  return found != views_.end() && found->host == &host ? &*found : nullptr;
-}
-
-HostView ClusterView::of(const Host& host) const {
-  const HostView* known = views_.empty() ? nullptr : find(host);
-  return known ? *known : read(host);
-}
-
-Load ClusterView::need(const VmId& vm) const {
-  const Vm& known = pool_->vms.at(vm);
-  const auto host = pool_->hosts.find(known.actor.host());
-  const Mcores cpu = host == pool_->hosts.end() ? Mcores{} : host->second.load.needed(vm);
-  return {cpu, pool_->memory_of(vm)};
-}
-
-Load ClusterView::need(const std::set<VmId>& vms) const {
-  Load all;
-  for (const VmId& vm : vms)
-    all = all + need(vm);
-  return all;
-}
-
-void ClusterView::move(const VmId& vm, const Host& from, const Host& to) {
-  const Load load = need(vm);
-  HostView& target = *find(to);
-  steps_.push_back({vm, of(from), target});
-  if (HostView* source = find(from)) take_out(*source, load);
-  target.used = target.used + load;
-  ++target.vms;
-  --target.free_tickets;
-  planned_.targets[vm] = to.name();
-  planned_.coming[to.name()].insert(vm);
-}
-
-void ClusterView::undo(std::size_t kept) {
-  for (; steps_.size() > kept; steps_.pop_back()) {
-    const auto& [vm, from, to] = steps_.back();
-    if (HostView* source = find(*from.host)) *source = from;
-    *find(*to.host) = to;
-    planned_.targets.erase(vm);
-    planned_.coming[to.host->name()].erase(vm);
+// A host that sleeps will need some CPU for itself: as much as it did, or as the awake hosts do.
+void guess_own_use(std::span<HostView> hosts) {
+  std::optional<Mcores> least;
+  for (const HostView& view : hosts)
+    if (view.awake) least = std::min(view.host->load.own(), least.value_or(view.capacity));
+  for (HostView& view : hosts) {
+    if (view.awake || !least) continue;
+    const HostLoad& load = view.host->load;
+    view.cpu.now = view.cpu.usual = load.sampled_at() ? std::min(load.own(), *least) : *least;
   }
 }
 
-template <class May>
-const Host* ClusterView::best(const Load& need, const VmActor* vm, bool only_in_use,
-                              const May& may_go_to) const {
-  const Host* best = nullptr;
-  Cost lowest{};
-  for (const HostView& room : all()) {
-    if (!room.wait || (only_in_use && !room.is_in_use()) || !room.fits(need)) continue;
-    const Cost cost = cost_of(room, need, vm);
-    if ((best && lowest <= cost) || !may_go_to(room)) continue;
-    best = room.host;
-    lowest = cost;
+}  // namespace
+
+bool HostView::fits(const Load& need) const {
+  return memory + need.memory <= most.memory && (vms == 0 || cpu.now + need.cpu <= most.cpu);
+}
+
+std::int64_t HostView::fullness(const Load& need) const {
+  return std::max(share((cpu.now + need.cpu).count, most.cpu.count),
+                  share((memory + need.memory).count, most.memory.count));
+}
+
+HostView ClusterView::read(const Host& host) const {
+  const HostActor& actor = host.actor;
+  const bool awake = actor.state() == HostState::awake;
+  HostView out{.host = &host,
+               .cpu = awake ? host.load.demand() : CpuDemand{},
+               .memory = pool_.memory_of(host),
+               .most = host.terms.admission.most,
+               .capacity = pool_.capacity(host),
+               .watts = host.watts(),
+               .vms = std::ssize(host.use.residents) + std::ssize(host.to_start),
+               .free_tickets = host.terms.admission.tickets,
+               .wait = actor.info() ? wait_for(host) : std::nullopt,
+               .awake = awake,
+               .may_sleep = actor.sleeps_if_empty(),
+               .refused_sleep = actor.power().refused_sleep()};
+  if (actor.profile().powers_off()) out.watts.asleep = out.watts.off;
+  return out;
+}
+
+std::span<HostView> ClusterView::hosts() {
+  if (!hosts_.empty()) return hosts_;
+  hosts_.reserve(pool_.in_order().size());
+  for (const Host* host : pool_.in_order())
+    hosts_.push_back(read(*host));
+  guess_own_use(hosts_);
+  for (const VmState state :
+       {VmState::asking, VmState::waiting, VmState::moving, VmState::stranded})
+    for (const VmId& id : pool_.in_state(state))
+      send_ahead(id, pool_.vms.at(id).actor.target());
+  for (const DeferredMove& deferred : pool_.deferred)
+    if (pool_.vms.contains(deferred.move.vm)) send_ahead(deferred.move.vm, deferred.move.to);
+  return hosts_;
+}
+
+// The samples of a migrating VM come from both hosts. Those of the target may already be higher.
+void ClusterView::send_ahead(const VmId& id, const HostId& target) {
+  const auto found = pool_.hosts.find(target);
+  HostView* to = found == pool_.hosts.end() ? nullptr : find(found->second);
+  if (!to) return;
+  VmView& view = vm(id);
+  if (view.host) count(view, *view.host, -1);
+  if (to->awake) {
+    const CpuDemand there = to->host->load.demand(id);
+    to->cpu.add(there, -1);
+    view.cpu.now = std::max(view.cpu.now, there.now);
+  }
+  view.from = view.host = nullptr;
+  put(view, to);
+  view.from = to;
+  view.movable = false;
+  --to->free_tickets;
+}
+
+HostView* ClusterView::find(const Host& host) {
+  return host.position ? &hosts()[*host.position] : nullptr;
+}
+
+VmView& ClusterView::vm(const VmId& id) {
+  hosts();
+  const auto [entry, is_new] = vms_.try_emplace(id);
+  if (!is_new) return entry->second;
+  const Vm& known = pool_.vms.at(id);
+  const auto home = pool_.hosts.find(known.actor.host());
+  const Host* host = home == pool_.hosts.end() ? nullptr : &home->second;
+  const bool awake = host && host->actor.state() == HostState::awake;
+  HostView* view = host ? find(*host) : nullptr;
+  return entry->second = {.id = id,
+                          .vm = &known,
+                          .history = pool_.history.find(id),
+                          .cpu = awake ? host->load.demand(id) : CpuDemand{},
+                          .memory = pool_.memory_of(id),
+                          .migration_takes = pool_.speed.time_for(pool_.memory_to_copy(id)),
+                          .movable = awake && !known.actor.fixed(now_),
+                          .from = view,
+                          .host = view};
+}
+
+VmViews ClusterView::vms_on(const HostView& host) {
+  VmViews out;
+  for (const VmId& id : host.host->use.sorted)
+    if (VmView& view = vm(id); view.host == &host) out.push_back(&view);
+  const auto coming = planned_.coming.find(host.host->name());
+  if (coming == planned_.coming.end()) return out;
+  for (const VmId& id : coming->second)
+    if (!host.host->use.residents.contains(id)) out.push_back(&vm(id));
+  std::ranges::sort(out, {}, &VmView::id);
+  return out;
+}
+
+VmViews ClusterView::group_of(VmView& view) {
+  if (pool_.rules.all().empty()) return {&view};
+  VmViews out;
+  for (const VmId& id : with_partners(pool_, view.id, planned_))
+    out.push_back(&vm(id));
+  return out;
+}
+
+const Series& ClusterView::series(const VmView& vm) {
+  const auto [entry, is_new] = vm_series_.try_emplace(&vm);
+  if (is_new && vm.history) vm.history->add_to(entry->second, pool_.history.slot);
+  return entry->second;
+}
+
+const Series& ClusterView::series(const HostView& host) {
+  const auto [entry, is_new] = host_series_.try_emplace(&host);
+  if (!is_new) return entry->second;
+  for (const VmView* vm : vms_on(host))
+    if (vm->history) vm->history->add_to(entry->second, pool_.history.slot);
+  return entry->second;
+}
+
+std::optional<Reason> ClusterView::why_not(const VmView& vm, const HostView& to,
+                                           Partners partners) const {
+  return actors::why_not({pool_, *to.host, vm.id, partners, Asker::planner, &planned_});
+}
+
+void ClusterView::count(const VmView& vm, HostView& host, std::int64_t times) {
+  host.cpu.add(vm.cpu, times);
+  host.memory.count += vm.memory.count * times;
+  host.vms += times;
+  if (vm.from && vm.from != &host) host.free_tickets -= times;
+  const auto sum = host_series_.find(&host);
+  if (sum == host_series_.end()) return;
+  const Series& own = series(vm);
+  for (std::size_t slot = 0; slot < own.size(); ++slot)
+    sum->second[slot] += own[slot] * static_cast<std::int32_t>(times);
+}
+
+void ClusterView::put(VmView& vm, HostView* to) {
+  if (vm.host) {
+    count(vm, *vm.host, -1);
+    planned_.coming[vm.host->host->name()].erase(vm.id);
+  }
+  vm.host = to;
+  planned_.targets.erase(vm.id);
+  if (!to) return;
+  count(vm, *to, 1);
+  if (to->host->name() == vm.vm->actor.host()) return;
+  planned_.targets[vm.id] = to->host->name();
+  planned_.coming[to->host->name()].insert(vm.id);
+}
+
+void ClusterView::move(VmView& vm, HostView& to, Motive motive, Reason why) {
+  steps_.push_back({&vm, vm.host, {vm.id, to.host->name(), motive, std::move(why)}});
+  put(vm, &to);
+}
+
+void ClusterView::undo(std::size_t kept) {
+  for (; steps_.size() > kept; steps_.pop_back())
+    put(*steps_.back().vm, steps_.back().from);
+}
+
+// A VM has the reason of its first step, and the place of its last.
+std::vector<Move> ClusterView::moves() const {
+  std::map<const VmView*, std::pair<const Step*, const Step*>> ends;
+  for (const Step& step : steps_)
+    ends.try_emplace(step.vm, &step, &step).first->second.second = &step;
+  std::vector<Move> out;
+  for (const Step& step : steps_)
+    if (const auto& [first, last] = ends.at(step.vm);
+        last == &step && step.vm->host != step.vm->from)
+      out.push_back({step.move.vm, step.move.to, first->move.motive, first->move.why});
+  return out;
+}
+
+// `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a wake. A
+// host that refuses to sleep is always awake, and would collect VMs.
+HostView* ClusterView::best(const CpuDemand& cpu, Kib memory, const VmActor* vm,
+                            const auto& may_go_to) {
+  const Load need{cpu.now, memory};
+  HostView* best = nullptr;
+  std::array<std::int64_t, 9> lowest{};
+  for (HostView& host : hosts()) {
+    if (!host.wait || !host.fits(need)) continue;
+    const bool used = host.is_in_use();
+    const bool rotate = pool_.settings.power.rotate && !host.awake;
+    const decltype(lowest) rank{vm && vm->failed_to_reach(host.host->name()) ? 1 : 0,
+                                host.vms > 0 && host.cpu.usual + cpu.usual > host.most.cpu ? 1 : 0,
+                                used ? 0 : 1,
+                                host.refused_sleep ? 1 : 0,
+                                *host.wait,
+                                host.has_ticket() ? 0 : 1,
+                                used ? 0 : host.watts.idle,
+                                rotate ? host.host->actor.record().sleeps() : 0,
+                                host.vms > 0 ? -host.fullness(need) : 0};
+    if ((best && lowest <= rank) || !may_go_to(host)) continue;
+    best = &host;
+    lowest = rank;
   }
   return best;
 }
 
-const Host* ClusterView::place(const VmId& vm, Partners partners) const {
-  return best_for(vm, partners, false);
-}
-
-const Host* ClusterView::place_in_use(const VmId& vm) const {
-  return best_for(vm, Partners::follow, true);
-}
-
-const Host* ClusterView::best_for(const VmId& vm, Partners partners, bool only_in_use) const {
-  const std::set<VmId> group = group_of(vm);
-  const Load sum = need(group);
-  return best(sum, &pool_->vms.at(vm).actor, only_in_use, [&](const HostView& room) {
-    if (group.size() > 1 && sum.cpu > room.most.cpu) return false;  // even if the host is empty
-    return !why_not(*pool_, *room.host, vm, partners, planned_);
+HostView* ClusterView::place(VmView& vm, Partners partners) {
+  const VmViews group = group_of(vm);
+  CpuDemand cpu;
+  Kib memory;
+  for (const VmView* each : group) {
+    cpu.add(each->cpu);
+    memory = memory + each->memory;
+  }
+  return best(cpu, memory, &vm.vm->actor, [&](const HostView& host) {
+    const auto& most = host.host->terms.admission.vms;
+    if (group.size() > 1 && cpu.now > host.most.cpu) return false;  // even if the host is empty
+    return (!most || host.vms < *most) && !why_not(vm, host, partners);
   });
 }
 
 // Nobody knows yet how much CPU the VM needs. It gets a free core if a host has one.
-const Host* ClusterView::place(const ports::VmRequirements& vm) const {
-  const auto may_go_to = [&](const HostView& room) {
-    const Host& host = *room.host;
-    const auto& most = host.terms.admission.vms;
-    return host.actor.info() && (!most || room.vms < *most) && !why_in_doubt(*pool_, host.name()) &&
-           !rule_against(*pool_, vm, host);
+HostView* ClusterView::place(const ports::VmRequirements& vm) {
+  const auto may_go_to = [&](const HostView& host) {
+    const auto& most = host.host->terms.admission.vms;
+    return (!most || host.vms < *most) &&
+           !actors::why_not({pool_, *host.host, vm.vm, {}, Asker::planner, nullptr, &vm});
   };
-  const Kib memory = pool_->least_memory(vm.memory);
-  const Host* with_core = best({Mcores{1'000}, memory}, nullptr, false, may_go_to);
-  return with_core ? with_core : best({{}, memory}, nullptr, false, may_go_to);
+  const Kib memory = pool_.least_memory(vm.memory);
+  CpuDemand core;
+  core.now = core.usual = {1'000};
+  HostView* with_core = best(core, memory, nullptr, may_go_to);
+  return with_core ? with_core : best({}, memory, nullptr, may_go_to);
 }
 
 // Assumes that the fullest hosts fail, and that each empty host is as small as the smallest.
-std::int64_t ClusterView::hosts_needed() const {
-  std::vector<HostView> used;
+std::int64_t ClusterView::hosts_needed() {
+  std::vector<const HostView*> used;
   std::set<Kib> empty;
-  for (const HostView& room : all()) {
-    if (!room.wait || !room.host->actor.info()) continue;
-    if (room.vms > 0) used.push_back(room);
-    if (room.vms == 0) empty.insert(room.most.memory);
+  for (const HostView& host : hosts()) {
+    if (host.wait && host.vms > 0) used.push_back(&host);
+    if (host.wait && host.vms == 0) empty.insert(host.most.memory);
   }
   if (empty.empty()) return std::ssize(used);
-  std::ranges::stable_sort(used, std::ranges::greater{},
-                           [](const HostView& room) { return room.used.memory; });
+  std::ranges::stable_sort(used, std::ranges::greater{}, &HostView::memory);
   const auto working =
-      used.begin() + std::min(std::ssize(used), pool_->settings.power.failover_hosts);
+      used.begin() + std::min(std::ssize(used), pool_.settings.power.failover_hosts);
   std::vector<Kib> homeless, free;
-  for (const HostView& failed : std::span{used.begin(), working})
-    for (const std::set<VmId>* vms : vms_around(*failed.host, planned_))
-      for (const VmId& vm : *vms)
-        if (host_of(*pool_, vm, planned_) == failed.host->name())
-          homeless.push_back(pool_->memory_of(vm));
-  for (const HostView& room : std::span{working, used.end()})
-    free.push_back(minus(room.most, room.used).memory);
+  for (const HostView* failed : std::span{used.begin(), working})
+    for (const VmView* vm : vms_on(*failed))
+      homeless.push_back(vm->memory);
+  for (const HostView* host : std::span{working, used.end()})
+    free.push_back({std::max<std::int64_t>(host->most.memory.count - host->memory.count, 0)});
   const std::int64_t left = std::ssize(free) + more_hosts_for(homeless, free, *empty.begin());
-  return left == 0 ? 0 : left + pool_->settings.power.failover_hosts;
+  return left == 0 ? 0 : left + pool_.settings.power.failover_hosts;
 }
 
-Mcores ClusterView::free_cpu() const {
+Mcores ClusterView::free_cpu() {
   Mcores sum;
-  for (const HostView& room : all())
-    if (room.wait && room.vms > 0) sum = sum + minus(room.most, room.used).cpu;
+  for (const HostView& host : hosts())
+    if (host.wait && host.vms > 0)
+      sum.count += std::max<std::int64_t>(host.most.cpu.count - host.cpu.now.count, 0);
   return sum;
-}
-
-// `vm` is null for a VM that does not exist yet. To wait for a ticket is cheaper than a slow wake.
-ClusterView::Cost ClusterView::cost_of(const HostView& room, const Load& need,
-                                       const VmActor* vm) const {
-  const Host& host = *room.host;
-  const bool rotate = pool_->settings.power.rotate && !room.awake;
-  return {vm && vm->failed_to_reach(host.name()) ? 1 : 0,
-          room.is_in_use() ? 0 : 1,
-          room.refused_sleep ? 1 : 0,  // it is always awake, and would collect VMs
-          room.has_ticket() || (!room.is_in_use() && host.actor.profile().is_slow()) ? 0 : 1,
-          *room.wait,
-          rotate ? host.actor.record().sleeps() : 0,
-          room.vms > 0 ? -room.fullness(need) : 0};
 }
 
 }  // namespace actors

@@ -1,84 +1,132 @@
-// The free CPU and memory of each host while a policy plans. It includes the moves that the plan
-// has proposed so far.
+// The cluster as a policy sees it: hosts and VMs with their loads, and the moves that it tries.
+//
+// A VM that is on its way, or waits for it, counts on its target. Hosts are read at their first
+// use, and so is each VM. So a view costs nothing in a turn in which the policy has nothing to do.
+// References to views stay valid as long as the ClusterView.
 #pragma once
 
-#include <array>
 #include <span>
 #include <vector>
 
-#include "actors/policy/rules.h"
+#include "actors/policy/filters.h"
 
 namespace actors {
 
-/// A host and the load of its VMs. A VM counts with its current or usual load, whichever is higher.
+/// Loads in mcores, one for each of the recent slots (load_history.h). The newest is the last.
+using Series = std::array<std::int32_t, kRecentSlots>;
+
 struct HostView {
   const Host* host = nullptr;
-  Load used;  ///< includes VMs that are coming, but not VMs that are leaving
-  Load most;
+  CpuDemand cpu;  ///< of its VMs, and its own use
+  Kib memory;
+  Load most;  ///< what it admits
+  Mcores capacity;
+  ports::Watts watts;  ///< `asleep` is for its own sleep mode
   std::int64_t vms = 0;
   std::int64_t free_tickets = 0;  ///< negative if VMs wait for one
-  // Copies from the host, because a search for a target reads all rooms.
-  std::optional<int> wait{};  ///< see wait_for()
+  std::optional<int> wait{};      ///< see wait_for(); none: it can take no VMs
   bool awake = false, may_sleep = false, refused_sleep = false;
 
-  /// The host is awake anyway: other VMs run there, or it never sleeps.
-  bool is_in_use() const { return awake && (vms > 0 || !may_sleep); }
+  /// The host is on anyway: it has VMs or waits for some, or it never sleeps.
+  bool is_in_use() const { return wait && (vms > 0 || (awake && !may_sleep)); }
   bool has_ticket() const { return free_tickets > 0; }
   bool fits(const Load& need) const;
   /// The used share of CPU or memory, whichever is larger. 1000 is full; it can be more.
   std::int64_t fullness(const Load& need = {}) const;
 };
 
+struct VmView {
+  VmId id;
+  const Vm* vm = nullptr;
+  const LoadHistory* history = nullptr;  ///< null: it has none yet
+  CpuDemand cpu;
+  Kib memory;
+  Duration migration_takes{};
+  bool movable = false;  ///< a policy may move it now
+  /// Its host before this plan, and after the moves so far. Null: conf.yaml no longer has it.
+  HostView *from = nullptr, *host = nullptr;
+
+  Load need() const { return {cpu.now, memory}; }
+};
+using VmViews = std::vector<VmView*>;
+
+/// What may have changed since the last plan.
+struct Scope {
+  std::vector<const Host*> hosts{};  ///< hosts whose load, VMs or tickets changed
+  bool room_changed = true;          ///< some host has more or less room for VMs, or another state
+};
+
 class ClusterView {
  public:
-  /// Costs nothing. The hosts are read when the first target is chosen.
-  explicit ClusterView(const Pool& pool) : ClusterView(pool, pool.in_order()) {}
-  /// Chooses targets only among `hosts`. They are in conf.yaml's order, and must outlive us.
-  ClusterView(const Pool& pool, std::span<const Host* const> hosts) : pool_(&pool), hosts_(hosts) {}
+  ClusterView(reactor::Instant now, const Pool& pool, Scope scope = {})
+      : now_(now), pool_(pool), scope_(std::move(scope)) {}
+  ClusterView(ClusterView&&) = delete;  // its views point to each other
 
-  HostView of(const Host& host) const;
-  Load need(const VmId& vm) const;
-  Load need(const std::set<VmId>& vms) const;
-  const Planned& planned() const { return planned_; }
-  std::set<VmId> group_of(const VmId& vm) const { return with_partners(*pool_, vm, planned_); }
-  void move(const VmId& vm, const Host& from, const Host& to);
-  /// Takes back all moves except the first `kept` ones.
+  reactor::Instant now() const { return now_; }
+  const Settings& settings() const { return pool_.settings; }
+  const Scope& scope() const { return scope_; }
+  /// For the rare facts that the views lack.
+  const Pool& pool() const { return pool_; }
+
+  /// In the order of conf.yaml.
+  std::span<HostView> hosts();
+  /// Null: conf.yaml no longer has the host.
+  HostView* find(const Host& host);
+  VmView& vm(const VmId& id);
+  /// In the order of their UUIDs.
+  VmViews vms_on(const HostView& host);
+  /// The VM, and those on its host that a rule keeps together with it.
+  VmViews group_of(VmView& vm);
+  const Series& series(const VmView& vm);
+  /// The sum for the VMs that the host has now, wherever they ran at that time.
+  const Series& series(const HostView& host);
+
+  /// Why the filters forbid the move. Does not check the room: see HostView::fits().
+  std::optional<Reason> why_not(const VmView& vm, const HostView& to,
+                                Partners partners = Partners::follow) const;
+  /// Adds a move to the plan. If the VM has one already, only its target changes.
+  void move(VmView& vm, HostView& to, Motive motive, Reason why);
+  /// undo(steps()) takes back all later calls of move().
+  std::size_t steps() const { return steps_.size(); }
   void undo(std::size_t kept);
-  /// Chooses a target for the VM: the fullest host in use that has room, so that others can be
-  /// emptied. Otherwise the empty host that is ready first. Hosts that the VM failed to reach come
-  /// last. Null: no host can take the VM.
-  const Host* place(const VmId& vm, Partners partners) const;
-  /// Like place(), but only among the hosts in use.
-  const Host* place_in_use(const VmId& vm) const;
-  /// Like place() above, for a VM that does not exist yet.
-  const Host* place(const ports::VmRequirements& vm) const;
+  /// The moves of the plan, one for each VM that ends on another host.
+  std::vector<Move> moves() const;
+  const Planned& planned() const { return planned_; }
+
+  /// A good target for a VM that must move: the fullest host in use that has room for its usual
+  /// load, too. Otherwise the empty host that is ready first. Hosts that the VM failed to reach
+  /// come last. Null: no host can take the VM.
+  HostView* place(VmView& vm, Partners partners);
+  /// The same for a VM that does not exist yet.
+  HostView* place(const ports::VmRequirements& vm);
   /// How many usable hosts must be awake: those with VMs, plus spares for
   /// `power.failover_hosts`.
-  std::int64_t hosts_needed() const;
+  std::int64_t hosts_needed();
   /// The CPU that the hosts with VMs can still admit.
-  Mcores free_cpu() const;
+  Mcores free_cpu();
 
  private:
-  using Cost = std::array<std::int64_t, 7>;
-  struct Step {  ///< a move, with the rooms as they were before it
-    VmId vm;
-    HostView from, to;
+  struct Step {
+    VmView* vm;
+    HostView* from;
+    Move move;
   };
 
   HostView read(const Host& host) const;
-  std::vector<HostView>& all() const;
-  HostView* find(const Host& host) const;
-  template <class May>
-  const Host* best(const Load& need, const VmActor* vm, bool only_in_use,
-                   const May& may_go_to) const;
-  const Host* best_for(const VmId& vm, Partners partners, bool only_in_use) const;
-  Cost cost_of(const HostView& room, const Load& need, const VmActor* vm) const;
+  void send_ahead(const VmId& id, const HostId& target);
+  void put(VmView& vm, HostView* to);
+  void count(const VmView& vm, HostView& host, std::int64_t times);
+  HostView* best(const CpuDemand& cpu, Kib memory, const VmActor* vm, const auto& may_go_to);
 
-  const Pool* pool_;
-  std::span<const Host* const> hosts_;
+  reactor::Instant now_;
+  const Pool& pool_;
+  Scope scope_;
+  std::vector<HostView> hosts_;
+  std::map<VmId, VmView> vms_;
+  std::map<const VmView*, Series> vm_series_;
+  std::map<const HostView*, Series> host_series_;
   Planned planned_;
   std::vector<Step> steps_;
-  mutable std::vector<HostView> views_;  ///< of `hosts_`; empty until all() is called
 };
 
 }  // namespace actors

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "actors/policy/cluster_view.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
@@ -18,17 +17,17 @@ struct Need {
 
 bool start_needs_room(const HostView& room) {
   const auto waits = [](const auto& vm) { return vm.second.step == StartStep::no_room; };
-  return room.used.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
+  return room.memory > room.most.memory && std::ranges::any_of(room.host->to_start, waits);
 }
 
-std::optional<Need> why_leave(const Pool& pool, const ClusterView& cluster, const Host& host,
+std::optional<Need> why_leave(const Pool& pool, ClusterView& cluster, const Host& host,
                               const VmId& vm) {
   const std::string& there = host.name().text;
   const std::string name = as_name(pool.name_of_vm(vm));
   if (host.actor.in_maintenance())
     return Need{{.code = ReasonCode::host_maintained, .about = there},
                 {.code = ReasonCode::maintained_full, .about = there, .detail = name}};
-  if (host.position && !host.to_start.empty() && start_needs_room(cluster.of(host)))
+  if (host.position && !host.to_start.empty() && start_needs_room(*cluster.find(host)))
     return Need{{.code = ReasonCode::makes_room, .about = there},
                 {.code = ReasonCode::makes_no_room, .about = there, .detail = name}};
   const auto rule = broken_rule(pool, vm, cluster.planned());
@@ -49,31 +48,55 @@ bool follows_partner(const Pool& pool, const ClusterView& cluster, const VmId& v
   });
 }
 
+// A move goes on if the VM must leave anyway by now, or if a partner may have left already.
+bool leaves_only_to_save(const Pool& pool, const VmId& vm, const Host& host) {
+  const auto binds = [&](const RuleGroups::Group& group) {
+    return group.rule.together && group.has(vm);
+  };
+  return pool.vms.at(vm).actor.motive() == Motive::drain && !host.actor.in_maintenance() &&
+         host.to_start.empty() && std::ranges::none_of(pool.rules.all(), binds);
+}
+
 }  // namespace
+
+std::vector<Stay> useless_drains(const ClusterView& cluster) {
+  const Pool& pool = cluster.pool();
+  const std::set<VmId>& unmanaged = pool.in_state(VmState::unmanaged);
+  std::vector<Stay> out;
+  if (!cluster.scope().room_changed || unmanaged.empty()) return out;
+  for (const VmId& vm : queued_to_leave(cluster)) {
+    const Host& host = pool.hosts.at(pool.vms.at(vm).actor.host());
+    const auto stays = std::ranges::find_if(
+        host.use.residents, [&](const VmId& other) { return unmanaged.contains(other); });
+    if (stays == host.use.residents.end() || !leaves_only_to_save(pool, vm, host)) continue;
+    out.push_back({vm,
+                   {.code = ReasonCode::drain_useless,
+                    .about = host.name().text,
+                    .detail = as_name(pool.name_of_vm(*stays))}});
+  }
+  return out;
+}
 
 // Moves only as many VMs as the targets have tickets. Later plans move the others. A VM that has no
 // place now may have one after these moves.
-std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
-                               const std::vector<const Host*>& hosts) {
-  ClusterView cluster{pool};
-  std::vector<Proposal> out, in_vain;
-  for (const Host* host : hosts)
+Plan evacuate(ClusterView& cluster) {
+  const Pool& pool = cluster.pool();
+  std::vector<Note> in_vain;
+  for (const Host* host : cluster.scope().hosts)
     for (const VmId& vm : host->use.residents) {
       const VmActor& actor = pool.vms.at(vm).actor;
       const bool stays = actor.state() == VmState::unmanaged && !host->actor.in_maintenance();
       const bool has_target = !actor.target().text.empty();
-      if (!stays && (has_target || actor.fixed(now))) continue;
+      if (!stays && (has_target || actor.fixed(cluster.now()))) continue;
       auto need = why_leave(pool, cluster, *host, vm);
       if (!need) continue;
-      const Host* to = stays ? nullptr : cluster.place(vm, need->partners);
-      if (!to) {
-        in_vain.emplace_back(Say{host->name(), why_must_stay(pool, vm).value_or(need->stays)});
-      } else if (cluster.of(*to).has_ticket() || follows_partner(pool, cluster, vm)) {
-        cluster.move(vm, *host, *to);
-        out.emplace_back(Move{vm, to->name(), Motive::evacuation, std::move(need->leaves)});
-      }
+      HostView* to = stays ? nullptr : cluster.place(cluster.vm(vm), need->partners);
+      if (!to)
+        in_vain.push_back({host->name(), why_must_stay(pool, vm).value_or(need->stays)});
+      else if (cluster.vm(vm).movable && (to->has_ticket() || follows_partner(pool, cluster, vm)))
+        cluster.move(cluster.vm(vm), *to, Motive::evacuation, std::move(need->leaves));
     }
-  return out.empty() ? in_vain : out;
+  return cluster.steps() > 0 ? Plan{.moves = cluster.moves()} : Plan{.notes = std::move(in_vain)};
 }
 
 }  // namespace actors

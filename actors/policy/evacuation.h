@@ -6,7 +6,10 @@
 
 namespace actors {
 
-std::vector<Proposal> evacuate(reactor::Instant now, const Pool& pool,
-                               const std::vector<const Host*>& hosts);
+Plan evacuate(ClusterView& cluster);
+
+/// Calls off the queued moves of a drain if another VM can no longer leave the host, for example
+/// because its owner has paused it.
+std::vector<Stay> useless_drains(const ClusterView& cluster);
 
 }  // namespace actors

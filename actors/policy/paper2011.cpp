@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/policy/places.h"
 #include "actors/pool/doubt.h"
 
 namespace actors {
@@ -19,16 +18,18 @@ bool is_warehouse(const Host& host) {
 /// The work of one plan() call.
 class Planner {
  public:
-  Planner(Instant now, const Pool& pool, const Scope& scope)
-      : now_(now), pool_(pool), scope_(scope) {}
+  explicit Planner(const ClusterView& cluster)
+      : now_(cluster.now()),
+        pool_(cluster.pool()),
+        scope_(cluster.scope()),
+        plan_{.stays = needless_moves(cluster, pool_.settings.overload_threshold_pct)} {}
 
-  std::vector<Proposal> run() {
-    proposals_ = needless_moves(pool_, scope_, pool_.settings.overload_threshold_pct);
+  Plan run() {
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
     for (const VmId& vm : pool_.asking(now_))
       bring_back(vm);
-    return std::move(proposals_);
+    return std::move(plan_);
   }
 
  private:
@@ -51,17 +52,15 @@ class Planner {
       const Host* target = free_server_node(vm);
       if (!target) continue;
       taken_.insert(target->name());
-      proposals_.emplace_back(Move{vm, target->name(), Motive::overload,
-                                   overload(ReasonCode::host_overloaded, warehouse, vm)});
+      plan_.moves.push_back({vm, target->name(), Motive::overload,
+                             overload(ReasonCode::host_overloaded, warehouse, vm)});
       return;
     }
     const auto code = vms.empty() ? ReasonCode::no_vm_may_leave : ReasonCode::no_host_free;
     say(warehouse, overload(code, warehouse, {}));
   }
 
-  void say(const Host& host, Reason why) {
-    proposals_.emplace_back(Say{host.name(), std::move(why)});
-  }
+  void say(const Host& host, Reason why) { plan_.notes.push_back({host.name(), std::move(why)}); }
 
   std::int64_t underway(const Host& warehouse) const {
     return std::ranges::count_if(warehouse.use.leaving, [&](const VmId& id) {
@@ -97,7 +96,7 @@ class Planner {
           !wait_for(*host))
         continue;
       if (best && merit(*best, actor) <= merit(*host, actor)) continue;
-      if (!taken_.contains(host->name()) && !why_not(pool_, *host, vm)) best = host;
+      if (!taken_.contains(host->name()) && !why_not({pool_, *host, vm})) best = host;
     }
     return best;
   }
@@ -129,7 +128,7 @@ class Planner {
     for (const Host* host : pool_.in_order()) {
       if (!is_warehouse(*host) || !wait_for(*host) || (best && cost(*best) <= cost(*host)))
         continue;
-      if (auto no = why_not(pool_, *host, id)) {
+      if (auto no = why_not({pool_, *host, id})) {
         if (no->code == ReasonCode::end_in_doubt || no->code == ReasonCode::target_cannot_take ||
             no->code == ReasonCode::target_rejected || no->code == ReasonCode::forbidden ||
             no->code == ReasonCode::source_full)
@@ -138,9 +137,9 @@ class Planner {
         best = host;
       }
     }
-    if (!best) return proposals_.emplace_back(Stay{id, std::move(why)}), void();
+    if (!best) return plan_.stays.push_back({id, std::move(why)});
     ++asked_[best->name()];
-    proposals_.emplace_back(Move{id, best->name(), Motive::idle, {}});
+    plan_.moves.push_back({id, best->name(), Motive::idle, {}});
   }
 
   // Paper §III-C knows one load of a warehouse node: "the latest 10-seconds CPU load average". This
@@ -160,7 +159,7 @@ class Planner {
   Instant now_;
   const Pool& pool_;
   const Scope& scope_;
-  std::vector<Proposal> proposals_;
+  Plan plan_;
   std::set<HostId> taken_;                ///< by this plan
   std::map<HostId, std::int64_t> asked_;  ///< VMs that this plan sends there
 };
@@ -171,17 +170,17 @@ class Planner {
 Terms Paper2011::terms(const Pool& pool, const Host& host) const {
   const Settings& settings = pool.settings;
   const bool warehouse = is_warehouse(host);
-  Terms out{.stay = {.hold = warehouse ? settings.hold_warehouse : settings.hold_default},
-            .admission = admission_limits(pool, host),
-            .spare = !warehouse};
+  Terms out = Policy::terms(pool, host);
+  out.spare = !warehouse;
+  if (warehouse) out.stay.hold = settings.hold_warehouse;
   if (warehouse) return out;
   out.stay.leave_below_pct = settings.return_threshold_pct;
   out.admission.vms = out.admission.tickets = settings.vms_per_server_node;
   return out;
 }
 
-std::vector<Proposal> Paper2011::plan(Instant now, const Pool& pool, const Scope& scope) const {
-  return Planner{now, pool, scope}.run();
+Plan Paper2011::plan(ClusterView& cluster) {
+  return Planner{cluster}.run();
 }
 
 }  // namespace actors

@@ -10,8 +10,7 @@ namespace actors {
 class Paper2011 final : public Policy {
  public:
   Terms terms(const Pool& pool, const Host& host) const override;
-  std::vector<Proposal> plan(reactor::Instant now, const Pool& pool,
-                             const Scope& scope) const override;
+  Plan plan(ClusterView& cluster) override;
 };
 
 }  // namespace actors

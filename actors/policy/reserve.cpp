@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "actors/policy/cluster_view.h"
-#include "actors/policy/places.h"
 
 namespace actors {
 
@@ -24,12 +23,12 @@ Duration longest_wake(const Pool& pool) {
 }
 
 /// How many empty hosts `power.failover_hosts` needs.
-std::int64_t spare_hosts(const Pool& pool) {
+std::int64_t for_failover(Instant now, const Pool& pool) {
   if (pool.settings.power.failover_hosts == 0) return 0;
   const auto in_use = [](const Host* host) {
     return Pool::needed_by(*host) > 0 && wait_for(*host);
   };
-  return ClusterView{pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
+  return ClusterView{now, pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
 
 /// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
@@ -61,54 +60,33 @@ std::int64_t Reserve::wanted(Instant now, Duration wake_takes,
   return most;
 }
 
-Mcores Reserve::headroom(Instant now, const Pool& pool) {
-  constexpr Duration kHostsReport{60'000};  // after a start; their first samples are no growth
-  if (observe_at_ == Instant{}) observe_at_ = now + kHostsReport;
-  if (now < observe_at_) return pool.headroom;
-  observe_at_ = now + Growth::kEvery;
-  const PowerProfile* fastest = nullptr;
-  std::pair<bool, Duration> best;
-  Mcores load;
-  for (const Host* host : pool.in_order()) {
-    const PowerProfile& profile = host->actor.profile();
-    const std::pair rank{!host->use.residents.empty(), profile.up_takes};  // empty hosts first
-    if (profile.may_sleep && host->actor.info() && wait_for(*host) && (!fastest || rank < best))
-      std::tie(fastest, best) = std::pair{&profile, rank};
-    if (!host->use.residents.empty())
-      load = load + host->load.average(pool.settings).value_or(host->load.latest());
-  }
-  if (!fastest || !fastest->is_slow()) return {};
-  growth_.observe(now, load, fastest->up_takes);
-  return growth_.likely();
-}
-
 // Prefers awake hosts, so that we never wake one host while another falls asleep.
-std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
-  const PowerSettings& power = pool.settings.power;
-  const std::int64_t most = std::max(
-      spare_hosts(pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  Mcores free = pool.headroom > Mcores{} ? ClusterView{pool}.free_cpu() : Mcores{};
-  if (most == 0 && free >= pool.headroom) return {};
+std::vector<const Host*> spare_hosts(const Pool& pool) {
   const bool rotate = pool.settings.power.rotate;
-  using Rank = std::tuple<int, int, std::int64_t, std::size_t>;
+  using Rank = std::tuple<int, int, std::int64_t, std::int64_t, std::size_t>;
   std::vector<std::pair<Rank, const Host*>> ranked;
   ranked.reserve(pool.in_order().size());
   for (const Host* host : pool.in_order())
     if (const auto place = wait_for(*host); place && Pool::needed_by(*host) == 0 &&
                                             host->terms.spare &&
                                             !host->actor.rejections().why_not_ready())
-      ranked.emplace_back(Rank{*place, cost_of_keeping(host->actor),
+      ranked.emplace_back(Rank{*place, cost_of_keeping(host->actor), host->watts().idle,
                                rotate ? -host->actor.record().sleeps() : 0, *host->position},
                           host);
   std::ranges::sort(ranked);  // no ties: the position in conf.yaml is unique
+  std::vector<const Host*> out(ranked.size());
+  std::ranges::transform(ranked, out.begin(), [](const auto& one) { return one.second; });
+  return out;
+}
+
+std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
+  const PowerSettings& power = pool.settings.power;
+  const std::int64_t most = std::max(
+      for_failover(now, pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
+  if (most <= 0 && planned_.empty()) return {};
   std::set<const Host*> out;
-  for (const auto& [rank, host] : ranked) {
-    // A host wakes only if half of the headroom is gone, so that it does not go on and off.
-    const bool is_up = host->reserve || host->actor.state() == HostState::awake;
-    if (std::ssize(out) >= most && (is_up ? free : free + free) >= pool.headroom) break;
-    out.insert(host);
-    free = free + host->terms.admission.most.cpu;
-  }
+  for (const Host* host : spare_hosts(pool))
+    if (std::ssize(out) < most || planned_.contains(host->name())) out.insert(host);
   return out;
 }
 

@@ -2,16 +2,17 @@
 // `paper2011`, only server nodes count.
 //
 // With `power.reserve_hosts: auto`, this is the largest number that was needed within the time of
-// one wake, during the last `reserve_window`. If all hosts wake slowly, the pool also keeps room
-// for the growth of its load during a wake. Pure.
+// one wake, during the last `reserve_window`. Pure.
 #pragma once
 
 #include <vector>
 
-#include "actors/policy/growth.h"
 #include "actors/pool/pool.h"
 
 namespace actors {
+
+/// The empty hosts that may stay awake, those first for which it is cheapest.
+std::vector<const Host*> spare_hosts(const Pool& pool);
 
 class Reserve {
  public:
@@ -22,20 +23,22 @@ class Reserve {
   std::int64_t wanted(reactor::Instant now, Duration wake_takes,
                       const PowerSettings& settings) const;
 
-  /// Call this in each turn. Returns the value for Pool::headroom.
-  Mcores headroom(reactor::Instant now, const Pool& pool);
+  /// Sets Plan::wakes. False: they are the same as before.
+  bool plan(std::set<HostId> wakes) {
+    return std::exchange(planned_, std::move(wakes)) != planned_;
+  }
 
-  /// The empty hosts that should stay awake, also for failover and for the headroom.
+  bool is_planned() const { return !planned_.empty(); }
+  /// The empty hosts that should stay awake, also for failover and for the policy.
   std::set<const Host*> choose(reactor::Instant now, const Pool& pool) const;
 
   static void fields(auto& archive, auto& self) {
-    archive("demands", self.demands_)("growth", self.growth_)("observe_at", self.observe_at_);
+    archive("demands", self.demands_)("planned", self.planned_);
   }
 
  private:
   std::vector<reactor::Instant> demands_;  ///< newest last, within `reserve_window`; at most 1 024
-  Growth growth_;
-  reactor::Instant observe_at_{};
+  std::set<HostId> planned_;
 };
 
 }  // namespace actors

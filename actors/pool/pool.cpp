@@ -172,6 +172,24 @@ Kib Pool::memory_of(const VmId& id) const {
   return {std::min(std::max(used.count * kMarginPct / 100, least), vm.max_memory.count)};
 }
 
+void MigrationSpeed::add(Kib copied, Duration took) {
+  copied_ = {copied_.count * 7 / 8 + std::min(copied.count, kMostAmount)};
+  took_ = took_ * 7 / 8 + took;
+}
+
+Duration MigrationSpeed::time_for(Kib memory) const {
+  constexpr Duration kLongest = std::chrono::hours{24};
+  const std::int64_t kib_per_ms = copied_.count / std::max<std::int64_t>(took_.count(), 1);
+  return std::min(Duration{memory.count / std::max<std::int64_t>(kib_per_ms, 1)}, kLongest);
+}
+
+Kib Pool::memory_to_copy(const VmId& id) const {
+  const Vm& vm = vms.at(id);
+  const auto host = hosts.find(vm.actor.host());
+  const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
+  return used > Kib{} ? std::min(used, vm.max_memory) : vm.max_memory;
+}
+
 Kib Pool::least_memory(Kib maximum) const {
   return {std::min(maximum.count, kMostAmount) * 100 / settings.memory_overcommit_pct};
 }
@@ -272,6 +290,11 @@ std::optional<preflight::Finding> Pool::obstacle(const Host& target, const VmId&
   const Domains running = running_as(known->second.name, target);
   move->target.running = &running;
   return preflight::obstacle(*move);
+}
+
+std::optional<preflight::Finding> Pool::obstacle(const Host& target,
+                                                 const ports::VmRequirements& new_vm) {
+  return preflight::obstacle_to_start(new_vm, side_of(target));
 }
 
 std::optional<preflight::Move> Pool::move_to(const Host& target, const VmId& id) const {

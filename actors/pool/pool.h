@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 
+#include "actors/history/history.h"
 #include "actors/host/admission.h"
 #include "actors/host/capability_cache.h"
 #include "actors/host/host_actor.h"
@@ -153,6 +154,7 @@ struct Host {
   std::map<VmId, Start> to_start;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
+  std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
   bool reserve = false;            ///< stays awake for the next busy VM
@@ -168,6 +170,7 @@ struct Host {
   Presence presence = Presence::excused;
 
   const HostId& name() const { return actor.config().name; }
+  const ports::Watts& watts() const { return metered ? *metered : actor.config().watts; }
   const std::set<VmId>& watched() const { return copies->watched; }
 
   static void fields(auto& archive, auto& self) {
@@ -176,6 +179,7 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
+    archive("metered", self.metered);
   }
 };
 
@@ -208,15 +212,49 @@ struct Vm {
   std::optional<ports::VmRequirements> requirements;  ///< what its definition needs from a host
   HostId alternative;        ///< another host that can run it; if that host changes, check again
   std::int64_t unnamed = 0;  ///< number of samples in a row without this VM
-  Mcores usual;              ///< its usual CPU load, when its last migration began
+  Kib to_copy;               ///< Pool::memory_to_copy(), when its last migration began
   Place place;               ///< derived
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
     archive("in_hands", self.manual_action)("needs", self.requirements)("unnamed", self.unnamed);
-    archive("usual_mcores", self.usual)("alternative", self.alternative);
+    archive("to_copy_kib", self.to_copy)("alternative", self.alternative);
   }
+};
+
+struct Move {
+  VmId vm;
+  HostId to;
+  Motive motive = Motive::idle;
+  Reason why;
+  static void fields(auto& archive, auto& self) {
+    archive("vm", self.vm)("to", self.to)("motive", self.motive)("why", self.why);
+  }
+};
+
+/// A move that waits until other VMs have left its target.
+struct DeferredMove {
+  Move move;
+  HostId from;
+  reactor::Instant until{};  ///< renewed while VMs leave the target
+  static void fields(auto& archive, auto& self) {
+    archive("move", self.move)("from", self.from)("until", self.until);
+  }
+};
+
+/// How fast the last migrations were. Before the first one, we assume 1 Gbit/s.
+class MigrationSpeed {
+ public:
+  void add(Kib copied, Duration took);
+  Duration time_for(Kib memory) const;
+  static void fields(auto& archive, auto& self) {
+    archive("copied_kib", self.copied_)("took_ms", self.took_);
+  }
+
+ private:
+  Kib copied_{110 << 10};
+  Duration took_{1'000};
 };
 
 /// True if a pattern matches the VM's name, its UUID, or a label in its definition.
@@ -248,12 +286,15 @@ struct Pool {
   std::map<VmId, PendingRestore> restores;
   Inventory inventory;
   RuleGroups rules;  ///< see use() and regroup()
-  Mcores headroom;   ///< CPU that stays free on awake hosts, because the others wake slowly
+  History history;
+  MigrationSpeed speed;
+  std::vector<DeferredMove> deferred;  ///< in the order of their plans
 
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
     archive("cpus", self.cpus)("migrations", self.migrations);
-    archive("restores", self.restores)("rules", self.rules)("headroom", self.headroom);
+    archive("restores", self.restores)("rules", self.rules);
+    archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
     Inventory::fields(archive, self.inventory);
   }
 
@@ -284,6 +325,8 @@ struct Pool {
   /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
   /// uses.
   Kib memory_of(const VmId& id) const;
+  /// The memory that the VM uses, or its maximum if that is not known.
+  Kib memory_to_copy(const VmId& id) const;
   /// Like memory_of(), for a VM of this size that uses no memory yet.
   Kib least_memory(Kib maximum) const;
   /// The memory of all VMs that run or start on the host. With overcommit, or if other programs use
@@ -312,6 +355,8 @@ struct Pool {
   std::optional<preflight::Move> move_to(const Host& target, const VmId& id) const;
   /// Why the VM cannot run on that host (actors/migration/preflight.h). None: no reason is known.
   std::optional<preflight::Finding> obstacle(const Host& target, const VmId& id) const;
+  static std::optional<preflight::Finding> obstacle(const Host& target,
+                                                    const ports::VmRequirements& new_vm);
 
   /// Updates the indexes. Call it after an event to a VM's actor, or when its name or memory
   /// changed. False: nothing changed.

@@ -60,7 +60,7 @@ std::optional<VmId> pushed_out(const Pool& pool, const ports::SavedMigration& ne
 // Marks other definitions as old. Then a search for a lost VM knows that an unmarked one is new.
 void Migrations::begin(const VmId& vm, const HostId& target, ports::MigrationMode mode) {
   Vm& known = pool_.vms.at(vm);
-  known.usual = pool_.hosts.at(known.actor.host()).load.usual(vm);
+  known.to_copy = pool_.memory_to_copy(vm);
   const MigrationPlan plan = follow(vm, {known.actor.host(), target}, mode);
   pool_.inventory.outdate_definitions(vm);
   pool_.add(Migration{plan});
@@ -232,7 +232,10 @@ void Migrations::finish(const Migration& migration, Reason why) {
   if (arrived) pool_.inventory.arrive(id);
   close_operation(migration);
   if (arrived) {
-    target.load.came(id, vm.usual);
+    const LoadHistory* history = pool_.history.find(id);
+    target.load.came(id, history ? history->outlook() : Outlook{});
+    if (vm.actor.state() == VmState::moving && vm.actor.motive() != Motive::found)
+      pool_.speed.add(vm.to_copy, context_.now - vm.actor.since());
     vms_.tell(id, CameTo{target.name(), target.terms.stay, migration.arrival()});
     vms_.tell(id, reactor::Tick{});  // lets the VM report that it is flapping
   } else if (failed || migration.taken_to()) {

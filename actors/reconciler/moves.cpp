@@ -13,20 +13,14 @@ using enum ReasonCode;
 
 namespace {
 
-// The pause after hosts were emptied, so that the load can settle. It grows with the number of VMs
-// that moved.
-constexpr Duration kSettlesEach{6'000}, kSettlesMost{120'000};
-constexpr Duration kDrainsEvery{2'000};
-
-bool drains_a_host(const Proposal& proposal) {
-  const Move* move = std::get_if<Move>(&proposal);
-  return move && move->motive == Motive::drain;
-}
+// After the last VM has left a host, its load and memory must be measured again.
+constexpr Duration kRoomAppears{30'000};
 
 }  // namespace
 
 bool Moves::use_policy() {
-  policy_ = make_policy(pool_.settings.policy);
+  if (std::exchange(policy_name_, pool_.settings.policy) != policy_name_)
+    policy_ = policies_(policy_name_);
   return policy_ != nullptr;
 }
 
@@ -59,16 +53,13 @@ void Moves::plan() {
   const std::vector<Host*> touched = context_.queue.hosts();
   const std::vector<const Host*> hosts{touched.begin(), touched.end()};
   told_.clear();
+  follow_deferred();
   clear_out(hosts);
-  const bool drains = context_.now >= drain_at_;
-  const Scope scope{hosts, planned_ != context_.room_changes, drains};
-  planned_ = context_.room_changes;
-  const std::vector<Proposal> proposals = policy_->plan(context_.now, pool_, scope);
-  const std::int64_t left = std::ranges::count_if(proposals, drains_a_host);
-  if (drains)
-    drain_at_ = context_.now + std::clamp(left * kSettlesEach, kDrainsEvery, kSettlesMost);
-  if (drains) check_rules();
-  follow_all(proposals);
+  check_rules();
+  const bool room_changed = std::exchange(planned_, context_.room_changes) != context_.room_changes;
+  ClusterView cluster{context_.now, pool_, {hosts, room_changed}};
+  Plan plan{.stays = useless_drains(cluster)};
+  follow(plan.stays.empty() ? policy_->plan(cluster) : plan);
   for (Host* host : touched)
     if (host->said) forget_said(*host);
 }
@@ -81,21 +72,66 @@ void Moves::clear_out(std::vector<const Host*> hosts) {
         host->actor.in_maintenance() || !host->to_start.empty() || !pool_.rules.all().empty();
     return !any_reason || host->use.residents.empty() || why_none_leaves(pool_, host->name());
   });
-  if (!hosts.empty()) follow_all(evacuate(context_.now, pool_, hosts));
+  if (hosts.empty()) return;
+  ClusterView cluster{context_.now, pool_, {std::move(hosts)}};
+  follow(evacuate(cluster));
 }
 
 // Reports rules that match no VM. Waits one window after a start, until the labels are known.
 void Moves::check_rules() {
-  if (context_.now - context_.leads_since < pool_.settings.window) return;
+  constexpr Duration kEvery{2'000};
+  if (context_.now < std::max(check_rules_at_, context_.leads_since + pool_.settings.window))
+    return;
+  check_rules_at_ = context_.now + kEvery;
   const auto before = std::exchange(unused_rules_, unused_rules(pool_));
   for (const std::string& names : unused_rules_)
     if (std::ranges::count(before, names) == 0)
       context_.report_pool({.code = rule_without_vm, .detail = names});
 }
 
-void Moves::follow_all(const std::vector<Proposal>& proposals) {
-  for (const Proposal& proposal : proposals)
-    std::visit([this](const auto& known) { follow(known); }, proposal);
+void Moves::follow(const Plan& plan) {
+  for (const Stay& stay : plan.stays)
+    vms_.tell(stay.vm, Refused{stay.why});
+  for (const Note& drain : plan.drains)
+    if (const Host* host = pool_.find(drain.host))
+      host->actor.report(context_.host_turn(), drain.why);
+  for (const Move& move : plan.moves) {
+    const auto vm = pool_.vms.find(move.vm);
+    if (vm == pool_.vms.end() || !pool_.find(move.to))
+      refuse_unknown(vm == pool_.vms.end() ? move.vm.text() : move.to.text);
+    else if (vm->second.actor.state() == VmState::resting && is_blocked(move))
+      pool_.deferred.push_back({move, vm->second.actor.host(), context_.now + kRoomAppears});
+    else
+      follow(move);
+  }
+  for (const Note& note : plan.notes)
+    follow(note);
+  if (plan.wakes && reserve_.plan(*plan.wakes)) reserve_at_ = {};
+}
+
+// True if the target has no room for the VM yet, or an earlier move to it still waits.
+bool Moves::is_blocked(const Move& move) const {
+  const Host& to = pool_.hosts.at(move.to);
+  const auto is_earlier = [&](const DeferredMove& other) { return other.move.to == move.to; };
+  return std::ranges::any_of(pool_.deferred, is_earlier) ||
+         to.admission.misfit(limits_for(move.motive, to.terms.admission),
+                             pool_.need_of(move.vm) + to.admission.queued());
+}
+
+// A move that gets no room is dropped, and the policy plans again.
+void Moves::follow_deferred() {
+  for (DeferredMove& deferred : std::exchange(pool_.deferred, {})) {
+    const auto vm = pool_.vms.find(deferred.move.vm);
+    const Host* to = pool_.find(deferred.move.to);
+    if (vm == pool_.vms.end() || !to || vm->second.actor.state() != VmState::resting ||
+        vm->second.actor.host() != deferred.from)
+      continue;
+    if (!to->use.leaving.empty()) deferred.until = context_.now + kRoomAppears;
+    if (!is_blocked(deferred.move))
+      follow(deferred.move);
+    else if (context_.now < deferred.until)
+      pool_.deferred.push_back(std::move(deferred));
+  }
 }
 
 void Moves::refuse_unknown(const std::string& name) {
@@ -108,35 +144,32 @@ void Moves::refuse_unknown(const std::string& name) {
 void Moves::follow(const Move& move) {
   const auto vm = pool_.vms.find(move.vm);
   const Host* to = pool_.find(move.to);
-  if (vm == pool_.vms.end() || !to) return refuse_unknown(to ? move.vm.text() : move.to.text);
   if (vm->second.actor.fixed(context_.now) || vm->second.actor.host() == move.to) return;
   const bool asked = vm->second.actor.state() == VmState::asking;
   auto why = why_none_leaves(pool_, vm->second.actor.host());
   if (!why && saves_power(move.motive) && vm->second.attachments.console_open)
     why = Reason{.code = console_open};
   if (!why) why = budget_.spent(context_.now, pool_);
-  if (!why && !asked) why = to->admission.refusal(to->terms.admission, pool_.need_of(move.vm));
+  if (!why && !asked)
+    why =
+        to->admission.refusal(limits_for(move.motive, to->terms.admission), pool_.need_of(move.vm));
   if (why && asked) return vms_.tell(move.vm, Refused{*why});
-  if (why) return follow(Say{vm->second.actor.host(), *why});
+  if (why) return follow(Note{vm->second.actor.host(), *why});
   if (to->terms.spare && Pool::needed_by(*to) == 0)
     reserve_.demanded(context_.now, pool_.settings.power);
   vms_.tell_admission(move.to, Asked{move.vm, pool_.need_of(move.vm), move.motive, move.why});
   if (pool_.settings.dry_run) only_say(move.vm);
 }
 
-void Moves::follow(const Stay& stay) {
-  vms_.tell(stay.vm, Refused{stay.why});
-}
-
 // The policy repeats its messages in each turn, but the tail shows each only once. Only the first
 // message about a host in a plan counts.
-void Moves::follow(const Say& say) {
-  if (!pool_.find(say.host)) return refuse_unknown(say.host.text);
-  Host& host = pool_.hosts.at(say.host);
-  if (!told_.insert(say.host).second) return;
-  if (!host.said || host.said->code != say.why.code)
-    host.actor.report(context_.host_turn(), say.why);
-  host.said = say.why;
+void Moves::follow(const Note& note) {
+  if (!pool_.find(note.host)) return refuse_unknown(note.host.text);
+  Host& host = pool_.hosts.at(note.host);
+  if (!told_.insert(note.host).second) return;
+  if (!host.said || host.said->code != note.why.code)
+    host.actor.report(context_.host_turn(), note.why);
+  host.said = note.why;
 }
 
 // Forgets the last message about a host that has no problem now, so the next one is reported.
@@ -150,9 +183,9 @@ void Moves::choose_reserve() {
   constexpr Duration kEvery{1'000};
   const PowerSettings& power = pool_.settings.power;
   const bool changed = std::exchange(reserved_, context_.room_changes) != context_.room_changes;
-  const Mcores before = std::exchange(pool_.headroom, reserve_.headroom(context_.now, pool_));
-  const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || pool_.headroom > Mcores{};
-  if (before == pool_.headroom && (!wanted || (!changed && context_.now < reserve_at_))) return;
+  const bool wanted = power.reserve != 0 || power.failover_hosts != 0 || reserve_.is_planned();
+  if (reserve_at_ != reactor::Instant{} && (!wanted || (!changed && context_.now < reserve_at_)))
+    return;
   reserve_at_ = context_.now + kEvery;
   const std::set<const Host*> chosen = reserve_.choose(context_.now, pool_);
   for (auto& [id, host] : pool_.hosts)
@@ -209,16 +242,8 @@ void Moves::expire_queue() {
 // Checks again that the VM may move: much may have changed since the target admitted it.
 void Moves::start_or_refuse(const VmId& id) {
   const VmActor& vm = pool_.vms.at(id).actor;
-  const HostId target = vm.target();
-  auto why = why_must_stay(pool_, id);
-  if (!why) why = why_in_doubt(pool_, target);
-  if (!why && pool_.hosts.at(target).actor.in_maintenance())
-    why = Reason{.code = host_unusable, .about = target.text};
-  const Host& there = pool_.hosts.at(target);
-  if (const auto no = pool_.obstacle(there, id); no && !why) why = cannot_take(target, *no);
-  if (auto rule = rule_against(pool_, id, there, Partners::follow); rule && !why)
-    why = Reason{.code = forbidden, .about = target.text, .detail = *std::move(rule)};
-  if (why) return vms_.tell(id, Refused{*std::move(why)});
+  if (auto why = why_not({pool_, pool_.hosts.at(vm.target()), id, Partners::follow, Asker::holder}))
+    return vms_.tell(id, Refused{*std::move(why)});
   if (const auto mode = checks_.check(id)) start(id, *mode);
 }
 

@@ -1,4 +1,4 @@
-// Starts migrations. The policy's proposals go to the actors, which may refuse them. An accepted
+// Starts migrations. The moves of a plan go to the actors, which may refuse them. An accepted
 // migration starts when it has a slot, and its target has passed a check. In a dry run, the tail
 // only shows it.
 #pragma once
@@ -15,21 +15,23 @@ namespace actors {
 
 class Moves {
  public:
-  Moves(TurnContext& context, Vms& vms, TargetChecks& checks, Migrations& migrations)
+  Moves(TurnContext& context, Vms& vms, TargetChecks& checks, Migrations& migrations,
+        PolicyFactory policies)
       : context_(context),
         pool_(context.pool),
         vms_(vms),
         checks_(checks),
-        migrations_(migrations) {}
+        migrations_(migrations),
+        policies_(std::move(policies)) {}
 
   void take(const input::MoveAsked& event);
   /// Selects the policy that the settings name. False: there is no such policy.
   bool use_policy();
+  Policy& policy() { return *policy_; }
+  const Policy& policy() const { return *policy_; }
   /// Gives the policy's terms to the hosts that changed.
   void set_terms();
   void plan();
-  /// Gives proposals to the actors, which may refuse them.
-  void follow_all(const std::vector<Proposal>& proposals);
   /// Looks at all waiting VMs in a tick. In other turns, only at those that come to a changed host.
   void start_ready(bool tick);
   /// Calls off the moves that have waited too long for a slot.
@@ -40,8 +42,8 @@ class Moves {
     MoveBudget::fields(archive, self.budget_);
     archive("planned", self.planned_)("reserve", self.reserve_)("reserved", self.reserved_);
     archive("reserve_at", self.reserve_at_);
-    archive("drain_at", self.drain_at_)("unused_rules", self.unused_rules_)("bad_proposal",
-                                                                            self.bad_proposal_);
+    archive("check_rules_at", self.check_rules_at_)("unused_rules", self.unused_rules_)(
+        "bad_proposal", self.bad_proposal_);
   }
 
  private:
@@ -49,9 +51,11 @@ class Moves {
   void check_rules();
   void refuse_unknown(const std::string& name);
   void forget_said(Host& host) const;
+  void follow(const Plan& plan);
   void follow(const Move& move);
-  void follow(const Stay& stay);
-  void follow(const Say& say);
+  void follow(const Note& note);
+  bool is_blocked(const Move& move) const;
+  void follow_deferred();
 
   bool take_slot(const VmId& id, const VmActor& vm, bool first_in_line);
   void start_or_refuse(const VmId& id);
@@ -63,13 +67,15 @@ class Moves {
   Vms& vms_;
   TargetChecks& checks_;
   Migrations& migrations_;
+  PolicyFactory policies_;
+  std::string policy_name_;
   std::unique_ptr<Policy> policy_;
   MoveBudget budget_;
   Reserve reserve_;
   std::int64_t planned_ = 0, reserved_ = 0;  ///< Stage::room_changes at the last plan and reserve
   reactor::Instant reserve_at_{};            ///< when the reserve is chosen again at the latest
-  std::set<HostId> told_;        ///< hosts that already had a message (Say) in this plan
-  reactor::Instant drain_at_{};  ///< when the policy may empty hosts again
+  std::set<HostId> told_;                    ///< hosts that already had a note in this plan
+  reactor::Instant check_rules_at_{};
   // What the tail has reported, so that it is not repeated.
   std::vector<std::string> unused_rules_;
   std::string bad_proposal_;

@@ -25,7 +25,8 @@ void give(auto& part, const auto& input) {
 Reconciler::Reconciler() = default;
 Reconciler::~Reconciler() = default;
 
-Reconciler::Reconciler(Settings settings) {
+Reconciler::Reconciler(Settings settings, PolicyFactory policies)
+    : moves_{context_, vms_, checks_, migrations_, std::move(policies)} {
   context_.pool.use(std::move(settings));
   const bool known = moves_.use_policy();
   INVARIANT(known);
@@ -39,7 +40,8 @@ void Reconciler::route(const auto& input) {
     static_assert((Takes<decltype(parts), decltype(input)> || ...), "no part takes this input");
     (give(parts, input), ...);
   };
-  offer(guard_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, moves_, restorer_);
+  offer(guard_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, recorder_, moves_,
+        restorer_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -79,6 +81,7 @@ void Reconciler::reconcile(bool changed) {
     migrations_.tick();
     restorer_.tick();
     vms_.tick();
+    recorder_.tick();
     moves_.expire_queue();
   }
   if (ticked_ || changed) discovery_.review_operations();

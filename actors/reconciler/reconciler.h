@@ -11,6 +11,7 @@
 #include "actors/reconciler/discovery.h"
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/moves.h"
+#include "actors/reconciler/recorder.h"
 #include "actors/reconciler/snapshot_restorer.h"
 #include "actors/reconciler/vm_commands.h"
 
@@ -18,13 +19,14 @@ namespace actors {
 
 class Reconciler {
  public:
-  /// `settings.policy` must be one that make_policy() knows.
-  explicit Reconciler(Settings settings);
+  /// `settings.policy` must be one that `policies` knows.
+  explicit Reconciler(Settings settings, PolicyFactory policies = make_policy);
   ~Reconciler();
 
   Turn turn(reactor::Instant now, const std::vector<Input>& inputs);
 
   const Pool& pool() const { return context_.pool; }
+  const Policy& policy() const { return moves_.policy(); }
   bool blind() const { return guard_.why_blind().has_value(); }
   const std::optional<std::string>& why_blind() const { return guard_.why_blind(); }
   /// The pool's state. It is `blind` if Redis is gone or another controller leads.
@@ -58,7 +60,8 @@ class Reconciler {
   Hosts hosts_{context_, guard_, vms_, inspector_, migrations_};
   Discovery discovery_{context_, guard_, vms_, inspector_, migrations_};
   TargetChecks checks_{context_, vms_};
-  Moves moves_{context_, vms_, checks_, migrations_};
+  Recorder recorder_{context_};
+  Moves moves_{context_, vms_, checks_, migrations_, make_policy};
   SnapshotRestorer restorer_{context_};
   Alerts alerts_;
   bool alert_failing_ = false;

@@ -20,7 +20,7 @@ std::string Reconciler::snapshot() const {
   std::string out;
   Writer line{out};
   fields(line, *this);
-  line.end();
+  line("policy", policy().state()).end();
   return out;
 }
 
@@ -29,8 +29,11 @@ reactor::Result<std::unique_ptr<Reconciler>> Reconciler::restore(std::string_vie
   std::unique_ptr<Reconciler> reconciler{new Reconciler};
   Reader in{parsed.tree()};
   fields(in, *reconciler);
+  std::string policy;
+  in("policy", policy);
   TurnContext& context = reconciler->context_;
-  if (!in.complete() || !reconciler->moves_.use_policy() || !context.pool.consistent())
+  if (!in.complete() || !reconciler->moves_.use_policy() ||
+      !reconciler->moves_.policy().restore(policy) || !context.pool.consistent())
     return reactor::Error{reactor::Errc::malformed, "the snapshot does not parse"};
   context.pool.rebuild_index();
   context.queue.rebuild(context.pool);

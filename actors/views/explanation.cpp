@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "actors/policy/cluster_view.h"
-#include "actors/policy/places.h"
+#include "actors/policy/filters.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
@@ -30,16 +30,14 @@ struct Why {
 class Explanation {
  public:
   Explanation(Instant now, const Reconciler& reconciler)
-      : now_(now), reconciler_(reconciler), pool_(reconciler.pool()), cluster_(pool_) {}
+      : now_(now), reconciler_(reconciler), pool_(reconciler.pool()), cluster_(now, pool_) {}
 
   Json of(const Host& host) {
     why_awake_now(host);
     if (const Rejection* why = host.actor.rejections().why_not_ready())
       say("now", to_text({.code = ReasonCode::host_not_ready, .detail = why->why}));
-    const Instant pays_at = drain_pays_at(pool_, host);
-    if (pool_.settings.policy == "pack" && host.actor.may_sleep() && host.actor.connected() &&
-        now_ < pays_at)
-      say("now", Reason{.code = ReasonCode::drain_too_early, .clears_at = pays_at});
+    for (const Reason& cost : reconciler_.policy().explain(cluster_, host))
+      say(cost.clears_at ? "now" : "cost", cost);
     if (const auto next = host.actor.profile().next_cycle_at; next && !host.use.residents.empty())
       say("now", Reason{.code = ReasonCode::cycles_spent, .values = {(*next - now_).count()}});
     for (const VmId& vm : host.use.residents)
@@ -88,8 +86,8 @@ class Explanation {
     if (const auto why = why_none_leaves(pool_, actor.host()))
       return no(to_text(*why) + "; check the host and its agent");
     if (wanted.text.empty()) {
-      const Host* best = cluster_.place(id, Partners::stay);
-      return best ? Result{Destination{id, best->name()}}
+      const HostView* best = cluster_.place(cluster_.vm(id), Partners::stay);
+      return best ? Result{Destination{id, best->host->name()}}
                   : no("no other host can take it now; see nemuri explain " +
                        vm_word(pool_.name_of_vm(id), id));
     }
@@ -97,7 +95,7 @@ class Explanation {
     if (host == pool_.hosts.end()) return no("no host '" + wanted.text + "' in the pool");
     if (wanted == actor.host()) return no("it is already on " + wanted.text);
     // The operator may just have repaired the host, so an earlier check does not count.
-    const auto reason = why_not(pool_, host->second, id, Partners::stay);
+    const auto reason = why_not({pool_, host->second, id});
     if (reason && reason->code == ReasonCode::target_rejected) return Destination{id, wanted};
     if (const auto why = obstacle(host->second, id, Partners::stay))
       return no(wanted.text + ": " + why->text);
@@ -176,9 +174,9 @@ class Explanation {
   Why why_stays(const VmId& vm) const {
     if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
     if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
-    if (const Host* to = cluster_.place_in_use(vm)) return "has a place on " + to->name().text;
-    if (const Host* to = cluster_.place(vm, Partners::follow))
-      return "has a place only on an empty host: " + to->name().text;
+    if (const HostView* to = cluster_.place(cluster_.vm(vm), Partners::follow))
+      return (to->is_in_use() ? "has a place on " : "has a place only on an empty host: ") +
+             to->host->name().text;
     return "has no place on another host; for details: nemuri explain " +
            vm_word(pool_.name_of_vm(vm), vm);
   }
@@ -189,7 +187,7 @@ class Explanation {
       return Reason{.code = ReasonCode::host_quarantined,
                     .clears_at = host.actor.quarantined_until()};
     if (!wait_for(host)) return "is " + std::string{name_of(host.actor.state())};
-    std::optional<Why> why = why_not(pool_, host, vm, partners);
+    std::optional<Why> why = why_not({pool_, host, vm, partners});
     const std::string about = host.name().text + " ";  // the line already begins with the name
     if (why && why->text.starts_with(about)) why->text.erase(0, about.size());
     return why;
@@ -197,18 +195,18 @@ class Explanation {
 
   Why room_on(const Host& host, const VmId& vm) const {
     if (auto why = obstacle(host, vm, Partners::follow)) return *std::move(why);
-    if (!cluster_.of(host).fits(cluster_.need(vm)))
-      return "has room now, but not when its VMs use as much as usual";
     if (const auto rule = rule_against(pool_, vm, host, Partners::stay))
       return "has room for it, but it does not move alone (" + *rule + ")";
     const bool awake = host.actor.state() == HostState::awake;
-    return awake ? "has room" : "has room, and is " + std::string{name_of(host.actor.state())};
+    const auto cost = reconciler_.policy().explain(cluster_, vm, host);
+    return (awake ? "has room" : "has room, and is " + std::string{name_of(host.actor.state())}) +
+           (cost ? "; " + to_text(*cost) : "");
   }
 
   Instant now_;
   const Reconciler& reconciler_;
   const Pool& pool_;
-  const ClusterView cluster_;
+  mutable ClusterView cluster_;  ///< it reads the pool at its first use
   Json lines_ = Json::array();
 };
 
@@ -279,7 +277,8 @@ Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm, const
   if (const std::string why = why_not_create(pool, vm.vm, clean(vm.name)); !why.empty())
     return no(why);
   if (host.text.empty()) {
-    if (const Host* best = ClusterView{pool}.place(vm)) return best->name();
+    ClusterView cluster{{}, pool};
+    if (const HostView* best = cluster.place(vm)) return best->host->name();
     return no(
         "no host that the rules allow has room for this VM; with --on HOST, nemuri tries to make "
         "room there");

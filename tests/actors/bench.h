@@ -6,7 +6,7 @@
 #include <chrono>
 
 #include "actors/messages/effect.h"
-#include "actors/policy/policy.h"
+#include "actors/policy/evacuation.h"
 #include "tests/vm_id.h"
 
 using namespace actors;
@@ -14,6 +14,15 @@ using namespace std::chrono_literals;
 using reactor::Instant;
 
 inline constexpr Instant kNow{1h};
+
+using Proposal = std::variant<Move, Stay, Note>;
+
+inline std::vector<Proposal> proposals_of(const Plan& plan) {
+  std::vector<Proposal> out{plan.stays.begin(), plan.stays.end()};
+  out.insert(out.end(), plan.moves.begin(), plan.moves.end());
+  out.insert(out.end(), plan.notes.begin(), plan.notes.end());
+  return out;
+}
 
 /// A pool put together piece by piece, each actor brought to its state by events.
 struct Bench {
@@ -159,8 +168,14 @@ struct Bench {
     pool.hosts.at(id).load.take(kNow + 10s, sample(id, 20s), pool.settings);
   }
 
+  /// The policy does not remember this plan.
   std::vector<Proposal> plan(Instant now = kNow) const {
-    return policy->plan(now, pool, {.hosts = pool.in_order()});
+    ClusterView cluster{now, pool, {.hosts = pool.in_order()}};
+    const std::string before = policy->state();
+    Plan plan{.stays = useless_drains(cluster)};
+    if (plan.stays.empty()) plan = policy->plan(cluster);
+    REQUIRE(policy->restore(before));
+    return proposals_of(plan);
   }
 
  private:

@@ -6,6 +6,12 @@
 
 namespace {
 
+struct Scripted final : Policy {
+  explicit Scripted(const Plan& plan) : plan_(plan) {}
+  Plan plan(ClusterView&) override { return plan_; }
+  const Plan& plan_;
+};
+
 /// `a` runs on h1, and `b` fills h2.
 struct TwoHosts {
   TwoHosts() {
@@ -22,32 +28,43 @@ struct TwoHosts {
                               [](const Change& one) { return one.reason.code; });
   }
 
+  Plan plan;
   TurnContext context;
   Vms vms{context};
   Inspector inspector{context, vms};
   Migrations migrations{context, vms, inspector};
   TargetChecks checks{context, vms};
-  Moves moves{context, vms, checks, migrations};
+  Moves moves{context, vms, checks, migrations,
+              [this](auto) { return std::make_unique<Scripted>(plan); }};
 };
 
 }  // namespace
 
 TEST_CASE_FIXTURE(TwoHosts, "moves: a policy proposes nonsense: refused, and said once") {
   Move move{vm_id("a"), {"h2"}, Motive::drain, {}};
-  ReasonCode why = ReasonCode::bad_proposal;
   SUBCASE("an unknown VM") {
     move.vm = vm_id("x");
   }
   SUBCASE("an unknown host") {
     move.to = {"x"};
   }
-  SUBCASE("a full host") {
-    why = ReasonCode::cpu_does_not_fit;
-  }
-  moves.follow_all({move, move});
-  CHECK(said(why) == 1);
+  plan.moves = {move, move};
+  moves.plan();
+  CHECK(said(ReasonCode::bad_proposal) == 1);
   CHECK(context.pool.waiting().empty());
-  CHECK_NOTHROW(moves.follow_all({Say{{"y"}, {}}, Stay{vm_id("y"), {}}}));
+  plan = {.drains = {{{"y"}, {}}}, .stays = {{vm_id("y"), {}}}, .notes = {{{"y"}, {}}}};
+  CHECK_NOTHROW(moves.plan());
+}
+
+TEST_CASE_FIXTURE(TwoHosts, "moves: a move to a full host waits for room, but not for ever") {
+  plan.moves = {{vm_id("a"), {"h2"}, Motive::drain, {}}};
+  moves.plan();
+  plan = {};
+  CHECK(context.pool.deferred.size() == 1);
+  context.now += 1min;
+  moves.plan();
+  CHECK(context.pool.deferred.empty());
+  CHECK(context.pool.waiting().empty());
 }
 
 TEST_CASE_FIXTURE(TwoHosts, "moves: each rule that names no VM is reported once") {

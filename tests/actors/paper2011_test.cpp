@@ -82,7 +82,7 @@ TEST_CASE("paper2011: server nodes: silent, faulty, in use, unknown or too small
   unknown.actor.distrust_info(bench.turn());
   bench.report(bench.add({"s5"}, Role::server), 2);
   bench.measure({"s5"});
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
 
 TEST_CASE("paper2011: the top VM is held: the next one goes if it gives relief") {
@@ -91,7 +91,7 @@ TEST_CASE("paper2011: the top VM is held: the next one goes if it gives relief")
   bench.tell("a", Movable{Reason{.code = ReasonCode::unmovable}});
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
   bench.pool.settings.min_relief_pct = 36;
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_vm_may_leave);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_vm_may_leave);
 }
 
 TEST_CASE("paper2011: one distribution at a time per warehouse") {
@@ -224,7 +224,7 @@ TEST_CASE("paper2011: a migration broke: its target is no server node, though it
   bench.add(kSecond, Role::warehouse);
   bench.vm("x", kSecond, 10);
   bench.strand("x", kServer);
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
   bench.add(kOther, Role::server, HostState::asleep);
   CHECK(only<Move>(bench.plan()).to == kOther);
 }

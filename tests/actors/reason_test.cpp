@@ -53,7 +53,7 @@ TEST_CASE("reason: every slot of a text is one that to_text knows, values withou
     CAPTURE(text_of(code).name);
     for (const std::string& slot : slots(code)) {
       const bool number = slot.size() >= 2 && slot[0] >= '0' && slot[0] <= '9' &&
-                          std::string_view{"mkdnp"}.find(slot[1]) != std::string_view::npos;
+                          std::string_view{"mkdnpwj"}.find(slot[1]) != std::string_view::npos;
       const bool noun = slot.size() == 2 || slot[2] == ' ';
       CHECK(((number && noun) || is_text(slot)));
     }

@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/policy/places.h"
+#include "actors/policy/filters.h"
 #include "actors/ports/json.h"
 #include "actors/reconciler/reconciler.h"
 #include "actors/views/status.h"

@@ -22,7 +22,8 @@ Bench pool_with(VmRule rule) {
 }
 
 std::vector<Proposal> evacuated(const Bench& bench) {
-  return evacuate(kNow, bench.pool, bench.pool.in_order());
+  ClusterView cluster{kNow, bench.pool, {bench.pool.in_order()}};
+  return proposals_of(evacuate(cluster));
 }
 
 }  // namespace
@@ -36,7 +37,7 @@ TEST_CASE("rules: at most one on a host: one of two leaves, and to no host that 
   bench.vm("db3", kSecond, 50);
   CHECK(only<Move>(evacuated(bench)).to == kThird);
   bench.vm("db4", kThird, 50);
-  CHECK(only<Say>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
+  CHECK(only<Note>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
 }
 
 TEST_CASE("rules: only on some hosts: VMs go there, and no plan takes them away") {
@@ -83,7 +84,7 @@ TEST_CASE("rules: a VM that must leave its host goes to its partner, which stays
 TEST_CASE("rules: broken by a VM that nemuri must not move: said") {
   Bench bench = pool_with({.vms = {"web"}, .hosts = {"h1"}});
   bench.tell("web", Movable{Reason{.code = ReasonCode::excluded}});
-  CHECK(only<Say>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
+  CHECK(only<Note>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
 }
 
 TEST_CASE("rules: no postcopy; by the label of a VM's definition, or its UUID") {
@@ -137,7 +138,7 @@ TEST_CASE("rules: together: a VM does not move back and forth between partners t
     bench.vm(x[1], kThird, 50);
     bench.vm(x[2], kSecond, 50);
     bench.tell(x[1], Movable{Reason{.code = ReasonCode::paused_by_owner}});
-    CHECK(only<Say>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
+    CHECK(only<Note>(evacuated(bench)).why.code == ReasonCode::rule_stays_broken);
   }
 }
 

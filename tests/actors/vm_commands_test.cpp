@@ -29,7 +29,7 @@ World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
 
 /// The host that was chosen, or why there is none.
 std::string create(World& world, const std::string& name, const std::string& on = "") {
-  const auto host = host_for(world.pool(), {vm_id(name), name, kTwoGib}, {on});
+  const auto host = host_for(world.pool(), {vm_id(name), name, kTwoGib, "kvm"}, {on});
   if (!host.ok()) return host.error().detail;
   world.give(input::CreateAsked{vm_id(name), host.value(), name, kTwoGib});
   world.run(100ms);

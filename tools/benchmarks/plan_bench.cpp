@@ -53,14 +53,14 @@ const actors::Reconciler& warm() {
 
 void plan(benchmark::State& state, bool empties) {
   const actors::Pool& pool = warm().pool();
-  const auto policy = actors::make_policy("pack");
   actors::Scope scope;
-  scope.drains = empties;
   for (const actors::Host* host : pool.in_order())
     if (!empties && *host->position % kFullOneIn == 0) scope.hosts.push_back(host);
   std::size_t proposals = 0;
-  for ([[maybe_unused]] auto _ : state)
-    proposals = policy->plan(kWarm, pool, scope).size();
+  for ([[maybe_unused]] auto _ : state) {
+    actors::ClusterView cluster{kWarm, pool, scope};
+    proposals = actors::make_policy("pack")->plan(cluster).moves.size();
+  }
   if (proposals == 0) return state.SkipWithError("nothing was planned");
   state.SetItemsProcessed(state.iterations());
 }

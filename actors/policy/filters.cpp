@@ -1,0 +1,82 @@
+#include "actors/policy/filters.h"
+
+#include <algorithm>
+
+#include "actors/pool/doubt.h"
+
+namespace actors {
+
+namespace {
+
+using Verdict = std::optional<Reason>;
+
+Reason refusal(const Placement& it, ReasonCode code, std::string detail = {}) {
+  return {.code = code, .about = it.target.name().text, .detail = std::move(detail)};
+}
+
+Verdict usable(const Placement& it) {
+  const Host& host = it.target;
+  const bool is_home = !it.new_vm && it.pool.vms.at(it.vm).actor.host() == host.name();
+  if (!is_home && host.position && host.actor.info() && wait_for(host)) return {};
+  return refusal(it, ReasonCode::host_unusable);
+}
+
+Verdict room(const Placement& it) {
+  if (it.asker != Asker::anybody) return {};
+  return it.target.admission.misfit(it.target.terms.admission, it.pool.need_of(it.vm));
+}
+
+Verdict source(const Placement& it) {
+  return it.new_vm ? std::nullopt : why_must_stay(it.pool, it.vm);
+}
+
+Verdict doubt(const Placement& it) {
+  return why_in_doubt(it.pool, it.target.name());
+}
+
+Verdict rules(const Placement& it) {
+  static const Planned kNothing;
+  auto rule = it.new_vm ? rule_against(it.pool, *it.new_vm, it.target)
+                        : rule_against(it.pool, it.vm, it.target, it.partners,
+                                       it.planned ? *it.planned : kNothing);
+  return rule ? Verdict{refusal(it, ReasonCode::forbidden, *std::move(rule))} : std::nullopt;
+}
+
+Verdict capabilities(const Placement& it) {
+  const auto no =
+      it.new_vm ? Pool::obstacle(it.target, *it.new_vm) : it.pool.obstacle(it.target, it.vm);
+  return no ? Verdict{cannot_take(it.target.name(), *no)} : std::nullopt;
+}
+
+// What earlier target checks have found about disks and networks.
+Verdict rejections(const Placement& it) {
+  if (it.asker == Asker::holder) return {};
+  const Rejections& all = it.target.actor.rejections();
+  const Rejection* no = it.new_vm ? all.why_not_ready()
+                                  : all.against(it.vm, it.pool.vms.at(it.vm).attachments.backends);
+  return no ? Verdict{refusal(it, ReasonCode::target_rejected, no->why)} : std::nullopt;
+}
+
+constexpr std::array kFilters{usable, room, source, doubt, rules, capabilities, rejections};
+
+}  // namespace
+
+std::optional<int> wait_for(const Host& host) {
+  constexpr std::array kStepsS{15, 30, 60, 120, 180, 240, 360};
+  const HostActor& actor = host.actor;
+  const HostState state = actor.state();
+  if (actor.in_maintenance() || actor.quarantined_until() || !is_usable(state)) return std::nullopt;
+  if (state == HostState::awake) return 0;
+  auto step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000) - kStepsS.begin();
+  if (state != HostState::waking && !actor.record().is_reliable()) step += std::ssize(kStepsS) + 1;
+  const int within = state == HostState::waking ? 1 : state == HostState::asleep ? 2 : 3;
+  return static_cast<int>(step) * 3 + within;
+}
+
+std::optional<Reason> why_not(const Placement& placement) {
+  for (const auto filter : kFilters)
+    if (Verdict no = filter(placement)) return no;
+  return std::nullopt;
+}
+
+}  // namespace actors

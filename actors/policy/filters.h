@@ -1,0 +1,34 @@
+// Whether a host can take a VM. Every placement passes the one list of filters in filters.cpp:
+// those of all policies, of maintenance and rules, of operators, and of new VMs.
+#pragma once
+
+#include "actors/policy/rules.h"
+
+namespace actors {
+
+/// Ranks the host by how soon it can take VMs; 0: it is awake. Times count in coarse steps, so that
+/// small differences do not matter. Within a step the order is: waking, asleep, falling asleep.
+/// Sleeping hosts whose wakes often fail come last. None: the host cannot be used.
+std::optional<int> wait_for(const Host& host);
+
+/// Who asks. This decides which filters apply.
+enum class Asker {
+  anybody,
+  planner,  ///< it counts the room itself, because its plan changes the room
+  holder,   ///< the VM has its ticket, so it has room, and the target check runs next
+};
+
+struct Placement {
+  const Pool& pool;
+  const Host& target;
+  VmId vm;
+  Partners partners = Partners::stay;
+  Asker asker = Asker::anybody;
+  const Planned* planned = nullptr;
+  const ports::VmRequirements* new_vm = nullptr;  ///< set if the VM does not exist yet
+};
+
+/// The reason of the first filter that refuses the placement. None: all allow it.
+std::optional<Reason> why_not(const Placement& placement);
+
+}  // namespace actors
