@@ -15,14 +15,16 @@ void Growth::observe(reactor::Instant now, Mcores load, reactor::Duration within
   recent_.push_back({now, load});
   const Mcores grown{load.count - std::ranges::min(recent_, {}, &Point::cpu).cpu.count};
   hours_.back().cpu = std::max(hours_.back().cpu, grown);
+  hours_.back().highest = std::max(hours_.back().highest, load);
 }
 
 Mcores Growth::likely() const {
-  constexpr std::size_t kHours = 3;
-  if (hours_.size() < kHours) return {};
+  constexpr std::size_t kHours = 2;
+  if (hours_.size() < kHours || recent_.empty()) return {};
   std::vector<Point> sorted = hours_;
   std::ranges::sort(sorted, std::ranges::greater{}, &Point::cpu);
-  return sorted[kHours - 1].cpu;
+  const Mcores highest = std::ranges::max(hours_, {}, &Point::highest).highest;
+  return std::min(sorted[kHours - 1].cpu, {highest.count - recent_.back().cpu.count});
 }
 
 }  // namespace actors

@@ -10,11 +10,10 @@ namespace actors {
 
 class Growth {
  public:
-  static constexpr reactor::Duration kEvery{10'000};
-
-  /// Call this about every `kEvery`. `within`: the time that a boot takes.
+  /// Call this once or twice a minute. `within`: the time that a boot takes.
   void observe(reactor::Instant now, Mcores load, reactor::Duration within);
-  /// The growth that three different hours of the last day have seen. So a single jump is ignored.
+  /// The growth that two different hours of the last day have seen. So a single jump is ignored.
+  /// The load is not expected to grow beyond the highest of that day.
   Mcores likely() const;
 
   static void fields(auto& archive, auto& self) {
@@ -25,7 +24,10 @@ class Growth {
   struct Point {
     reactor::Instant at{};
     Mcores cpu;
-    static void fields(auto& archive, auto& self) { archive("at", self.at)("cpu", self.cpu); }
+    Mcores highest{};  ///< only in `hours_`: the highest load
+    static void fields(auto& archive, auto& self) {
+      archive("at", self.at)("cpu", self.cpu)("highest", self.highest);
+    }
   };
 
   std::vector<Point> recent_;  ///< the loads within the time of one boot

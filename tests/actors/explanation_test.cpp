@@ -98,3 +98,15 @@ TEST_CASE("status of some hosts: lists their VMs and the VMs asked for, and noth
   CHECK(status_of(world.now(), world.reconciler(), hosts, {vm_id("a")})["vms"] ==
         status_of(world.now(), world.reconciler())["vms"]);
 }
+
+TEST_CASE("explanation: pack shows what a host, its drain and a move cost") {
+  Settings settings = pool_of(0, 2);
+  settings.policy = "pack";
+  World world{settings};
+  world.add("a", "s1", 600);
+  world.add("b", "s2", 600);
+  world.add("c", "s2", 10);
+  world.run(2min);
+  CHECK(why(world, "s1", "cost").find("W of power, and ") != std::string::npos);
+  CHECK(why(world, "c", "s1").find("has room; a move adds ") == 0);
+}

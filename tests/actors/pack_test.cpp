@@ -32,14 +32,14 @@ Settings equal_hosts(int count) {
 
 }  // namespace
 
-TEST_CASE("pack: full: the VM with the least memory leaves, of those that are enough") {
+TEST_CASE("pack: full: the VM whose migration costs least leaves, of those that are enough") {
   Bench bench = full_host();
   bench.add(kSecond);
   bench.vm("c", kSecond, 100);
-  CHECK(only<Move>(bench.plan()).vm == vm_id("a"));
-  bench.memory("a", 8);
+  CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
+  bench.memory("b", 8);
   const auto move = only<Move>(bench.plan());
-  CHECK(move.vm == vm_id("b"));
+  CHECK(move.vm == vm_id("a"));
   CHECK(move.to == kSecond);
   CHECK(move.motive == Motive::overload);
 }
@@ -92,19 +92,20 @@ TEST_CASE("pack: full: VMs that belong together leave together") {
   std::set<VmId> leaving;
   for (const Proposal& move : bench.plan())
     leaving.insert(std::get<Move>(move).vm);
-  CHECK(leaving == std::set{vm_id("a"), vm_id("idle")});
+  CHECK(leaving == std::set{vm_id("b"), vm_id("b2")});
 }
 
 TEST_CASE("pack: full: a group that fits nowhere stays together, and the idle VM stays, too") {
   Bench bench = full_host();
   bench.add(kSecond);
   bench.rule({.vms = {"a", "b"}, .together = true});
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
 
 TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
   Bench bench = full_host();
   bench.add(kSecond);
+  bench.memory("b", 8);
   SUBCASE("itself") {
     bench.rule({.vms = {"a"}, .hosts = {"h1"}});
   }
@@ -147,6 +148,7 @@ TEST_CASE("pack: a host that the VM failed to reach is the last choice") {
   bench.add(kSecond);
   bench.vm("c", kSecond, 100);
   bench.add(kThird, HostState::asleep);
+  bench.tell("b", Movable{Reason{.code = ReasonCode::excluded}});
   bench.fail_to_reach("a", kSecond, ReasonCode::dry_run_only);  // no real failure
   CHECK(only<Move>(bench.plan()).to == kSecond);
   bench.fail_to_reach("a", kSecond);
@@ -174,12 +176,12 @@ TEST_CASE("pack: the more memory a drain copies, the longer the VMs must have st
   CHECK(only<Move>(bench.plan(kNow + 30s)).to == kFirst);
   bench.memory("a", 60);
   CHECK(bench.plan(kNow + 30s).empty());
-  CHECK(only<Move>(bench.plan(kNow + 2min)).to == kFirst);
+  CHECK(only<Move>(bench.plan(kNow + 15min)).to == kFirst);
 }
 
 TEST_CASE("pack: full: said if nothing helps; a single VM is no overload") {
   Bench bench = full_host();
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
   Bench alone{std::make_unique<Pack>()};
   alone.add(kFirst);
   alone.vm("a", kFirst, 1'000);
@@ -214,7 +216,7 @@ TEST_CASE("pack: what a VM usually needs counts, though it is idle now") {
   bench.vm("b", kSecond, 500);
   CHECK(bench.plan().empty());
   SUBCASE("known for long") {
-    bench.pool.hosts.at(kFirst).load.came(vm_id("a"), {500});
+    bench.pool.hosts.at(kFirst).load.expect(vm_id("a"), {.known = Outlook::kAll, .usual = {500}});
     bench.goes_idle("a");
     CHECK(bench.plan().empty());
   }
@@ -282,7 +284,7 @@ TEST_CASE("pack: power.failover_hosts does not split a VM over the free memory o
     bench.vm(host.text, host, 50);
     bench.memory(host.text, 9);  // of 16 GiB
   }
-  const auto needed = [&] { return ClusterView{bench.pool}.hosts_needed(); };
+  const auto needed = [&] { return ClusterView{kNow, bench.pool}.hosts_needed(); };
   CHECK(needed() == 4);
   bench.memory("h3", 6);
   CHECK(needed() == 3);
@@ -365,7 +367,7 @@ TEST_CASE("pack: a VM with shared memory stays while its migration would overfil
   CHECK(why_must_stay(bench.pool, vm_id("a")).value().code == ReasonCode::source_full);
   CHECK(only<Move>(bench.plan()).vm == vm_id("c"));
   shares("c");
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::source_full);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::source_full);
   bench.resident(kFirst, 7 << 10);  // not measured
   CHECK(why_must_stay(bench.pool, vm_id("a")));
   shares("a").page_sizes = {Kib{2'048}};
@@ -379,7 +381,7 @@ TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") 
   bench.programs_use(kSecond, 14 * 1'024);
   CHECK(only<Move>(bench.plan()).to == kSecond);
   bench.programs_use(kSecond, 14 * 1'024 + 1);
-  CHECK(only<Say>(bench.plan()).why.code == ReasonCode::no_host_free);
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
 
 TEST_CASE("pack: the last sample of a host does not count for a VM that has left since") {
@@ -442,4 +444,51 @@ TEST_CASE("pack: the overload ends while its VM waits for a migration slot: the 
   CHECK(bench.plan().empty());
   bench.tell("a", Scheduled{Reason{}});
   CHECK(only<Stay>(bench.plan()).why.code == ReasonCode::load_fell);
+}
+
+TEST_CASE("pack: the hungry host is emptied; a meter's word counts more than the settings") {
+  Settings settings = equal_hosts(2);
+  settings.hosts[0].watts = {.idle = 60'000, .full = 120'000};
+  settings.hosts[1].watts = {.idle = 220'000, .full = 400'000};
+  World world{settings};
+  world.add("a", "h1");
+  world.add("b", "h2");
+  world.add("c", "h2");
+  world.run(3min);
+  CHECK((world.place("b") == "h1" && world.place("c") == "h1" && !world.up("h2")));
+  world.give(input::Calibrated{{"h1"}, {.idle = 600'000, .full = 800'000}});
+  world.run(5min);
+  CHECK((world.place("a") == "h2" && !world.up("h1")));
+  world.check_replays();
+}
+
+TEST_CASE("pack: pack.performance decides whether a risk is worth a host") {
+  Bench bench{std::make_unique<Pack>()};
+  for (const HostId& host : {kFirst, kSecond}) {
+    bench.add(host);
+    bench.vm(host.text, host, 400);
+    bench.pool.hosts.at(host).load.expect(
+        vm_id(host.text), {.known = Outlook::kAll, .usual = {400}, .variance = 200 * 200});
+  }
+  CHECK(bench.plan().empty());
+  bench.pool.settings.pack_performance = 1;
+  CHECK(only<Move>(bench.plan()).motive == Motive::drain);
+}
+
+TEST_CASE("pack: a forecast that all other hosts will be full does not delay a relief") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.vm("c", kSecond, 10);
+  bench.pool.hosts.at(kSecond).load.expect(
+      vm_id("c"), {.known = Outlook::kAll, .usual = {900}, .rise = {5'000}});
+  CHECK(only<Move>(bench.plan()).to == kSecond);
+}
+
+TEST_CASE("pack: a VM that fills its host alone does not move to an equal host") {
+  World world{equal_hosts(3)};
+  for (const char* host : {"h1", "h2", "h3"})
+    world.hardware(host).overhead = 200'000;
+  world.add("a", "h1", 1'000);
+  world.run(10min);
+  CHECK(world.migrations().empty());
 }

@@ -337,7 +337,7 @@ TEST_CASE("poweroff: a host boots without its storage: an alert, before any VM n
   CHECK(world.reconciler().alerts().open().empty());
 }
 
-TEST_CASE("poweroff: the pool keeps room for a growth that it has seen in three hours") {
+TEST_CASE("poweroff: the pool keeps room for a growth that it has seen in two hours") {
   Settings settings = of_servers(1);
   settings.policy = "pack";
   settings.power.max_cycles = 0;
@@ -345,21 +345,22 @@ TEST_CASE("poweroff: the pool keeps room for a growth that it has seen in three 
   world.add("a", "wh1", 100);
   world.add("b", "wh1", 600);
   world.run(10min);
-  for (int hour = 0; hour < 4; ++hour) {
-    CAPTURE(hour);
-    world.run(1h);
-    CHECK(world.up("s1") == (hour == 3));
+  for (int peak = 0; peak < 3; ++peak) {
+    CAPTURE(peak);
+    world.run(peak == 0 ? 10min : 200min);  // so the history has forgotten the last peak
+    CHECK(world.up("s1") == (peak == 2));
     world.load("a", 550);
     REQUIRE(world.run_until([&] { return world.place("a") != world.place("b"); },
-                            hour == 3 ? 30s : 5min));
+                            peak == 2 ? 30s : 5min));
     world.load("a", 100);
   }
 }
 
-TEST_CASE("poweroff: a growth is forgotten after a day") {
+TEST_CASE("poweroff: a growth is forgotten after a day, and ends at the day's highest load") {
   Growth growth;
   for (Duration at{}; at < 30h; at += 1min) {
-    growth.observe(reactor::Instant{at}, {at < 3h && at % 1h == 30min ? 5'000 : 1'000}, 4min);
-    CHECK(growth.likely() == Mcores{at >= 150min && at < 24h ? 4'000 : 0});
+    const bool peak = at < 2h && at % 1h == 30min;
+    growth.observe(reactor::Instant{at}, {peak ? 5'000 : 1'000}, 4min);
+    CHECK(growth.likely() == Mcores{at > 90min && at < 24h ? 4'000 : 0});
   }
 }

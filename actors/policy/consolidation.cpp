@@ -1,0 +1,180 @@
+#include "actors/policy/consolidation.h"
+
+#include <algorithm>
+
+namespace actors {
+
+using reactor::Instant;
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::size_t kTries = 3;  // that fail: of the most promising hosts, and of those in turn
+constexpr std::size_t kMostDrains = 16;  // in one review; in a large pool, a tenth of the hosts
+
+bool is_quiet(const HostView& view) {
+  const Host& host = *view.host;
+  return view.awake && view.may_sleep && !host.reserve && !host.use.residents.empty() &&
+         host.watched().empty() && host.use.moves == 0 && host.use.coming.empty() &&
+         host.use.leaving.empty() && host.admission.newcomers().empty();
+}
+
+bool keeps_a_vm(const Pool& pool, const Host& host) {
+  return std::ranges::any_of(host.use.sorted, [&](const VmId& vm) {
+    return pool.vms.at(vm).actor.state() == VmState::unmanaged;
+  });
+}
+
+// True if `a` uses less power than `b` when idle, or for each core, or for its memory.
+bool beats(const HostView& a, const HostView& b) {
+  const auto less = [](std::int64_t left, std::int64_t right) { return left < right * 9 / 10; };
+  constexpr std::int64_t kGib = 1 << 20;
+  return less(a.watts.idle, b.watts.idle) ||
+         less(a.watts.full * (b.capacity.count / 100), b.watts.full * (a.capacity.count / 100)) ||
+         less(a.watts.idle * (b.most.memory.count / kGib),
+              b.watts.idle * (a.most.memory.count / kGib));
+}
+
+}  // namespace
+
+Consolidation::Consolidation(ClusterView& cluster, Instant began, Mcores headroom)
+    : cluster_(cluster), packer_(cluster, Shortage::expected), began_(began), headroom_(headroom) {}
+
+Instant Consolidation::last_arrival(const HostView& host) const {
+  Instant last{};
+  for (const VmId& vm : host.host->use.sorted)
+    last = std::max(last, cluster_.pool().vms.at(vm).actor.free_at() - host.host->terms.stay.hold);
+  return last;
+}
+
+// A host that has just got a VM is likely to be needed again soon. Then the migrations and the wake
+// would take longer than its sleep.
+Instant Consolidation::pays_at(const HostView& host) const {
+  const Instant last = last_arrival(host);
+  if (last <= Instant{}) return last;
+  const Duration takes = cluster_.pool().speed.time_for(host.memory);
+  return last +
+         std::max(host.host->terms.stay.hold, takes + 2 * host.host->actor.profile().up_takes);
+}
+
+// The longer a host has been as it is, the longer it is likely to stay so.
+Duration Consolidation::horizon(const HostView& host) const {
+  const Duration age = cluster_.now() - std::max(last_arrival(host), began_);
+  return 1h + std::min<Duration>(age, 12h);
+}
+
+// What a drain saves within an hour if the other hosts have room, in mJ. Its load costs as much
+// there.
+std::int64_t Consolidation::promise(const HostView& host) const {
+  VmView all;
+  all.migration_takes = cluster_.pool().speed.time_for(host.memory) / host.vms;
+  const std::int64_t empty_pct = 100 - std::min<std::int64_t>(host.fullness() / 20, 50);
+  return CostModel::to_keep_on(host) * 36 * empty_pct - packer_.model().migration(all) * host.vms;
+}
+
+bool Consolidation::may_fit_elsewhere(const HostView& host) const {
+  std::int64_t cpu = 0, memory = 0;
+  for (const HostView* other : packer_.targets()) {
+    if (other == &host) continue;
+    cpu += other->vms == 0
+               ? INT32_MAX
+               : std::max<std::int64_t>(other->most.cpu.count - other->cpu.now.count, 0);
+    memory += std::max<std::int64_t>(other->most.memory.count - other->memory.count, 0);
+  }
+  return cpu >= host.cpu.now.count / 2 && memory >= host.memory.count * 9 / 10;
+}
+
+bool Consolidation::keeps_spares(std::int64_t most_hosts) const {
+  return (cluster_.settings().power.failover_hosts == 0 || cluster_.hosts_needed() <= most_hosts) &&
+         (headroom_ == Mcores{} || cluster_.free_cpu() >= headroom_);
+}
+
+Reason Consolidation::sum(ReasonCode code, const Packer::Mark& since) const {
+  const Cost cost = packer_.since(since);
+  const auto moves = static_cast<std::int64_t>(cluster_.steps() - since.steps);
+  return {code, {-cost.power, cost.shortage, moves, cost.migrations}};
+}
+
+// Not if the host would then stay awake as a spare.
+bool Consolidation::drain(HostView& host) {
+  if (!may_fit_elsewhere(host)) return false;
+  const std::int64_t needed =
+      cluster_.settings().power.failover_hosts > 0 ? cluster_.hosts_needed() : 0;
+  const Packer::Mark before = packer_.mark();
+  if (!packer_.drain(host, horizon(host))) return false;
+  if (!keeps_spares(needed - 1)) return packer_.undo(before), false;
+  drains_.push_back({host.host->name(), sum(ReasonCode::drain_planned, before)});
+  return true;
+}
+
+void Consolidation::replace_by(HostView& spare) {
+  const std::int64_t needed =
+      cluster_.settings().power.failover_hosts > 0 ? cluster_.hosts_needed() : 0;
+  const Packer::Mark before = packer_.mark();
+  packer_.open(spare);
+  Duration shortest = Duration::max();
+  std::size_t failures = 0;
+  std::vector<Note> drains;
+  for (HostView* host : candidates_) {
+    if (host->vms == 0 || !beats(spare, *host) || !may_fit_elsewhere(*host)) continue;
+    const Packer::Mark own = packer_.mark();
+    if (packer_.drain(*host, horizon(*host))) {
+      shortest = std::min(shortest, horizon(*host));
+      drains.push_back({host->host->name(), sum(ReasonCode::drain_planned, own)});
+    } else if (++failures == kTries) {
+      break;
+    }
+  }
+  const std::int64_t wake = spare.watts.idle * (2 * spare.host->actor.ready_in() / 1s);
+  if (spare.vms == 0 || packer_.since(before).over(shortest) + wake >= 0 || !keeps_spares(needed))
+    return packer_.undo(before);
+  drains_.insert(drains_.end(), drains.begin(), drains.end());
+}
+
+// Many VMs do not follow a few that can return soon. So a small host that must only wait takes
+// none.
+std::vector<Note> Consolidation::run(std::int64_t& turn) {
+  std::vector<std::pair<std::int64_t, HostView*>> ranked, waiting;
+  for (HostView& host : cluster_.hosts()) {
+    if (!host.may_sleep || host.vms == 0 || !host.wait) continue;
+    const Instant at = is_quiet(host) ? pays_at(host) : cluster_.now() + 10s;
+    (at > cluster_.now() ? waiting : ranked).emplace_back(-promise(host), &host);
+    if (at > cluster_.now() && may_fit_elsewhere(host)) due_ = std::min(due_, at);
+  }
+  std::ranges::sort(ranked);
+  if (ranked.empty()) return {};
+  for (const auto& [rank, host] : waiting)
+    if (rank < ranked.front().first && host->vms + 2 <= ranked.front().second->vms &&
+        !keeps_a_vm(cluster_.pool(), *host->host))
+      packer_.close(*host);
+  for (const auto& [rank, host] : ranked)
+    candidates_.push_back(host);
+
+  const std::size_t most = std::max<std::size_t>(candidates_.size() / 10, kMostDrains);
+  auto next = candidates_.begin();
+  for (std::size_t failures = 0; next != candidates_.end() &&
+                                 failures < kTries * (1 + drains_.size()) && drains_.size() < most;
+       ++next)
+    if (!drain(**next)) ++failures;
+  const auto rest = static_cast<std::size_t>(candidates_.end() - next);
+  for (std::size_t tries = 0; tries < std::min(rest, kTries); ++tries)
+    drain(*next[++turn % static_cast<std::int64_t>(rest)]);
+  for (HostView* spare : packer_.spare_kinds())
+    if (std::ranges::any_of(candidates_,
+                            [&](const HostView* host) { return beats(*spare, *host); }) &&
+        !spare->refused_sleep && spare->host->actor.record().is_reliable())
+      replace_by(*spare);
+  return std::move(drains_);
+}
+
+Reason Consolidation::appraise(HostView& host) {
+  if (const Instant at = pays_at(host); at > cluster_.now())
+    return {.code = ReasonCode::drain_too_early, .clears_at = at};
+  const Packer::Mark before = packer_.mark();
+  if (!packer_.drain(host, std::nullopt)) return {ReasonCode::drain_impossible};
+  Reason out = sum(ReasonCode::drain_costs, before);
+  packer_.undo(before);
+  return out;
+}
+
+}  // namespace actors

@@ -1,0 +1,140 @@
+#include "actors/policy/cost.h"
+
+#include <algorithm>
+#include <bit>
+
+namespace actors {
+
+namespace {
+
+// These limits keep all sums within 64 bits, whatever a host reports.
+constexpr std::int64_t kMostMcores = 4'000'000, kMostPrice = 100'000'000;
+
+std::int64_t root_of(std::int64_t square) {
+  if (square <= 0) return 0;
+  std::int64_t root = std::int64_t{1} << (std::bit_width(static_cast<std::uint64_t>(square)) / 2);
+  for (int step = 0; step < 2; ++step)
+    root = (root + square / root) / 2;
+  return root;
+}
+
+// The mean of max(load - limit, 0) for a normal distribution. The table has it for a limit of 0 to
+// 4 standard deviations above the mean, in steps of a quarter, as a part of 100 000 deviations.
+std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int64_t limit) {
+  constexpr std::array<std::int64_t, 17> kLoss{39'894, 28'634, 19'780, 13'117, 8'332, 5'059,
+                                               2'931,  1'617,  849,    423,    200,   90,
+                                               38,     15,     6,      2,      0};
+  constexpr std::int64_t kFine = 256;
+  const std::int64_t sure = std::max<std::int64_t>(mean - limit, 0) * 1'000;
+  const std::int64_t distance = std::min(std::abs(limit - mean), kMostMcores);
+  if (distance * distance >= 16 * variance) return sure;
+  const std::int64_t deviation = std::max<std::int64_t>(root_of(variance), 1);
+  const std::int64_t place = std::min(distance * 4 * kFine / deviation, 16 * kFine - 1);
+  const auto step = static_cast<std::size_t>(place / kFine);
+  const std::int64_t loss = kLoss[step] - (kLoss[step] - kLoss[step + 1]) * (place % kFine) / kFine;
+  return sure + deviation * loss / 100;
+}
+
+}  // namespace
+
+// Peaks that repeat count with their average, but without the largest. They have ended if the pause
+// since the last one is clearly longer than all pauses before.
+//
+// A single peak may return, too, so a quarter of the highest counts. But not in the first half hour
+// of a new history, when the VMs boot.
+Mcores peak_excess(const Series& series, Mcores capacity) {
+  std::int64_t sum = 0, peak = 0, largest = 0, pause = 0, longest = 0, slots = 0;
+  std::int64_t recorded = series.front() > 0 ? kSlotsOfHour : 0, highest = 0;
+  for (const std::int64_t load : series) {
+    if (recorded > 0 || load > 0) ++recorded;
+    if (const std::int64_t excess = load - capacity.count; excess > 0) {
+      if (pause > 0) peak = 0;
+      if (slots > 0) longest = std::max(longest, pause);
+      if (recorded > kSlotsOfHour / 2) highest = std::max(highest, excess);
+      pause = 0;
+      sum += excess;
+      largest = std::max(largest, peak += excess);
+    } else {
+      ++pause;
+    }
+    if (sum > 0) ++slots;
+  }
+  const bool goes_on = longest > 0 && pause <= longest * 3 / 2 + 2;
+  return {(goes_on ? (sum - largest) / slots : 0) + highest / 4};
+}
+
+CostModel::CostModel(ClusterView& cluster, Shortage shortage)
+    : cluster_(cluster), shortage_(shortage) {
+  std::int64_t full = 0, mcores = 0, hosts = 0;
+  for (const HostView& host : cluster.hosts()) {
+    if (host.capacity <= Mcores{}) continue;
+    full += host.watts.full;
+    idle_ += host.watts.idle;
+    mcores += host.capacity.count;
+    ++hosts;
+  }
+  if (hosts == 0) return;
+  idle_ = std::max<std::int64_t>(idle_ / hosts, 1'000);
+  const std::int64_t of_core = std::max(full, hosts * idle_) * 1'000 / mcores;
+  core_ = std::min(of_core * cluster.settings().pack_performance, kMostPrice);
+}
+
+std::int64_t CostModel::price(std::int64_t lacking_mcores) const {
+  return std::clamp<std::int64_t>(lacking_mcores, 0, kMostMcores) * core_ / 1'000;
+}
+
+// An overload lasts until the load has fallen clearly below its limit, so that it does not
+// return at once.
+Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
+  const std::int64_t capacity = std::max<std::int64_t>(host.capacity.count, 1);
+  const std::int64_t load = std::min(cpu.usual.count, kMostMcores);
+  Cost out{.power = std::min((host.watts.full - host.watts.idle) * load / capacity, kMostPrice)};
+  const std::int64_t limit = capacity * cluster_.settings().pack_overload_now_pct / 100;
+  if (shortage_ != Shortage::expected)
+    out.shortage += price(cpu.now.count - std::min((host.most.cpu.count + 2 * limit) / 3, limit));
+  if (shortage_ == Shortage::present) return out;
+  const std::int64_t ucores = expected_excess(load + cpu.rise.count, cpu.variance, limit);
+  out.shortage += std::min(ucores, kMostMcores * 1'000) * core_ / 1'000'000;
+  return out;
+}
+
+std::int64_t CostModel::estimate(const HostView& host, const CpuDemand& cpu) const {
+  return smooth(host, cpu).milliwatts();
+}
+
+// A host that may have to swap lacks a core for each GiB that its VMs have too much, and one more.
+Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int64_t times) const {
+  CpuDemand cpu = host.cpu;
+  std::int64_t excess_kib = host.memory.count - host.most.memory.count;
+  for (const VmView* vm : vms) {
+    cpu.add(vm->cpu, times);
+    excess_kib += vm->memory.count * times;
+  }
+  Cost out = smooth(host, cpu);
+  if (excess_kib > 0 && shortage_ != Shortage::expected &&
+      cluster_.pool().short_of_memory(*host.host))
+    out.shortage += price(1'000 + excess_kib / 1'024);
+  if (shortage_ == Shortage::present || cpu.peak <= host.capacity) return out;
+  Series sum = cluster_.series(host);
+  for (const VmView* vm : vms) {
+    const Series& own = cluster_.series(*vm);
+    for (std::size_t slot = 0; slot < sum.size(); ++slot)
+      sum[slot] += own[slot] * static_cast<std::int32_t>(times);
+  }
+  out.shortage += price(peak_excess(sum, host.capacity).count);
+  return out;
+}
+
+std::int64_t CostModel::to_keep_on(const HostView& host) {
+  return host.may_sleep || !host.awake ? host.watts.idle - host.watts.asleep : 0;
+}
+
+// Both hosts are busy with the migration, and the VM loses about a tenth of its speed meanwhile.
+// The fixed part stands for the risk of each migration, and for the people who watch the pool.
+std::int64_t CostModel::migration(const VmView& vm) const {
+  constexpr std::int64_t kFixedS = 150;
+  const std::int64_t seconds = vm.migration_takes.count() / 1'000;
+  return idle_ * (kFixedS + 2 * seconds) + price(vm.cpu.now.count / 10) * seconds;
+}
+
+}  // namespace actors

@@ -1,0 +1,62 @@
+// The one cost that `pack` weighs: power, CPU that VMs lack, and migrations, all in units of
+// energy. Integers only, so that a replay gets the same result on every machine. Source:
+// docs/planner.md.
+#pragma once
+
+#include "actors/policy/cluster_view.h"
+
+namespace actors {
+
+struct Cost {
+  std::int64_t power = 0;       ///< mW
+  std::int64_t shortage = 0;    ///< mW; the price of the CPU that VMs lack or may lack
+  std::int64_t migrations = 0;  ///< mJ
+
+  std::int64_t milliwatts() const { return power + shortage; }
+  /// Millijoules, if the load stays for this time.
+  std::int64_t over(Duration horizon) const {
+    return milliwatts() * (horizon.count() / 1'000) + migrations;
+  }
+  Cost operator+(const Cost& other) const {
+    return {power + other.power, shortage + other.shortage, migrations + other.migrations};
+  }
+  Cost operator-(const Cost& other) const {
+    return {power - other.power, shortage - other.shortage, migrations - other.migrations};
+  }
+};
+
+/// Which shortage counts.
+enum class Shortage {
+  present,   ///< what VMs lack now
+  expected,  ///< what their history lets us expect
+  both
+};
+
+class CostModel {
+ public:
+  CostModel(ClusterView& cluster, Shortage shortage);
+
+  /// The cost of a host above its idle power. `times`: 1 adds `vms` to the host, -1 takes them
+  /// away.
+  Cost of(const HostView& host, std::span<VmView* const> vms = {}, std::int64_t times = 1) const;
+  /// Like of(), but fast: it does not look for peaks that repeat.
+  std::int64_t estimate(const HostView& host, const CpuDemand& cpu) const;
+  /// What the host uses more if it is on and idle, in mW.
+  static std::int64_t to_keep_on(const HostView& host);
+  /// In mJ.
+  std::int64_t migration(const VmView& vm) const;
+
+ private:
+  Cost smooth(const HostView& host, const CpuDemand& cpu) const;
+  std::int64_t price(std::int64_t lacking_mcores) const;
+
+  ClusterView& cluster_;
+  Shortage shortage_;
+  std::int64_t core_ = 0;  ///< mW for each core that VMs lack
+  std::int64_t idle_ = 0;  ///< mW of an average host
+};
+
+/// The load above `capacity` that the peaks of the series let us expect, on average.
+Mcores peak_excess(const Series& series, Mcores capacity);
+
+}  // namespace actors

@@ -1,0 +1,15 @@
+// Writes and reads the state of `pack`. In a file of its own, because it takes long to compile.
+#include "actors/policy/pack.h"
+#include "actors/ports/json.h"
+
+namespace actors {
+
+std::string Pack::state() const {
+  return json_text(*this);
+}
+
+bool Pack::restore(std::string_view state) {
+  return from_json_text(state, *this) && next_drain_ >= 0;
+}
+
+}  // namespace actors

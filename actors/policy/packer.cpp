@@ -1,0 +1,316 @@
+#include "actors/policy/packer.h"
+
+#include <algorithm>
+
+#include "actors/ports/text.h"
+
+namespace actors {
+
+namespace {
+
+// How many of the most promising candidates get an exact cost.
+constexpr std::size_t kTargetsTried = 3, kGroupsTried = 6, kKindsTried = 4;
+
+/// Calls `take` for the items in the order of their rank, until it returns false.
+template <class Rank, class Item>
+void best_first(std::vector<std::pair<Rank, Item>>& items, const auto& take) {
+  std::ranges::make_heap(items, std::ranges::greater{});
+  for (auto end = items.end(); end != items.begin(); --end) {
+    std::ranges::pop_heap(items.begin(), end, std::ranges::greater{});
+    if (!take(end[-1].second)) return;
+  }
+}
+
+}  // namespace
+
+Packer::Packer(ClusterView& cluster, Shortage shortage)
+    : cluster_(cluster), model_(cluster, shortage), last_resort_(shortage == Shortage::present) {
+  for (HostView& host : cluster.hosts())
+    if (host.is_in_use()) targets_.push_back(&host);
+}
+
+void Packer::undo(const Mark& mark) {
+  cluster_.undo(mark.steps);
+  cost_ = mark.cost;
+  targets_ = mark.targets;
+}
+
+// Only groups whose VMs may all move.
+std::vector<Packer::Group> Packer::groups_on(const HostView& host, Motive motive) {
+  const auto may_move = [&](const VmView* vm) {
+    return vm->movable && !(saves_power(motive) && vm->vm->attachments.console_open);
+  };
+  std::vector<Group> out;
+  std::set<const VmView*> partners;
+  for (VmView* vm : cluster_.vms_on(host)) {
+    if (partners.contains(vm)) continue;
+    Group group{cluster_.group_of(*vm)};
+    if (group.vms.size() > 1) partners.insert(group.vms.begin(), group.vms.end());
+    if (!std::ranges::all_of(group.vms, may_move)) continue;
+    for (const VmView* each : group.vms) {
+      group.cpu.add(each->cpu);
+      group.memory = group.memory + each->memory;
+      if (each->host == each->from) group.migrations += model_.migration(*each);
+    }
+    out.push_back(std::move(group));
+  }
+  return out;
+}
+
+// A host that refuses to sleep is always awake, and would collect VMs.
+bool Packer::is_doubtful(const Group& group, const HostView& to) const {
+  return to.refused_sleep || group.vms.front()->vm->actor.failed_to_reach(to.host->name());
+}
+
+// An empty host admits any one VM, but no group that is too large for it.
+bool Packer::allows(const Group& group, const HostView& to) const {
+  return (group.vms.size() == 1 || group.cpu.now <= to.most.cpu) &&
+         std::ranges::none_of(
+             group.vms, [&](const VmView* vm) { return cluster_.why_not(*vm, to).has_value(); });
+}
+
+// Costs within a watt count as equal. Then the fullest host wins, so that others can be emptied.
+// VMs that lack CPU prefer a host that can take them at once.
+std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubtful_too) {
+  constexpr std::int64_t kWatt = 1'000, kDelay = 20 * kWatt;
+  using Rank = std::tuple<bool, std::int64_t, std::int64_t>;
+  const Load need{group.cpu.now, group.memory};
+  const bool urgent = group.host().cpu.lack > Mcores{};
+  const auto rank_of = [&](const HostView& host, std::int64_t milliwatts) {
+    const std::int64_t delay = urgent && (!host.awake || !host.has_ticket()) ? kDelay : 0;
+    return Rank{is_doubtful(group, host), (milliwatts + delay) / kWatt, -host.fullness(need)};
+  };
+  std::vector<std::pair<Rank, HostView*>> candidates;
+  for (HostView* host : targets_) {
+    if (host == &group.host() || !host->fits(need)) continue;
+    if (!doubtful_too && is_doubtful(group, *host)) continue;
+    CpuDemand sum = host->cpu;
+    sum.add(group.cpu);
+    const std::int64_t more = model_.estimate(*host, sum) - model_.estimate(*host, host->cpu);
+    candidates.emplace_back(rank_of(*host, more), host);
+  }
+  std::optional<Target> best;
+  std::size_t tried = 0;
+  best_first(candidates, [&](HostView* host) {
+    if (!allows(group, *host)) return true;
+    const Cost cost = model_.of(*host, group.vms) - model_.of(*host);
+    if (!best || rank_of(*host, cost.milliwatts()) < rank_of(*best->host, best->cost.milliwatts()))
+      best = {host, cost};
+    return ++tried < kTargetsTried;
+  });
+  return best;
+}
+
+void Packer::move(const Group& group, HostView& to, Motive motive, const Why& why) {
+  HostView& from = group.host();
+  const Cost before = model_.of(from) + model_.of(to);
+  for (VmView* vm : group.vms)
+    cluster_.move(*vm, to, motive, why(*vm));
+  cost_ = cost_ + model_.of(from) + model_.of(to) - before + Cost{.migrations = group.migrations};
+}
+
+// Tries the hosts that lack the least memory for the group.
+bool Packer::move_with_room(const Group& group, Motive motive, const Why& why) {
+  std::vector<std::pair<Kib, HostView*>> candidates;
+  for (HostView* host : targets_)
+    if (host != &group.host() && !is_doubtful(group, *host) &&
+        group.memory + cluster_.pool().beyond_reserve(*host->host) <= host->most.memory &&
+        host->cpu.now + group.cpu.now <= host->most.cpu)
+      candidates.emplace_back(Kib{host->memory.count - host->most.memory.count}, host);
+  const Mark before = mark();
+  std::size_t tried = 0;
+  bool moved = false;
+  best_first(candidates, [&](HostView* host) {
+    if (!allows(group, *host)) return true;
+    moved = make_room(*host, group, motive) && allows(group, *host);
+    moved ? move(group, *host, motive, why) : undo(before);
+    return !moved && ++tried < kTargetsTried;
+  });
+  return moved;
+}
+
+// Smaller VMs leave, the largest of them first. If an overloaded host sends the group, it may take
+// them in exchange, as long as they need much less CPU.
+bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
+  const bool exchanges = motive == Motive::overload;
+  const Motive own = exchanges ? Motive::exchange : motive;
+  const Why why = [&](const VmView&) {
+    return Reason{.code = ReasonCode::makes_room_for,
+                  .about = on.host->name().text,
+                  .detail = as_name(group.vms.front()->vm->name)};
+  };
+  std::vector<Group> others = groups_on(on, own);
+  std::erase_if(others,
+                [&](const Group& other) { return !exchanges && other.memory >= group.memory; });
+  const auto lacking = [&] { return (on.memory + group.memory).count - on.most.memory.count; };
+  HostView& source = group.host();
+  std::int64_t cpu_left = group.cpu.now.count / 2;
+  for (std::size_t tries = 0; lacking() > 0 && !others.empty() && tries < 2 * kGroupsTried;
+       ++tries) {
+    const auto next = std::ranges::min_element(others, {}, [&](const Group& other) {
+      const std::int64_t spare = other.memory.count - lacking();
+      return std::tuple{exchanges && other.cpu.now.count > cpu_left, spare < 0, std::abs(spare),
+                        other.cpu.now};
+    });
+    const Group other = *next;
+    others.erase(next);
+    if (const auto to = best_target(other, false)) {
+      move(other, *to->host, own, why);
+    } else if (exchanges && other.cpu.now.count <= cpu_left &&
+               source.memory + other.memory <= source.most.memory && allows(other, source)) {
+      cpu_left -= other.cpu.now.count;
+      move(other, source, own, why);
+    }
+  }
+  return on.fits({group.cpu.now, group.memory});
+}
+
+// Makes the move that gains the most for what its migrations cost. False: none pays. A move that
+// takes most of the shortage along does not count, because its gain may be noise.
+bool Packer::move_best(const Relief& relief) {
+  const auto merit = [&](const Cost& change) {
+    return -change.over(relief.horizon) / std::max<std::int64_t>(change.migrations / 1'000, 1);
+  };
+  const Cost stays = model_.of(relief.host);
+  const std::vector<Group> groups = groups_on(relief.host, relief.motive);
+  std::vector<Cost> leaves;
+  std::vector<std::pair<std::int64_t, std::size_t>> candidates;
+  for (const Group& group : groups) {
+    const Cost& change = leaves.emplace_back(model_.of(relief.host, group.vms, -1) - stays +
+                                             Cost{.migrations = group.migrations});
+    if (const std::int64_t gain = merit({0, change.shortage, change.migrations}); gain > 0)
+      candidates.emplace_back(-gain, leaves.size() - 1);
+  }
+  std::vector<const Group*> homeless;
+  std::tuple<std::int64_t, const Group*, HostView*> best{};
+  std::size_t tried = 0;
+  best_first(candidates, [&](std::size_t at) {
+    const auto to = best_target(groups[at], relief.doubtful_too);
+    if (!to && homeless.size() < kTargetsTried) homeless.push_back(&groups[at]);
+    const bool helps = to && to->cost.shortage * 4 <= -leaves[at].shortage * 3;
+    if (helps && merit(leaves[at] + to->cost) > std::get<0>(best))
+      best = {merit(leaves[at] + to->cost), &groups[at], to->host};
+    return !to || ++tried < kGroupsTried;
+  });
+  if (const auto& [gain, group, to] = best; group) {
+    move(*group, *to, relief.motive, relief.why);
+    return true;
+  }
+  return relief.motive == Motive::overload &&
+         std::ranges::any_of(homeless, [&](const Group* group) {
+           const Mark before = mark();
+           if (move_with_room(*group, relief.motive, relief.why) && merit(since(before)) > 0)
+             return true;
+           undo(before);
+           return false;
+         });
+}
+
+void Packer::shed(const Relief& relief) {
+  while (model_.of(relief.host).shortage > 0 && move_best(relief)) {
+  }
+}
+
+// The shortage that a host would end lasts until this host is ready.
+bool Packer::shed_to_spare(const Relief& relief) {
+  const Mark before = mark();
+  if (model_.of(relief.host).shortage == 0) return false;
+  std::pair<std::int64_t, HostView*> best{};
+  std::size_t tried = 0;
+  for (HostView* spare : spare_kinds()) {
+    if (CostModel::to_keep_on(*spare) > model_.of(relief.host).milliwatts()) continue;
+    open(*spare);
+    shed(relief);
+    const Cost change = since(before);
+    const bool is_used = spare->vms > 0;
+    undo(before);
+    const std::int64_t delay_s =
+        std::min(spare->host->actor.ready_in(), relief.horizon / 2) / Duration{1'000};
+    const std::int64_t total = change.over(relief.horizon) - change.shortage * delay_s;
+    const bool is_worse = best.second && !spare->host->actor.record().is_reliable();
+    if (is_used && total < best.first && !is_worse) best = {total, spare};
+    if (is_used && ++tried == kKindsTried) break;
+  }
+  if (!best.second) return false;
+  open(*best.second);
+  shed(relief);
+  return true;
+}
+
+void Packer::relieve(HostView& host, Motive motive, Duration horizon, const Why& why) {
+  for (const bool doubtful_too : {false, true}) {
+    if (doubtful_too && !last_resort_) return;
+    const Relief relief{host, motive, horizon, why, doubtful_too};
+    shed(relief);
+    while (shed_to_spare(relief)) {
+    }
+  }
+}
+
+// Hosts are of one kind if neither the cost nor the filters are likely to tell them apart.
+std::vector<HostView*> Packer::spare_kinds() const {
+  const bool rotate = cluster_.settings().power.rotate;
+  const bool has_rules = !cluster_.pool().rules.all().empty();
+  using Kind =
+      std::tuple<int, bool, bool, std::int64_t, std::int64_t, Mcores, Kib, const HostView*>;
+  std::map<Kind, HostView*> kinds;
+  auto last = kinds.end();  // neighbours in conf.yaml are usually of one kind
+  std::vector<HostView*> opened;
+  std::ranges::remove_copy_if(targets_, std::back_inserter(opened), &HostView::is_in_use);
+  for (HostView& host : cluster_.hosts()) {
+    if (!host.wait || host.is_in_use() || std::ranges::count(opened, &host) > 0) continue;
+    const HostActor& actor = host.host->actor;
+    const bool differs = has_rules || !actor.rejections().all().empty() || last_resort_;
+    const Kind kind{
+        *host.wait,       host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
+        host.watts.idle,  host.watts.full,          host.capacity,
+        host.most.memory, differs ? &host : nullptr};
+    if (last == kinds.end() || last->first != kind) last = kinds.try_emplace(kind, &host).first;
+    HostView*& best = last->second;
+    if (rotate && actor.record().sleeps() < best->host->actor.record().sleeps()) best = &host;
+  }
+  std::vector<HostView*> out;
+  for (const auto& [kind, host] : kinds)
+    out.push_back(host);
+  return out;
+}
+
+void Packer::open(HostView& host) {
+  targets_.push_back(&host);
+  cost_.power += CostModel::to_keep_on(host);
+}
+
+// The largest VM comes first, because it is the hardest to place.
+std::optional<Cost> Packer::drain(HostView& host, std::optional<Duration> horizon) {
+  const Mark before = mark();
+  std::vector<Group> groups = groups_on(host, Motive::drain);
+  std::ranges::stable_sort(groups, std::ranges::greater{}, [&](const Group& group) {
+    return std::max(group.cpu.usual.count * 1'000 / std::max<std::int64_t>(host.most.cpu.count, 1),
+                    group.memory.count * 1'000 / std::max<std::int64_t>(host.most.memory.count, 1));
+  });
+  std::int64_t vms = 0, migrations_left = 0;
+  for (const Group& group : groups) {
+    vms += std::ssize(group.vms);
+    migrations_left += group.migrations;
+  }
+  if (vms < host.vms) return std::nullopt;
+  const Why why = [&](const VmView&) {
+    return Reason{.code = ReasonCode::host_drained, .about = host.host->name().text};
+  };
+  close(host);
+  cost_.power -= CostModel::to_keep_on(host);
+  for (const Group& group : groups) {
+    const Cost at_best = since(before) - model_.of(host) + Cost{.migrations = migrations_left};
+    if (horizon && at_best.over(*horizon) >= 0) break;
+    migrations_left -= group.migrations;
+    if (const auto to = best_target(group, true))
+      move(group, *to->host, Motive::drain, why);
+    else if (!move_with_room(group, Motive::drain, why))
+      break;
+  }
+  if (host.vms == 0 && (!horizon || since(before).over(*horizon) < 0)) return since(before);
+  undo(before);
+  return std::nullopt;
+}
+
+}  // namespace actors
