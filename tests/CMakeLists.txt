@@ -38,7 +38,7 @@ function(nemuri_tests name label)
 endfunction()
 
 function(python_test name labels file)
-  add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${file} -v)
+  add_test(NAME ${name} COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/${file} -v ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 600
                        ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
@@ -100,6 +100,7 @@ nemuri_tests(sim_command sim sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
 python_test(sim_live sim sim_live/live_test.py)
+python_test(sim_cases sim sim_command/goals_test.py Cases.test_short)
 nemuri_tests(report sim report)
 
 python_test(meters "meters;long" power/meters_test.py)

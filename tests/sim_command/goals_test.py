@@ -1,4 +1,5 @@
 """What the policies achieve with the scenarios whose READMEs give figures."""
+import csv
 import json
 import os
 import statistics
@@ -11,11 +12,17 @@ TRACES = os.environ.get("NEMURI_TRACES")
 
 
 def simulate(scenario, *options):
+    """The runs of summary.json. The first one also has "lost_by_day"."""
     with tempfile.TemporaryDirectory(prefix="nm-") as out:
         subprocess.run([os.environ["NEMURI"], "sim", f"{SCENARIOS}/{scenario}", "--no-journal", "--out", out, *options],
                        check=True)
         with open(f"{out}/summary.json") as file:
-            return json.load(file)["runs"]
+            runs = json.load(file)["runs"]
+        if os.path.exists(f"{out}/seconds.csv"):
+            with open(f"{out}/seconds.csv") as file:
+                lost = [float(row[4]) for row in list(csv.reader(file))[1:]]
+            runs[0]["lost_by_day"] = [sum(lost[at:at + 86400]) for at in range(0, len(lost), 86400)]
+        return runs
 
 
 def medians(scenario, *options):
@@ -34,26 +41,56 @@ class Paper(unittest.TestCase):
                 self.assertTrue(deciles[0] < paper < deciles[-1], deciles)  # the paper has a single run
 
 
+class Cases(unittest.TestCase):
+    """Each scenario in scenarios/planner states its limits in a comment."""
+
+    def check(self, case):
+        with open(f"{SCENARIOS}/planner/{case}/scenario.yaml") as file:
+            limits = [line for line in file if line.startswith("# Limits: ")][0].removeprefix("# Limits: ")
+        run = simulate(f"planner/{case}", "--no-baselines")[0]
+        for figure, most in (limit.split(" <= ") for limit in limits.split(", ")):
+            with self.subTest(case, figure=figure):
+                self.assertLessEqual(run[figure], float(most))
+
+    def test_short(self):
+        for case in ("wide_vm", "hungry_host", "fragments", "overload_swap"):
+            self.check(case)
+
+    def test_all(self):
+        for case in sorted(os.listdir(f"{SCENARIOS}/planner")):
+            self.check(case)
+
+
 class Goals(unittest.TestCase):
-    def test_paper_complex(self):
-        median = medians("paper_complex", "--seeds", "1..60")
-        self.assertGreater(median("eliminated_pct"), 50)
-        self.assertLess(median("lost_cpu_s"), 280)
+    def test_desktops(self):
+        days = simulate("desktops", "--no-baselines")[0]["lost_by_day"]
+        self.assertLess(max(days[2:]), days[0] / 10)
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_planetlab_equal(self):
         median = medians("planetlab_equal", "--no-baselines", "--set", f"trace={TRACES}/20110303.csv.gz")
         self.assertLessEqual(median("energy_j") / 3.6e6, 150)
-        self.assertLessEqual(median("migrations"), 4000)
-        self.assertLessEqual(round(median("slatah_pct"), 2), 0.1)
+        self.assertLessEqual(median("migrations"), 3000)
+        self.assertLessEqual(median("slatah_pct"), 0.1)
+
+    def office(self, *settings):
+        settings += ("conf.pack.memory_overcommit=150%", f"trace={TRACES}/rnd-2013-08-week1-100vm-cpu.csv.gz")
+        return medians("office", "--no-baselines", *(word for one in settings for word in ("--set", one)))
 
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_office(self):
-        for overcommit, hosts in (("100%", 6.2), ("150%", 4.2)):
-            median = medians("office", "--no-baselines", "--set", f"conf.pack.memory_overcommit={overcommit}",
-                             "--set", f"trace={TRACES}/rnd-2013-08-week1-100vm-cpu.csv.gz")
-            self.assertLessEqual(median("hosts_on_mean"), hosts)
-            self.assertLessEqual(median("slatah_pct"), 0.1)
+        median = self.office()
+        self.assertLessEqual(median("energy_j") / 3.6e6, 114)
+        self.assertLessEqual(median("migrations"), 250)
+        self.assertLessEqual(median("lost_cpu_s"), 800)
+
+    @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
+    def test_office_without_s3(self):
+        median = self.office(*(f"hosts.{host}.{one}" for host in ("first", "host{n}")
+                               for one in ("s3=false", "suspend_takes=30s", "resume_takes=240s")))
+        self.assertLessEqual(median("energy_j") / 3.6e6, 118)
+        self.assertLessEqual(median("migrations"), 400)
+        self.assertLessEqual(median("lost_cpu_s"), 2000)
 
 
 if __name__ == "__main__":

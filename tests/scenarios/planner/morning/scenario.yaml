@@ -1,0 +1,12 @@
+# All desktops share one host at night. Then all users log in at once, and need several hosts. Hosts take minutes to
+# wake.
+# Right: The overload ends about as fast as the network allows.
+# Limits: lost_cpu_s <= 16400, hosts_on_mean <= 2.75
+length: 2h
+conf:
+  power: {suspend_deadline: 2m, wake_each: 8m, wake_deadline: 10m}
+link: {bandwidth_mb_s: 1250, usable: 80%}
+hosts:
+  - {name: "h{n}", count: 5, cores: 16, memory: 384GiB, verify: command, watts: {idle: 100W, full: 250W, asleep: 5W}, suspend_takes: 30s, resume_takes: 240s}
+vms:
+  - {name: "desk{n}", count: 64, on: h0, vcpus: 2, memory: 4GiB, dirty_mb_s: 20, load: [{at: 0s, cpu: 3%}, {at: 3600s, cpu: 80%}]}
