@@ -48,7 +48,9 @@ MigrationMode mode_of(RunKind kind) {
 
 std::vector<std::string> run_controller(const Scenario& scenario, const RunWishes& wishes,
                                         Audience& audience) {
-  Simulation simulation{scenario, {.journal = wishes.on_entry != nullptr, .audience = &audience}};
+  Simulation simulation{
+      scenario,
+      {.journal = wishes.on_entry != nullptr, .audience = &audience, .policies = wishes.policies}};
   SimStore& stream = simulation.models().store();
   if (wishes.on_entry)
     stream.read_by([&](const SimStore::Entry& entry) { wishes.on_entry(stream, entry); });

@@ -1,6 +1,7 @@
 // Runs a scenario once, with one migration mode or as a baseline without a controller.
 #pragma once
 
+#include "actors/policy/policy.h"
 #include "drivers/sim/sim_store.h"
 #include "tools/experiments/books.h"
 
@@ -8,13 +9,14 @@ namespace experiments {
 
 namespace sim = drivers::sim;
 
-/// What the caller wants in addition to the sums. This does not change the run.
+/// What the caller wants in addition to the sums. Only `policies` can change the run.
 struct RunWishes {
   /// Gets each journal entry when it is written. The stream still has its samples then. Empty:
   /// no journal. Baselines never have one.
   std::function<void(const sim::SimStore&, const sim::SimStore::Entry&)> on_entry;
   std::vector<Audience*> audiences{};
   bool must_settle = false;  ///< if the pool has not settled at the end, add this to `broken`
+  actors::PolicyFactory policies = actors::make_policy;  ///< must know the scenario's policy
 };
 
 struct Outcome {

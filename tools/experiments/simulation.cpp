@@ -52,7 +52,8 @@ void Simulation::start_controller() {
                                 .wall_clock = [this] { return models_.store().wall_clock(); },
                                 .tail = options_.tail,
                                 .journaled = options_.journal,
-                                .changed = [this](const auto& line) { read(line); }};
+                                .changed = [this](const auto& line) { read(line); },
+                                .policies = options_.policies};
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;

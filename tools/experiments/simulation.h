@@ -17,12 +17,13 @@ namespace experiments {
 
 namespace sim = drivers::sim;
 
-/// These options do not change the outcome of a run.
+/// Only `policies` can change the outcome of a run.
 struct SimulationOptions {
   /// Keep the journal and the samples of the last hour in models().stream().
   bool journal = true;
   std::function<void(const std::string&)> tail{};  ///< each line of the tail, as JSON
   Audience* audience = nullptr;                    ///< must outlive the simulation
+  actors::PolicyFactory policies = actors::make_policy;
 };
 
 class Simulation {
