@@ -50,6 +50,7 @@ forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' 
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
 forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
   '"(drivers/sim|tools/experiments)/'
+forbid tools/planners '#include "(drivers|tools)/' 'planners see what a policy sees, and no models' '"tools/planners/'
 forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/log.h' \
   '^./(tools/command_line/|drivers/log.cpp|tests/|build)'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \

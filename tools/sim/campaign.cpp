@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "tools/journal/lines.h"
+#include "tools/planners/planners.h"
 #include "tools/sim/in_order.h"
 #include "tools/sim/pictures.h"
 
@@ -63,6 +64,8 @@ class Run {
     if (planned_.pictured) pictures_.emplace(scenario, planned_.kind);
     experiments::RunWishes wishes{
         .on_entry = {}, .audiences = {}, .must_settle = plan_.must_settle};
+    wishes.policies = planners::factory(
+        {.seed = planned_.seed, .failed = [this](const std::string& why) { fail(why); }});
     if (seconds_.out.is_open()) wishes.audiences.push_back(&seconds_);
     if (pictures_) wishes.audiences.push_back(&*pictures_);
     if (journal_.is_open())

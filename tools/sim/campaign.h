@@ -26,13 +26,14 @@ struct Plan {
   int at_once = 1;
   std::string command;  ///< the command that repeats everything
   std::optional<ResultFolder> out;
-  bool journal = false;  ///< write journal.ndjson to `out`
+  bool journal = false;            ///< write journal.ndjson to `out`
+  std::vector<std::string> notes;  ///< what is left out, and why
 };
 
 struct RunResult {
   experiments::RunSummary summary;
   std::vector<std::string> broken;             ///< rules that were broken (design.md §8)
-  std::string failure;                         ///< why its files could not be written
+  std::string failure;                         ///< why its files or its planner failed
   std::optional<report::Recording> recording;  ///< only if PlannedRun::pictured
 };
 

@@ -9,6 +9,7 @@
 #include "actors/policy/policy.h"
 #include "actors/ports/text.h"
 #include "tools/experiments/chaos.h"
+#include "tools/planners/planners.h"
 
 namespace sim_tool {
 
@@ -188,6 +189,24 @@ std::variant<Source, BadUsage> source_of(const SimOptions& options) {
   return Source{given(options, std::move(scenario)), seed};
 }
 
+std::optional<BadUsage> check_policy(const std::string& name) {
+  if (!planners::factory({})(name))
+    return BadUsage{fmt::format("--policy {}: there is none of that name; there are: {}, {}", name,
+                                list(actors::policy_names()), list(planners::names()))};
+  if (const auto why = planners::why_unavailable(name))
+    return BadUsage{fmt::format("--policy {}: {}", name, *why)};
+  return std::nullopt;
+}
+
+void choose_journal(const SimOptions& options, Plan& plan) {
+  const std::string& policy = plan.scenario.settings.policy;
+  plan.journal = options.journal && actors::make_policy(policy);
+  if (options.journal && !plan.journal && !options.out.empty())
+    plan.notes.push_back(fmt::format(
+        "no journal.ndjson is written, because `nemuri replay` does not know the policy {}",
+        policy));
+}
+
 }  // namespace
 
 std::string scenario_file(const std::string& path) {
@@ -213,9 +232,7 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
   Plan plan;
   plan.of_seed = of_seed;
   plan.scenario = of_seed(seeds->first);
-  if (!actors::make_policy(plan.scenario.settings.policy))
-    return BadUsage{fmt::format("--policy {}: there is none of that name; there are: {}",
-                                plan.scenario.settings.policy, list(actors::policy_names()))};
+  if (auto bad = check_policy(plan.scenario.settings.policy)) return *std::move(bad);
   const auto kinds = kinds_of(options.migration, plan.scenario);
   if (!kinds)
     return BadUsage{fmt::format("--migration {}: there is no such mode; there are: all, {}",
@@ -225,7 +242,7 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
                   : runs_of(options, *seeds, *kinds);
   plan.command = command(options, seeds_text(options), options.migration);
   plan.at_once = jobs_of(options, plan.runs.size());
-  plan.journal = options.journal;
+  choose_journal(options, plan);
   plan.must_settle = options.chaos.has_value();
   return plan;
 }

@@ -160,6 +160,8 @@ int simulate(const SimOptions& options) {
   std::vector<RunResult> results = carry_out(plan);
   const std::vector<RunSummary> rows = rows_of(results);
   print_table(plan, rows);
+  for (const std::string& note : plan.notes)
+    fmt::print("{}\n", note);
   const bool good = check_all(plan, results);
   return write_results(plan, results, rows) && good ? 0 : kFailed;
 }
