@@ -39,9 +39,9 @@ class Workspace {
   Workspace(const Workspace&) = delete;
   Workspace& operator=(const Workspace&) = delete;
 
-  Ended run(const std::string& words) const {
-    const std::string there =
-        "cd " + path_.string() + " && " NEMURI_BINARY " " + words + " >stdout 2>stderr </dev/null";
+  Ended run(const std::string& words, const std::string& environment = "") const {
+    const std::string there = "cd " + path_.string() + " && " + environment +
+                              " " NEMURI_BINARY " " + words + " >stdout 2>stderr </dev/null";
     const int status = std::system(there.c_str());
     return {WIFEXITED(status) ? WEXITSTATUS(status) : -1, text_of(path_ / "stdout"),
             text_of(path_ / "stderr")};
@@ -275,6 +275,44 @@ TEST_CASE("sim: many seeds: rows in their order, the same whatever --jobs") {
   CHECK(alone.out.find("10-90 %") != std::string::npos);
 }
 
+TEST_CASE("sim: --policy all: one table, a summary and a chart of all policies") {
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  const Ended ended = workspace.run("sim small.yaml --policy all --out result");
+  REQUIRE(ended.code == 0);
+  CHECK(ended.errors == "");
+  const Json runs = workspace.runs("result");
+  CHECK(runs.size() == 9);
+  for (const Json& run : runs) {
+    const std::string policy = run["policy"];
+    CAPTURE(policy);
+    CHECK(ended.out.find("\n" + policy + " ") != std::string::npos);
+    CHECK(workspace.read("result/comparison.svg").find(">" + policy + ",") != std::string::npos);
+    REQUIRE(workspace.run("sim small.yaml --force --out one --policy " + policy).code == 0);
+    CHECK(workspace.runs("one")[0] == run);
+    CHECK(workspace.has("one/journal.ndjson") == (policy == "pack" || policy == "paper2011"));
+  }
+  const Ended no_roles = workspace.run("sim small.yaml --policy all --set hosts.wh.role=server");
+  CHECK(no_roles.code == 0);
+  CHECK(no_roles.out.find("paper2011") == std::string::npos);
+}
+
+TEST_CASE("sim: without its solver, entropy is refused or left out; a broken solver is an error") {
+  const Workspace workspace;
+  workspace.write("small.yaml", kSmall);
+  const Ended alone = workspace.run("sim small.yaml --policy entropy", "PATH=$PWD");
+  CHECK(alone.code == 2);
+  CHECK(alone.errors.find("apt install coinor-cbc") != std::string::npos);
+  const Ended all = workspace.run("sim small.yaml --policy all --out result", "PATH=$PWD");
+  CHECK(all.code == 0);
+  CHECK(all.out.find("entropy is left out") != std::string::npos);
+  CHECK(workspace.runs("result").size() == 8);
+  const Ended broken =
+      workspace.run("sim small.yaml --policy entropy", "ln -s /bin/true cbc && PATH=$PWD");
+  CHECK(broken.code == 1);
+  CHECK(broken.errors.find("gave no answer") != std::string::npos);
+}
+
 TEST_CASE("sim: --no-journal changes nothing but the journal") {
   const Workspace workspace;
   workspace.write("small.yaml", kSmall);
@@ -327,6 +365,7 @@ TEST_CASE("sim: wrong wishes: said with what would be right, and nothing is run 
   refused("bad.yaml", "bad.yaml:2");
   refused("small.yaml --migration warp", "postcopy_after_precopy");
   refused("small.yaml --policy none_such", "paper2011");
+  refused("small.yaml --policy all --migration all", "needs one mode");
   for (const char* seeds : {"7", "5..1", "a..b", "1..", "-1..3", "1..99999999"})
     refused("small.yaml --seeds " + std::string{seeds}, "expected A..B");
   refused("small.yaml --seed 1 --seeds 1..2", "--seed");

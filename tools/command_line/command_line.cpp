@@ -407,7 +407,9 @@ void add_sim(CLI::App& app, int& exit_code) {
   auto* seed = command->add_option("--seed", options->seed, "Seed; default: that of the scenario");
   command->add_option("--seeds", options->seeds, "A..B: one run for each of these seeds")
       ->excludes(seed);
-  command->add_option("--policy", options->policy, "Policy; default: that of the scenario");
+  command->add_option("--policy", options->policy,
+                      "pack, paper2011, a published planner such as sandpiper, or all to compare "
+                      "them; default: that of the scenario");
   command->add_option("--migration", options->migration,
                       "postcopy, precopy, precopy_then_postcopy, postcopy_after_precopy, none, "
                       "ideal, or all (none, ideal, precopy and postcopy)");

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
@@ -53,14 +54,34 @@ struct SecondsFile final : experiments::Audience {
   std::ofstream out;
 };
 
+/// A progress bar on the terminal. The runs of all threads report to it.
+class Progress final : public experiments::Audience {
+ public:
+  explicit Progress(const Plan& plan)
+      : all_s_(std::ssize(plan.runs) * (plan.scenario.length.count() / 1'000 + 1)) {}
+  ~Progress() override { fmt::print(stderr, "\r\033[K"); }
+
+  void second_over(const experiments::Second&) override {
+    const std::int64_t before = done_s_++, pct = (before + 1) * 100 / all_s_;
+    if (pct > 100 || (before > 0 && pct == before * 100 / all_s_)) return;
+    fmt::print(stderr, "\r[{:<50}] {} %", std::string(static_cast<std::size_t>(pct / 2), '#'), pct);
+  }
+  void migration_over(const drivers::sim::MigrationRecord&) override {}
+
+ private:
+  const std::int64_t all_s_;
+  std::atomic<std::int64_t> done_s_{0};
+};
+
 /// One run of the plan.
 class Run {
  public:
   Run(const Plan& plan, const PlannedRun& planned) : plan_(plan), planned_(planned) {}
 
-  RunResult carry_out() {
-    if (plan_.out && planned_.asked && !open_files()) return std::move(result_);
+  RunResult carry_out(std::optional<Progress>& progress) {
+    if (plan_.out && planned_.asked && !plan_.compares && !open_files()) return std::move(result_);
     Scenario scenario = plan_.of_seed(planned_.seed);
+    if (!planned_.policy.empty()) scenario.settings.policy = planned_.policy;
     if (planned_.pictured) pictures_.emplace(scenario, planned_.kind);
     experiments::RunWishes wishes{
         .on_entry = {}, .audiences = {}, .must_settle = plan_.must_settle};
@@ -68,6 +89,7 @@ class Run {
         {.seed = planned_.seed, .failed = [this](const std::string& why) { fail(why); }});
     if (seconds_.out.is_open()) wishes.audiences.push_back(&seconds_);
     if (pictures_) wishes.audiences.push_back(&*pictures_);
+    if (progress) wishes.audiences.push_back(&*progress);
     if (journal_.is_open())
       wishes.on_entry = [this](const SimStore& stream, const SimStore::Entry& entry) {
         add_to_journal(stream, entry);
@@ -138,10 +160,12 @@ class Run {
 // If the process aborts during a run, it prints the command that repeats this run.
 std::vector<RunResult> carry_out(const Plan& plan) {
   ::signal(SIGABRT, say_last_words);
+  std::optional<Progress> progress;
+  if (plan.compares && ::isatty(STDERR_FILENO)) progress.emplace(plan);
   return in_order<RunResult>(plan.runs.size(), plan.at_once, [&](std::size_t i) {
     const std::string words = "nemuri sim: broken; again: " + plan.runs[i].repeat + "\n";
     last_words = words.c_str();
-    RunResult result = Run{plan, plan.runs[i]}.carry_out();
+    RunResult result = Run{plan, plan.runs[i]}.carry_out(progress);
     last_words = nullptr;
     return result;
   });

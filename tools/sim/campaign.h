@@ -16,12 +16,14 @@ struct PlannedRun {
   bool asked = true;      ///< false: a baseline, for comparison only
   bool pictured = false;  ///< record this run for the charts of the report
   std::string repeat;     ///< the command that repeats this run
+  std::string policy{};   ///< empty: the scenario's
 };
 
 struct Plan {
   drivers::sim::Scenario scenario;  ///< of the first run
   std::function<drivers::sim::Scenario(std::int64_t seed)> of_seed;
   bool must_settle = false;  ///< chaos: at the end, the pool must come to rest
+  bool compares = false;     ///< --policy all: single runs write no files
   std::vector<PlannedRun> runs;
   int at_once = 1;
   std::string command;  ///< the command that repeats everything

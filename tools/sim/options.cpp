@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <thread>
+#include <utility>
 
 #include "actors/policy/policy.h"
 #include "actors/ports/text.h"
@@ -161,7 +162,8 @@ OfSeed drawn(const SimOptions& options) {
 }
 
 OfSeed given(const SimOptions& options, Scenario scenario) {
-  if (!options.policy.empty()) scenario.settings.policy = options.policy;
+  if (!options.policy.empty())
+    scenario.settings.policy = options.policy == "all" ? "pack" : options.policy;
   if (options.chaos) scenario.name += fmt::format(", {} faults a minute", *options.chaos);
   return [scenario = std::move(scenario), rate = options.chaos](std::int64_t seed) {
     Scenario out = scenario;
@@ -177,6 +179,8 @@ struct Source {
 };
 
 std::variant<Source, BadUsage> source_of(const SimOptions& options) {
+  if (options.scenario.empty() && options.policy == "all")
+    return BadUsage{"--policy all needs a scenario"};
   if (options.scenario.empty() && !options.chaos)
     return BadUsage{"give a scenario, or --chaos, or both; --chaos alone draws a pool by the seed"};
   if (options.scenario.empty() && !options.set.empty())
@@ -191,11 +195,44 @@ std::variant<Source, BadUsage> source_of(const SimOptions& options) {
 
 std::optional<BadUsage> check_policy(const std::string& name) {
   if (!planners::factory({})(name))
-    return BadUsage{fmt::format("--policy {}: there is none of that name; there are: {}, {}", name,
-                                list(actors::policy_names()), list(planners::names()))};
+    return BadUsage{fmt::format("--policy {}: there is none of that name; there are: all, {}, {}",
+                                name, list(actors::policy_names()), list(planners::names()))};
   if (const auto why = planners::why_unavailable(name))
     return BadUsage{fmt::format("--policy {}: {}", name, *why)};
   return std::nullopt;
+}
+
+bool has_both_roles(const Scenario& scenario) {
+  const auto& hosts = scenario.hosts;
+  return std::ranges::any_of(hosts,
+                             [&](const auto& it) { return it.plan.role != hosts[0].plan.role; });
+}
+
+// Notes in the plan which planners cannot run here.
+std::vector<std::string> all_policies(Plan& plan) {
+  std::vector<std::string> out{"pack"};
+  if (has_both_roles(plan.scenario)) out.emplace_back("paper2011");
+  for (const std::string_view name : planners::names())
+    if (const auto why = planners::why_unavailable(name))
+      plan.notes.push_back(fmt::format("{} is left out: {}", name, *why));
+    else
+      out.emplace_back(name);
+  return out;
+}
+
+// Repeats each run that has a controller for each policy.
+void compare_policies(SimOptions options, Plan& plan) {
+  const std::vector<std::string> policies = all_policies(plan);
+  plan.compares = true;
+  for (PlannedRun run : std::exchange(plan.runs, {})) {
+    run.pictured = false;
+    if (!run.asked) plan.runs.push_back(run);
+    for (std::size_t i = 0; run.asked && i < policies.size(); ++i) {
+      run.policy = options.policy = policies[i];
+      run.repeat = command(options, seed_text(run.seed), actors::name_of(run.kind));
+      plan.runs.push_back(run);
+    }
+  }
 }
 
 void choose_journal(const SimOptions& options, Plan& plan) {
@@ -240,6 +277,9 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
   plan.runs = options.scenario.empty() && options.migration.empty()
                   ? drawn_runs(options, plan, *seeds)
                   : runs_of(options, *seeds, *kinds);
+  if (options.policy == "all" && !experiments::has_controller(kinds->front()))
+    return BadUsage{"--policy all needs one mode that migrates, such as --migration postcopy"};
+  if (options.policy == "all") compare_policies(options, plan);
   plan.command = command(options, seeds_text(options), options.migration);
   plan.at_once = jobs_of(options, plan.runs.size());
   choose_journal(options, plan);

@@ -21,7 +21,8 @@ using reactor::Unit;
 
 namespace {
 
-constexpr std::array kNames{"summary.json", "report.html", "seconds.csv", "journal.ndjson"};
+constexpr std::array kNames{"summary.json", "report.html", "seconds.csv", "journal.ndjson",
+                            "comparison.svg"};
 
 Error refused(const fs::path& path, const std::string& why) {
   return {Errc::refused, path.string() + ": " + why};

@@ -9,6 +9,7 @@
 
 #include "tools/report/page.h"
 #include "tools/sim/campaign.h"
+#include "tools/sim/comparison.h"
 #include "tools/sim/pictures.h"
 #include "tools/sim/summary.h"
 #include "tools/sim/table.h"
@@ -61,13 +62,13 @@ void print_table(const Plan& plan, const std::vector<RunSummary>& rows) {
   const std::int64_t seeds = plan.runs.back().seed - plan.runs.front().seed + 1;
   std::set<std::string> policies;  // --chaos chooses a policy for each seed
   for (const RunSummary& row : rows)
-    if (!row.policy.empty()) policies.insert(row.policy);
+    if (!row.policy.empty()) policies.insert(plan.compares ? "all" : row.policy);
   fmt::print("{}, {} s, {}, policy {}\n", plan.scenario.name, plan.scenario.length.count() / 1'000,
              seeds == 1 ? fmt::format("seed {}", plan.runs.front().seed)
                         : fmt::format("{} seeds (medians)", seeds),
              policies.empty() ? plan.scenario.settings.policy
                               : fmt::to_string(fmt::join(policies, " or ")));
-  fmt::print("{}", table_of(rows, plan.scenario.paper));
+  fmt::print("{}", plan.compares ? table_of_policies(rows) : table_of(rows, plan.scenario.paper));
   std::fflush(stdout);
 }
 
@@ -142,7 +143,10 @@ bool write(const ResultFolder& folder, const char* name, const std::string& text
 bool write_results(const Plan& plan, std::vector<RunResult>& results,
                    const std::vector<RunSummary>& rows) {
   if (!plan.out) return true;
-  const bool page = write(*plan.out, "report.html", report::page(report_of(plan, results, rows)));
+  const bool page =
+      plan.compares
+          ? write(*plan.out, "comparison.svg", chart_of(plan.scenario.name, scores_of(rows)))
+          : write(*plan.out, "report.html", report::page(report_of(plan, results, rows)));
   return write(*plan.out, "summary.json", summary_json(only_asked(plan, rows))) && page;
 }
 

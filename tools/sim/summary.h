@@ -10,6 +10,7 @@
 namespace sim_tool {
 
 inline constexpr double kMilli = 1'000.0;
+inline constexpr double kJoulesPerKwh = 3.6e6;
 
 /// The figures of a run. tests/scenarios/README.md explains their names.
 report::Figures figures_of(const experiments::RunSummary& row);

@@ -7,6 +7,7 @@
 #include <functional>
 
 #include "actors/ports/fields.h"
+#include "tools/sim/comparison.h"
 #include "tools/sim/summary.h"
 
 namespace sim_tool {
@@ -46,6 +47,16 @@ const std::vector<Column>& columns() {
   return all;
 }
 
+// A short run needs more decimal places for its energy.
+std::vector<Column> columns_of_policies(double kwh) {
+  std::vector<Column> out{{"energy (kWh)", kwh < 10 ? 4 : 1, [](const RunSummary& r) {
+                             return number(r.energy.total_mj()) / kMilli / kJoulesPerKwh;
+                           }}};
+  for (const std::string_view head : {"migrations", "lost CPU (s)", "SLATAH (%)", "hosts on"})
+    out.push_back(*std::ranges::find(columns(), head, &Column::head));
+  return out;
+}
+
 using Line = std::vector<std::string>;
 
 std::string cell(std::optional<double> value, int places) {
@@ -68,9 +79,22 @@ std::optional<report::Spread> spread(const std::vector<RunSummary>& rows, const 
   return spread_of(std::move(values));
 }
 
-void add_measured(const std::vector<RunSummary>& rows, std::vector<Line>& out) {
-  Line median{name_of(rows.front().kind)}, range{"  10-90 %"};
-  for (const Column& column : columns()) {
+Line heads_of(const std::vector<Column>& shown) {
+  Line out{""};
+  for (const Column& column : shown)
+    out.emplace_back(column.head);
+  return out;
+}
+
+std::vector<RunSummary> rows_with(std::vector<RunSummary> rows, auto field, const auto& value) {
+  std::erase_if(rows, [&](const RunSummary& row) { return row.*field != value; });
+  return rows;
+}
+
+void add_measured(const std::string& name, const std::vector<RunSummary>& rows,
+                  const std::vector<Column>& shown, std::vector<Line>& out) {
+  Line median{name}, range{"  10-90 %"};
+  for (const Column& column : shown) {
     const auto all = spread(rows, column);
     median.push_back(cell(all ? std::optional{all->median} : std::nullopt, column.places));
     range.push_back(all ? cell(all->low, column.places) + "-" + cell(all->high, column.places)
@@ -107,20 +131,30 @@ std::string aligned(const std::vector<Line>& lines) {
 }  // namespace
 
 std::string table_of(const std::vector<RunSummary>& rows, const std::vector<PaperFigure>& paper) {
-  std::vector<Line> lines{{""}};
-  for (const Column& column : columns())
-    lines.front().emplace_back(column.head);
+  std::vector<Line> lines{heads_of(columns())};
   const std::vector<RunSummary> papers_rows = paper_rows(paper);
   for (std::size_t place = 0; place < names(RunKind{}).size(); ++place) {
     const auto kind = static_cast<RunKind>(place);
-    std::vector<RunSummary> own;
-    std::ranges::copy_if(rows, std::back_inserter(own),
-                         [&](const RunSummary& row) { return row.kind == kind; });
+    const std::vector<RunSummary> own = rows_with(rows, &RunSummary::kind, kind);
     if (own.empty()) continue;
-    add_measured(own, lines);
+    add_measured(name_of(kind), own, columns(), lines);
     add_paper(papers_rows, kind, lines);
   }
   return aligned(lines);
+}
+
+std::string table_of_policies(const std::vector<RunSummary>& rows) {
+  const std::vector<Score> scores = scores_of(rows);
+  const std::vector<Column> shown = columns_of_policies(scores.front().kwh);
+  std::vector<Line> lines{heads_of(shown)};
+  for (const RunKind kind : {RunKind::none, RunKind::ideal})
+    if (const auto own = rows_with(rows, &RunSummary::kind, kind); !own.empty())
+      add_measured(name_of(kind), own, shown, lines);
+  for (const Score& it : scores)
+    add_measured(it.policy + (it.beats_pack ? " *" : ""),
+                 rows_with(rows, &RunSummary::policy, it.policy), shown, lines);
+  return aligned(lines) + (std::ranges::any_of(scores, &Score::beats_pack) ? "*" : "no policy") +
+         " beats pack in energy, lost CPU and migrations at once\n";
 }
 
 }  // namespace sim_tool

@@ -13,4 +13,7 @@ namespace sim_tool {
 std::string table_of(const std::vector<experiments::RunSummary>& rows,
                      const std::vector<drivers::sim::PaperFigure>& paper);
 
+/// A row for each baseline and each policy. Marks the policies that beat `pack`.
+std::string table_of_policies(const std::vector<experiments::RunSummary>& rows);
+
 }  // namespace sim_tool
