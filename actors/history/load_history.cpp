@@ -34,6 +34,20 @@ void append(std::string& loads, std::int64_t count, char code, std::size_t most)
   if (loads.size() > most) loads.erase(0, loads.size() - most);
 }
 
+// The highest average of five minutes. The average of the whole half hour would hide a short job.
+std::int64_t busiest_of_half_hour(std::string_view loads, std::int64_t last_slot) {
+  const auto slots =
+      std::min(static_cast<std::size_t>(last_slot % kSlotsOfHalfHour + 1), loads.size());
+  const std::size_t window = std::min<std::size_t>(kSlotsOfHour / 12, slots);
+  loads.remove_prefix(loads.size() - slots);
+  std::int64_t sum = 0, highest = 0;
+  for (std::size_t i = 0; i < slots; ++i) {
+    sum += load_of(loads[i]) - (i >= window ? load_of(loads[i - window]) : 0);
+    highest = std::max(highest, sum);
+  }
+  return highest / std::max<std::int64_t>(static_cast<std::int64_t>(window), 1);
+}
+
 }  // namespace
 
 void LoadHistory::add(std::int64_t slot, Mcores load) {
@@ -49,11 +63,12 @@ void LoadHistory::add(std::int64_t slot, Mcores load) {
 
 // The clock goes back at the end of summer time. That hour is then recorded again.
 void LoadHistory::skip_to(std::int64_t slot) {
-  append(recent_, std::max<std::int64_t>(slot - slot_ - 1, 0), kIdle, kRecentSlots);
   const std::int64_t passed = slot / kSlotsOfHalfHour - slot_ / kSlotsOfHalfHour;
+  const std::int64_t busiest = passed > 0 ? busiest_of_half_hour(recent_, slot_) : 0;
+  append(recent_, std::max<std::int64_t>(slot - slot_ - 1, 0), kIdle, kRecentSlots);
   if (passed == 0) return;
   if (passed > 0) {
-    append(half_hours_, 1, code_of(sum_ / std::max<std::int64_t>(summed_, 1)), kMostHalfHours);
+    append(half_hours_, 1, code_of(busiest), kMostHalfHours);
     append(half_hours_, passed - 1, kIdle, kMostHalfHours);
   } else {
     half_hours_.erase(half_hours_.size() -

@@ -203,8 +203,8 @@ void HostLoad::VmLoad::learn_wait(Duration dt, Mcores latest_wait) {
         (latest_wait.count * kUcoresPerMcore - wait_ucores) * dt.count() / window.covered.count();
 }
 
-// A quarter of the current load lasts. As far as the history is unknown, all of it lasts, and
-// varies like a count of random events.
+// The usual load is three quarters history and one quarter current load. Where the history is too
+// short, the current load replaces it, and is assumed to vary like a count of random events.
 CpuDemand HostLoad::VmLoad::demand(bool saturated) const {
   constexpr std::int64_t kAll = Outlook::kAll, kMcoresOfEvent = 30;
   const Mcores now = saturated || window.covered <= Duration{} ? latest + lack : window.mean();

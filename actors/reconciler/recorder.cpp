@@ -1,8 +1,30 @@
 #include "actors/reconciler/recorder.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace actors {
+
+namespace {
+
+// A machine may boot with a clock that is far in the past. An hour later, we believe it.
+bool clock_is_behind(const History& history, Duration leads_for) {
+  return leads_for < kSlot * kSlotsOfHour &&
+         std::ranges::any_of(
+             history.vms,
+             [&](const auto& vm) {
+               return vm.second.last_slot() > history.slot + 2 * kSlotsOfHour;
+             });
+}
+
+// The VM has probably gone on as before, while no controller saved its load.
+void bridge_restart(LoadHistory& history, std::int64_t slot) {
+  if (history.length() == 0 || slot - history.last_slot() > kSlotsOfHour) return;
+  while (history.last_slot() + 1 < slot)
+    history.add(history.last_slot() + 1, history.outlook().usual);
+}
+
+}  // namespace
 
 void Recorder::take(const input::Leading& event) {
   for (const auto& [vm, history] : event.histories)
@@ -16,6 +38,7 @@ void Recorder::take(const input::Calibrated& event) {
 void Recorder::tick() {
   const std::int64_t slot = pool_.history.slot_before(context_.now);
   if (std::exchange(pool_.history.slot, slot) == slot) return;
+  if (clock_is_behind(pool_.history, context_.now - context_.leads_since)) return;
   for (auto& [id, host] : pool_.hosts)
     record(host);
   if (pool_.history.vms.size() > pool_.vms.size()) forget_old();
@@ -27,6 +50,8 @@ void Recorder::record(Host& host) {
     const std::optional<Mcores> load = host.load.end_slot(vm);
     if (!load) continue;
     LoadHistory& history = pool_.history.vms[vm];
+    if (context_.now - context_.leads_since < 2 * kSlot)
+      bridge_restart(history, pool_.history.slot);
     const bool moves = host.use.moves > 0 && pool_.migration_of(vm);
     history.add(pool_.history.slot, moves ? history.latest() : *load);
     host.load.expect(vm, history.outlook());
