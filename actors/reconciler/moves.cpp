@@ -93,7 +93,7 @@ void Moves::follow(const Plan& plan) {
   for (const Stay& stay : plan.stays)
     vms_.tell(stay.vm, Refused{stay.why});
   for (const Note& drain : plan.drains)
-    if (const Host* host = pool_.find(drain.host))
+    if (const Host* host = pool_.find(drain.host); host && !budget_.spent(context_.now, pool_))
       host->actor.report(context_.host_turn(), drain.why);
   for (const Move& move : plan.moves) {
     const auto vm = pool_.vms.find(move.vm);
@@ -109,28 +109,40 @@ void Moves::follow(const Plan& plan) {
   if (plan.wakes && reserve_.plan(*plan.wakes)) reserve_at_ = {};
 }
 
-// True if the target has no room for the VM yet, or an earlier move to it still waits.
+// True if the target has no room for the VM yet, or an earlier move to it still waits. The relief
+// of an overload waits only for VMs that leave the target; otherwise the policy searches again.
 bool Moves::is_blocked(const Move& move) const {
   const Host& to = pool_.hosts.at(move.to);
-  const auto is_earlier = [&](const DeferredMove& other) { return other.move.to == move.to; };
-  return std::ranges::any_of(pool_.deferred, is_earlier) ||
-         to.admission.misfit(limits_for(move.motive, to.terms.admission),
-                             pool_.need_of(move.vm) + to.admission.queued());
+  const auto any_deferred = [&](const auto& test) {
+    return std::ranges::any_of(pool_.deferred, test);
+  };
+  const bool full = to.admission
+                        .misfit(limits_for(move.motive, to.terms.admission),
+                                pool_.need_of(move.vm) + to.admission.queued())
+                        .has_value();
+  if (move.motive != Motive::overload)
+    return full || any_deferred([&](const auto& other) { return other.move.to == move.to; });
+  return full && (!to.use.leaving.empty() ||
+                  any_deferred([&](const auto& other) { return other.from == move.to; }));
 }
 
-// A move that gets no room is dropped, and the policy plans again.
+// A move that gets no room in time is refused, and the policy plans again. A move that has waited
+// through a pause is dropped.
 void Moves::follow_deferred() {
+  constexpr Duration kPause{2'000};
   for (DeferredMove& deferred : std::exchange(pool_.deferred, {})) {
     const auto vm = pool_.vms.find(deferred.move.vm);
     const Host* to = pool_.find(deferred.move.to);
     if (vm == pool_.vms.end() || !to || vm->second.actor.state() != VmState::resting ||
-        vm->second.actor.host() != deferred.from)
+        vm->second.actor.host() != deferred.from || context_.now > deferred.until + kPause)
       continue;
     if (!to->use.leaving.empty()) deferred.until = context_.now + kRoomAppears;
-    if (!is_blocked(deferred.move))
-      follow(deferred.move);
-    else if (context_.now < deferred.until)
+    const bool fits = !to->admission.misfit(limits_for(deferred.move.motive, to->terms.admission),
+                                            pool_.need_of(deferred.move.vm));
+    if (context_.now < deferred.until && (!fits || is_blocked(deferred.move)))
       pool_.deferred.push_back(std::move(deferred));
+    else
+      follow(deferred.move);
   }
 }
 

@@ -61,9 +61,10 @@ TEST_CASE_FIXTURE(TwoHosts, "moves: a move to a full host waits for room, but no
   moves.plan();
   plan = {};
   CHECK(context.pool.deferred.size() == 1);
-  context.now += 1min;
+  context.now += 30s;
   moves.plan();
   CHECK(context.pool.deferred.empty());
+  CHECK(said(ReasonCode::cpu_does_not_fit) == 1);
   CHECK(context.pool.waiting().empty());
 }
 
