@@ -9,7 +9,7 @@ namespace {
 constexpr std::int64_t kFull = 1'000;
 
 std::int64_t share(std::int64_t used, std::int64_t most) {
-  return most > 0 ? used * kFull / most : kFull;
+  return most > 0 ? std::min(used, INT64_MAX / kFull) * kFull / most : kFull;
 }
 
 // How many empty hosts the VMs need in addition to the `free` memory of other hosts.
@@ -63,6 +63,7 @@ HostView ClusterView::read(const Host& host) const {
                .may_sleep = actor.sleeps_if_empty(),
                .refused_sleep = actor.power().refused_sleep()};
   if (actor.profile().powers_off()) out.watts.asleep = out.watts.off;
+  out.watts.asleep = std::min(out.watts.asleep, out.watts.idle / 2);  // the defaults fit servers
   return out;
 }
 

@@ -172,7 +172,9 @@ Kib Pool::memory_of(const VmId& id) const {
   return {std::min(std::max(used.count * kMarginPct / 100, least), vm.max_memory.count)};
 }
 
+// One migration that hangs must not make all others look too expensive.
 void MigrationSpeed::add(Kib copied, Duration took) {
+  took = std::min(took, 4 * time_for(copied) + std::chrono::seconds{10});
   copied_ = {copied_.count * 7 / 8 + std::min(copied.count, kMostAmount)};
   took_ = took_ * 7 / 8 + took;
 }

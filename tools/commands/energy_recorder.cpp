@@ -69,10 +69,12 @@ void EnergyRecorder::calibrate() {
   for (const auto& [id, host] : pool_().hosts) {
     const Watts& assumed = host.actor.config().watts;
     actors::ports::PowerModel model = fits_[id.text].model(assumed.model());
-    model.off = assumed.off;
+    model.off = model.asleep == assumed.asleep ? assumed.off : model.asleep;  // a host has one mode
     const Watts watts = Watts::of(model), known = host.watts();
     books_.calibrate(id, std::move(model));
-    if (!near(watts.idle, known.idle) || !near(watts.full, known.full)) calibrated_(id, watts);
+    if (!near(watts.idle, known.idle) || !near(watts.full, known.full) ||
+        !near(watts.asleep, known.asleep))
+      calibrated_(id, watts);
   }
 }
 

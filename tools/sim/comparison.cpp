@@ -116,8 +116,10 @@ std::vector<Score> scores_of(const std::vector<RunSummary>& rows) {
       out.push_back(score_of(row.policy, rows));
   const auto pack = std::ranges::find(out, "pack", &Score::policy);
   for (Score& it : out)
-    it.beats_pack = pack != out.end() && it.kwh < pack->kwh && it.lost_cpu_s < pack->lost_cpu_s &&
-                    it.migrations < pack->migrations;
+    it.beats_pack =
+        pack != out.end() && it.kwh <= pack->kwh && it.lost_cpu_s <= pack->lost_cpu_s &&
+        it.migrations <= pack->migrations &&
+        it.kwh + it.lost_cpu_s + it.migrations < pack->kwh + pack->lost_cpu_s + pack->migrations;
   return out;
 }
 
