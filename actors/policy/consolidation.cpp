@@ -19,6 +19,11 @@ bool is_quiet(const HostView& view) {
          host.use.leaving.empty() && host.admission.newcomers().empty();
 }
 
+// 0 if no spares are wanted.
+std::int64_t hosts_with_spares(ClusterView& cluster) {
+  return cluster.settings().power.failover_hosts > 0 ? cluster.hosts_needed() : 0;
+}
+
 bool keeps_a_vm(const Pool& pool, const Host& host) {
   return std::ranges::any_of(host.use.sorted, [&](const VmId& vm) {
     return pool.vms.at(vm).actor.state() == VmState::unmanaged;
@@ -63,15 +68,17 @@ Duration Consolidation::horizon(const HostView& host) const {
   return 1h + std::min<Duration>(age, 12h);
 }
 
-// What a drain saves within an hour if the other hosts have room, in mJ. Its load costs as much
-// there.
+// Ranks the drains by what they save within an hour, in mJ. A full host counts half, because its
+// VMs are less likely to fit elsewhere.
 std::int64_t Consolidation::promise(const HostView& host) const {
   VmView all;
   all.migration_takes = cluster_.pool().speed.time_for(host.memory) / host.vms;
   const std::int64_t empty_pct = 100 - std::min<std::int64_t>(host.fullness() / 20, 50);
-  return CostModel::to_keep_on(host) * 36 * empty_pct - packer_.model().migration(all) * host.vms;
+  return CostModel::to_keep_on(host) * (1h / 1s) * empty_pct / 100 -
+         packer_.model().migration(all) * host.vms;
 }
 
+// A quick and generous check, before the search.
 bool Consolidation::may_fit_elsewhere(const HostView& host) const {
   std::int64_t cpu = 0, memory = 0;
   for (const HostView* other : packer_.targets()) {
@@ -85,21 +92,20 @@ bool Consolidation::may_fit_elsewhere(const HostView& host) const {
 }
 
 bool Consolidation::keeps_spares(std::int64_t most_hosts) const {
-  return (cluster_.settings().power.failover_hosts == 0 || cluster_.hosts_needed() <= most_hosts) &&
+  return hosts_with_spares(cluster_) <= std::max<std::int64_t>(most_hosts, 0) &&
          (headroom_ == Mcores{} || cluster_.free_cpu() >= headroom_);
 }
 
 Reason Consolidation::sum(ReasonCode code, const Packer::Mark& since) const {
   const Cost cost = packer_.since(since);
-  const auto moves = static_cast<std::int64_t>(cluster_.steps() - since.steps);
+  const auto moves = std::ssize(cluster_.planned().targets) - since.moved;
   return {code, {-cost.power, cost.shortage, moves, cost.migrations}};
 }
 
-// Not if the host would then stay awake as a spare.
+// A host is not emptied if it would then stay awake as a spare.
 bool Consolidation::drain(HostView& host) {
   if (!may_fit_elsewhere(host)) return false;
-  const std::int64_t needed =
-      cluster_.settings().power.failover_hosts > 0 ? cluster_.hosts_needed() : 0;
+  const std::int64_t needed = hosts_with_spares(cluster_);
   const Packer::Mark before = packer_.mark();
   if (!packer_.drain(host, horizon(host))) return false;
   if (!keeps_spares(needed - 1)) return packer_.undo(before), false;
@@ -108,8 +114,7 @@ bool Consolidation::drain(HostView& host) {
 }
 
 void Consolidation::replace_by(HostView& spare) {
-  const std::int64_t needed =
-      cluster_.settings().power.failover_hosts > 0 ? cluster_.hosts_needed() : 0;
+  const std::int64_t needed = hosts_with_spares(cluster_);
   const Packer::Mark before = packer_.mark();
   packer_.open(spare);
   Duration shortest = Duration::max();
@@ -131,8 +136,8 @@ void Consolidation::replace_by(HostView& spare) {
   drains_.insert(drains_.end(), drains.begin(), drains.end());
 }
 
-// Many VMs do not follow a few that can return soon. So a small host that must only wait takes
-// none.
+// A host with few VMs may only wait for the end of a hold. It takes no VMs meanwhile, because its
+// own drain will be cheaper.
 std::vector<Note> Consolidation::run(std::int64_t& turn) {
   std::vector<std::pair<std::int64_t, HostView*>> ranked, waiting;
   for (HostView& host : cluster_.hosts()) {

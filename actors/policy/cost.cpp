@@ -42,12 +42,12 @@ std::int64_t expected_excess(std::int64_t mean, std::int64_t variance, std::int6
 //
 // A single peak may return, too, so a quarter of the highest counts. But not in the first half hour
 // of a new history, when the VMs boot.
-Mcores peak_excess(const Series& series, Mcores capacity) {
+Peaks peaks_of(const Series& series, Mcores limit) {
   std::int64_t sum = 0, peak = 0, largest = 0, pause = 0, longest = 0, slots = 0;
   std::int64_t recorded = series.front() > 0 ? kSlotsOfHour : 0, highest = 0;
   for (const std::int64_t load : series) {
     if (recorded > 0 || load > 0) ++recorded;
-    if (const std::int64_t excess = load - capacity.count; excess > 0) {
+    if (const std::int64_t excess = load - limit.count; excess > 0) {
       if (pause > 0) peak = 0;
       if (slots > 0) longest = std::max(longest, pause);
       if (recorded > kSlotsOfHour / 2) highest = std::max(highest, excess);
@@ -60,7 +60,9 @@ Mcores peak_excess(const Series& series, Mcores capacity) {
     if (sum > 0) ++slots;
   }
   const bool goes_on = longest > 0 && pause <= longest * 3 / 2 + 2;
-  return {(goes_on ? (sum - largest) / slots : 0) + highest / 4};
+  return {{(goes_on ? (sum - largest) / slots : 0) + highest / 4},
+          goes_on,
+          longest > 0 || (sum > 0 && pause > 0)};
 }
 
 CostModel::CostModel(ClusterView& cluster, Shortage shortage)
@@ -79,6 +81,14 @@ CostModel::CostModel(ClusterView& cluster, Shortage shortage)
   core_ = std::min(of_core * cluster.settings().pack_performance, kMostPrice);
 }
 
+Mcores CostModel::overload_limit(const HostView& host) const {
+  return {host.capacity.count * cluster_.settings().pack_overload_now_pct / 100};
+}
+
+Peaks CostModel::peaks(const HostView& host) const {
+  return peaks_of(cluster_.series(host), overload_limit(host));
+}
+
 std::int64_t CostModel::price(std::int64_t lacking_mcores) const {
   return std::clamp<std::int64_t>(lacking_mcores, 0, kMostMcores) * core_ / 1'000;
 }
@@ -89,7 +99,7 @@ Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
   const std::int64_t capacity = std::max<std::int64_t>(host.capacity.count, 1);
   const std::int64_t load = std::min(cpu.usual.count, kMostMcores);
   Cost out{.power = std::min((host.watts.full - host.watts.idle) * load / capacity, kMostPrice)};
-  const std::int64_t limit = capacity * cluster_.settings().pack_overload_now_pct / 100;
+  const std::int64_t limit = overload_limit(host).count;
   if (shortage_ != Shortage::expected)
     out.shortage += price(cpu.now.count - std::min((host.most.cpu.count + 2 * limit) / 3, limit));
   if (shortage_ == Shortage::present) return out;
@@ -114,14 +124,14 @@ Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int6
   if (excess_kib > 0 && shortage_ != Shortage::expected &&
       cluster_.pool().short_of_memory(*host.host))
     out.shortage += price(1'000 + excess_kib / 1'024);
-  if (shortage_ == Shortage::present || cpu.peak <= host.capacity) return out;
+  if (shortage_ == Shortage::present || cpu.peak <= overload_limit(host)) return out;
   Series sum = cluster_.series(host);
   for (const VmView* vm : vms) {
     const Series& own = cluster_.series(*vm);
     for (std::size_t slot = 0; slot < sum.size(); ++slot)
       sum[slot] += own[slot] * static_cast<std::int32_t>(times);
   }
-  out.shortage += price(peak_excess(sum, host.capacity).count);
+  out.shortage += price(peaks_of(sum, overload_limit(host)).expected.count);
   return out;
 }
 

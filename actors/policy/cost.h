@@ -32,6 +32,14 @@ enum class Shortage {
   both
 };
 
+/// The times in which a series was above a limit.
+struct Peaks {
+  Mcores expected;      ///< the load above the limit that they let us expect, on average
+  bool repeat = false;  ///< they come again and again, and have not stopped
+  bool ended = false;   ///< at least one is over
+};
+Peaks peaks_of(const Series& series, Mcores limit);
+
 class CostModel {
  public:
   CostModel(ClusterView& cluster, Shortage shortage);
@@ -41,6 +49,8 @@ class CostModel {
   Cost of(const HostView& host, std::span<VmView* const> vms = {}, std::int64_t times = 1) const;
   /// Like of(), but fast: it does not look for peaks that repeat.
   std::int64_t estimate(const HostView& host, const CpuDemand& cpu) const;
+  /// The peaks above the overload limit that the host's VMs have had together.
+  Peaks peaks(const HostView& host) const;
   /// What the host uses more if it is on and idle, in mW.
   static std::int64_t to_keep_on(const HostView& host);
   /// In mJ.
@@ -48,6 +58,7 @@ class CostModel {
 
  private:
   Cost smooth(const HostView& host, const CpuDemand& cpu) const;
+  Mcores overload_limit(const HostView& host) const;
   std::int64_t price(std::int64_t lacking_mcores) const;
 
   ClusterView& cluster_;
@@ -55,8 +66,5 @@ class CostModel {
   std::int64_t core_ = 0;  ///< mW for each core that VMs lack
   std::int64_t idle_ = 0;  ///< mW of an average host
 };
-
-/// The load above `capacity` that the peaks of the series let us expect, on average.
-Mcores peak_excess(const Series& series, Mcores capacity);
 
 }  // namespace actors

@@ -5,6 +5,7 @@
 #include "actors/policy/consolidation.h"
 #include "actors/policy/reserve.h"
 #include "actors/pool/doubt.h"
+#include "actors/ports/text.h"
 
 namespace actors {
 
@@ -13,8 +14,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// A move that ends a shortage must pay within this time.
-constexpr Duration kPeakLasts = 5min;
+// A move that ends a shortage must pay within these times.
+constexpr Duration kPeakLasts = 5min, kRepeatsLast = 1h;
 
 // A VM that is alone on its host would need as much elsewhere, unless it has to wait for CPU.
 bool is_overloaded(const Pool& pool, const Host& host) {
@@ -62,6 +63,52 @@ bool is_too_full(ClusterView& cluster, const HostView& host) {
          (host.memory > host.most.memory && cluster.pool().short_of_memory(*host.host));
 }
 
+bool waits_for_a_boot(const VmViews& vms) {
+  return std::ranges::any_of(vms, [&](const VmView* vm) {
+    return !vm->host->awake && vm->host->host->actor.ready_in() >= kSlowWake;
+  });
+}
+
+// A wrong forecast must not keep a host overloaded, nor make it wait for a boot. So the search is
+// repeated without the history if it has found no place, or only a slow one.
+void end_overload(ClusterView& cluster, HostView& host, const Packer::Why& why) {
+  const std::size_t before = cluster.steps();
+  const VmViews vms = cluster.vms_on(host);
+  Packer{cluster, Shortage::both}.relieve(host, Motive::overload, kPeakLasts, why);
+  if (waits_for_a_boot(vms)) {
+    cluster.undo(before);
+    Packer{cluster, Shortage::present}.relieve_at_once(host, kPeakLasts, why);
+    Packer{cluster, Shortage::both}.relieve(host, Motive::overload, kPeakLasts, why);
+  }
+  if (is_too_full(cluster, host))
+    Packer{cluster, Shortage::present}.relieve(host, Motive::overload, 12h, why);
+}
+
+// Tickets are given in the order of the requests. So the VMs of a drain leave the queue of a host
+// that an overload needs. A later review drains again.
+std::vector<Stay> give_way(const Pool& pool, const std::vector<Move>& moves) {
+  std::vector<Stay> out;
+  for (const VmId& id : pool.in_state(VmState::asking)) {
+    const VmActor& vm = pool.vms.at(id).actor;
+    const auto urgent = std::ranges::find_if(moves, [&](const Move& move) {
+      return move.motive == Motive::overload && move.to == vm.target();
+    });
+    if (vm.motive() == Motive::drain && urgent != moves.end())
+      out.push_back({id,
+                     {.code = ReasonCode::makes_room_for,
+                      .about = urgent->to.text,
+                      .detail = as_name(pool.name_of_vm(urgent->vm))}});
+  }
+  return out;
+}
+
+// After a restart, the hosts learn what the saved histories expect only at the end of a slot.
+bool waits_for_history(const ClusterView& cluster, Instant began) {
+  return cluster.now() - began < kSlot + cluster.settings().window &&
+         std::ranges::any_of(
+             cluster.pool().history.vms, [](const auto& vm) { return vm.second.length() > 3; });
+}
+
 // Moves VMs away before a peak that is likely. A saturated host is left to the rules for overloads,
 // which call off their moves when the load falls.
 void rebalance(ClusterView& cluster) {
@@ -72,15 +119,27 @@ void rebalance(ClusterView& cluster) {
     if (host.cpu.peak + host.cpu.rise <= host.most.cpu) continue;
     if (!packer) packer.emplace(cluster, Shortage::expected);
     if (packer->model().of(host).shortage < host.watts.idle / 2) continue;
-    packer->relieve(host, Motive::rebalance, kPeakLasts, [&](const VmView&) {
-      return Reason{.code = ReasonCode::peak_expected, .about = host.host->name().text};
-    });
+    packer->relieve(
+        host, Motive::rebalance, packer->model().peaks(host).repeat ? kRepeatsLast : kPeakLasts,
+        [&](const VmView&) {
+          return Reason{.code = ReasonCode::peak_expected, .about = host.host->name().text};
+        });
   }
+}
+
+// Includes the VMs that are about to leave.
+bool has_had_a_peak(const ClusterView& cluster, const Host& host) {
+  const Pool& pool = cluster.pool();
+  Series sum{};
+  for (const VmId& vm : host.use.sorted)
+    if (const LoadHistory* history = pool.history.find(vm)) history->add_to(sum, pool.history.slot);
+  return peaks_of(sum, pool.capacity(host)).ended;
 }
 
 // Nobody knows how much CPU the VMs of a saturated host lack. If hosts wake slowly and the guess is
 // too low, a second wake costs much more than a host that wakes in vain. So we prepare for twice
-// the load. A host that has never woken shows that it is slow while it wakes.
+// the load, unless an earlier peak has shown that these pass. A host that has never woken shows
+// that it is slow while it wakes.
 Mcores unknown_need(ClusterView& cluster) {
   Mcores lack;
   bool slow = false;
@@ -89,7 +148,8 @@ Mcores unknown_need(ClusterView& cluster) {
     const bool relieved = std::ranges::any_of(host.use.leaving, [&](const VmId& vm) {
       return cluster.pool().vms.at(vm).actor.motive() == Motive::overload;
     });
-    if (view.awake && (relieved || is_overloaded(cluster.pool(), host)))
+    if (view.awake && (relieved || is_overloaded(cluster.pool(), host)) &&
+        !has_had_a_peak(cluster, host))
       lack = lack + host.load.demand().lack;
     if (view.wait && host.actor.state() == HostState::waking)
       slow |= host.actor.profile().is_slow() || cluster.now() - host.actor.since() >= kSlowWake;
@@ -129,12 +189,11 @@ Plan Pack::plan(ClusterView& cluster) {
   if (cluster.steps() == 0 && cluster.now() < review_at_) return plan;
   if (cluster.steps() == 0) review(cluster, plan);
   plan.moves = cluster.moves();
+  plan.stays = give_way(cluster.pool(), plan.moves);
   plan.wakes = wakes_for(cluster, headroom_);
   return plan;
 }
 
-// If the history finds no good place, the second search forgets it. So a wrong forecast cannot keep
-// a host overloaded.
 void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
   constexpr Duration kRetry = 3s;
   const Pool& pool = cluster.pool();
@@ -145,9 +204,7 @@ void Pack::relieve(ClusterView& cluster, const Host& host, Plan& plan) {
     const Packer::Why why = [&](const VmView& vm) { return why_it_leaves(pool, host, vm.id); };
     stuck = {cluster.now() + kRetry, why_in_doubt(pool, host.name())};
     if (!stuck.why && is_too_full(cluster, view)) {
-      Packer{cluster, Shortage::both}.relieve(view, Motive::overload, kPeakLasts, why);
-      if (is_too_full(cluster, view))
-        Packer{cluster, Shortage::present}.relieve(view, Motive::overload, 12h, why);
+      end_overload(cluster, view, why);
       if (cluster.steps() == before && host.use.leaving.empty())
         stuck.why = why_none_left(cluster, view);
     }
@@ -165,7 +222,7 @@ void Pack::review(ClusterView& cluster, Plan& plan) {
   observe_growth(cluster);
   rebalance(cluster);
   review_at_ = now + std::clamp<Duration>((now - *began_) / 4, kSoonest, kEvery);
-  if (cluster.steps() > 0) return;
+  if (cluster.steps() > 0 || waits_for_history(cluster, *began_)) return;
   Consolidation consolidation{cluster, *began_, headroom_};
   plan.drains = consolidation.run(next_drain_);
   const auto moves = static_cast<std::int64_t>(cluster.steps());
@@ -174,7 +231,7 @@ void Pack::review(ClusterView& cluster, Plan& plan) {
 }
 
 // The empty host that wakes first says how long the load can grow. No host can claim more headroom
-// than two usual hosts have.
+// than two usual hosts have. A little growth fits above the admission limit.
 void Pack::observe_growth(ClusterView& cluster) {
   constexpr Duration kHostsReport = 1min;  // after a start; their first samples are no growth
   if (cluster.now() - *began_ < kHostsReport) return;
@@ -198,7 +255,7 @@ void Pack::observe_growth(ClusterView& cluster) {
   growth_.observe(cluster.now(), load, fastest->second);
   const auto usual = sizes.begin() + (std::ssize(sizes) - 1) / 2;
   std::ranges::nth_element(sizes, usual);
-  headroom_ = std::min(growth_.likely(), *usual + *usual);
+  headroom_ = {std::clamp<std::int64_t>(growth_.likely().count - usual->count / 10, 0, 2 * usual->count)};
 }
 
 std::vector<Reason> Pack::explain(ClusterView& cluster, const Host& host) const {

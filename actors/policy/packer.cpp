@@ -247,6 +247,11 @@ void Packer::relieve(HostView& host, Motive motive, Duration horizon, const Why&
   }
 }
 
+void Packer::relieve_at_once(HostView& host, Duration horizon, const Why& why) {
+  std::erase_if(targets_, [](const HostView* target) { return !target->awake; });
+  shed({host, Motive::overload, horizon, why, false});
+}
+
 // Hosts are of one kind if neither the cost nor the filters are likely to tell them apart.
 std::vector<HostView*> Packer::spare_kinds() const {
   const bool rotate = cluster_.settings().power.rotate;

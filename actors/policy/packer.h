@@ -16,6 +16,8 @@ class Packer {
   /// hosts, and for an overload also makes room on others. `why` gives the reason for each VM.
   using Why = std::function<Reason(const VmView&)>;
   void relieve(HostView& host, Motive motive, Duration horizon, const Why& why);
+  /// Like relieve(), but only to hosts that are awake and in use.
+  void relieve_at_once(HostView& host, Duration horizon, const Why& why);
 
   /// Moves all VMs of the host to hosts in use. Returns the change of the cost. None: nothing was
   /// moved, because they do not fit, or the drain cannot pay within `horizon`.
@@ -28,10 +30,13 @@ class Packer {
 
   struct Mark {
     std::size_t steps;
+    std::int64_t moved;  ///< VMs that are to end on another host
     Cost cost;
     std::vector<HostView*> targets;
   };
-  Mark mark() const { return {cluster_.steps(), cost_, targets_}; }
+  Mark mark() const {
+    return {cluster_.steps(), std::ssize(cluster_.planned().targets), cost_, targets_};
+  }
   void undo(const Mark& mark);
   /// How the cost has changed since the mark.
   Cost since(const Mark& mark) const { return cost_ - mark.cost; }

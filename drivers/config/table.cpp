@@ -83,7 +83,7 @@ Table policies(actors::Settings& s) {
        "used. Higher: more hosts stay awake, and overloads are rarer ([planner.md](planner.md))."},
       {"pack.overload_now", share(s.pack_overload_now_pct, 10, 100),
        "A host is overloaded if it uses this share of its CPU now, and `overload_average` over "
-       "`window`. VMs then leave until the rest need at most `admission.max_cpu`."},
+       "`window`. VMs then leave, as long as that pays."},
       {"pack.overload_average", share(s.pack_overload_average_pct, 10, 100),
        "See `overload_now`. Lower: shorter peaks cause migrations."},
       {"pack.memory_overcommit", share(s.memory_overcommit_pct, 100, 400),

@@ -46,6 +46,13 @@ TEST_CASE("history: after a week, Monday has a morning and Saturday has none") {
   CHECK(rise_at(12, 7 * 60 + 40) == Mcores{});
 }
 
+TEST_CASE("history: a nightly job of ten minutes is expected with its full load") {
+  LoadHistory history;
+  for (std::int64_t slot = 0; slot < 2 * kDay + 230; ++slot)
+    history.add(slot, {slot % kDay >= 250 && slot % kDay < 270 ? 6'000 : 50});
+  CHECK(history.outlook().rise > Mcores{5'500});
+}
+
 TEST_CASE("history: its size is bounded, whatever the loads and the clock do") {
   LoadHistory history = desktop(20 * kDay);
   history.add(INT32_MAX, {INT64_MAX});
@@ -56,7 +63,7 @@ TEST_CASE("history: its size is bounded, whatever the loads and the clock do") {
 
 TEST_CASE("history: peaks that repeat count more than one, until they have stopped") {
   const auto excess = [](const std::vector<std::size_t>& slots) {
-    return peak_excess(peaks_at(slots), {1'000});
+    return peaks_of(peaks_at(slots), {1'000}).expected;
   };
   CHECK(excess({}) == Mcores{});
   CHECK(excess({325, 335, 345, 355}) > excess({355}));
@@ -64,8 +71,8 @@ TEST_CASE("history: peaks that repeat count more than one, until they have stopp
   CHECK(excess({355}) > Mcores{});
   Series boot{};
   boot[350] = 2'000;
-  CHECK(peak_excess(boot, {1'000}) == Mcores{});
-  CHECK(peak_excess(peaks_at({345, 355}), {2'000}) == Mcores{});
+  CHECK(peaks_of(boot, {1'000}).expected == Mcores{});
+  CHECK(peaks_of(peaks_at({345, 355}), {2'000}).expected == Mcores{});
 }
 
 TEST_CASE("history: it follows a VM to another host, and survives a restart") {

@@ -492,3 +492,49 @@ TEST_CASE("pack: a VM that fills its host alone does not move to an equal host")
   world.run(10min);
   CHECK(world.migrations().empty());
 }
+
+TEST_CASE("pack: a forecast does not make an overload wait for a boot") {
+  Settings settings = equal_hosts(3);
+  settings.power.max_cycles = 0;
+  World world{settings};
+  world.hardware("h3").resume_takes = 4min;
+  world.add("a", "h1", 500);
+  world.add("b", "h1", 300);
+  world.add("c", "h2", 800);
+  world.run(5min);
+  world.give(input::WakeTestAsked{{"h3"}});  // so that nemuri knows how slow it is
+  world.run(1h);
+  world.vm("c").unmovable = "stays";
+  world.load("c", 10);  // its history still says 0.8 cores
+  world.load("b", 500);
+  CHECK(world.run_until([&] { return world.place("a") != world.place("b"); }, 1min));
+}
+
+TEST_CASE("pack: the VMs of a drain leave the queue of a host that an overload needs") {
+  Bench bench = full_host();
+  bench.add(kSecond);
+  bench.add(kThird);
+  bench.vm("c", kSecond, 10);
+  bench.vm("d", kThird, 10);
+  bench.tell("d", Queued{kSecond, Motive::drain, {}});
+  const auto plan = bench.plan();
+  REQUIRE(plan.size() == 2);
+  CHECK(std::get<Stay>(plan[0]).vm == vm_id("d"));
+  CHECK(std::get<Move>(plan[1]).to == kSecond);
+}
+
+TEST_CASE("pack: a restart does not empty the host that the history keeps for a peak") {
+  World world{equal_hosts(2)};
+  world.add("a", "h1");
+  world.add("b", "h1");
+  for (int peak = 0; peak < 10; ++peak) {
+    world.load_all(800);
+    world.run(2min);
+    world.load_all(50);
+    world.run(3min);
+  }
+  REQUIRE(world.place("a") != world.place("b"));
+  world.run_without_controller(1s);
+  world.run(2min);
+  CHECK(world.migrations().empty());
+}
