@@ -9,6 +9,7 @@ int main(int argc, char** argv) try {
   int exit_code = 0;
   command_line::add_agent(app, exit_code);
   CLI::App& agent = *app.get_subcommand("agent")->name("nemuri-agent");
+  agent.set_version_flag("--version", "nemuri-agent " NEMURI_VERSION, "Print the version");
   try {
     agent.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
