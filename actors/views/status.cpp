@@ -5,6 +5,7 @@
 #include "actors/pool/doubt.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "actors/views/power_status.h"
 
 namespace actors {
 
@@ -37,36 +38,6 @@ Json admission_status(const Host& host) {
           {"reserved_kib", promised.memory.count}};
 }
 
-Json wake_method_status(const WakeMethodRecord& method) {
-  Json out{{"name", method.name}, {"tried", method.tried}, {"woke", method.woke}};
-  if (method.tried > 0) out["reliability_pct"] = method.woke * 100 / method.tried;
-  for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
-    if (const auto took = method.took.percentile(pct)) out[key] = took->count();
-  return out;
-}
-
-// How reliably the host wakes (power.wake_test.mode).
-Json power_status(Instant now, const Pool& pool, const Host& host) {
-  const HostRecord& wakes = host.actor.record();
-  Json out{{"may_sleep", host.actor.may_sleep()}};
-  if (const std::string duties = host.actor.duties(); !duties.empty()) out["duties"] = duties;
-  out["sleep_mode"] = name_of(host.actor.profile().mode);
-  if (const auto works = wakes.alarm_works()) out["alarm_works"] = *works;
-  out["wake_tested"] = wakes.proven(now, pool.settings.power);
-  if (wakes.woke_at()) out["woke_ms_ago"] = age(now, *wakes.woke_at());
-  out["sleeps"] = wakes.sleeps();
-  out["tried"] = wakes.tried();
-  out["woke"] = wakes.woken();
-  if (const auto pct = wakes.reliability_pct()) out["reliability_pct"] = *pct;
-  for (const auto& [key, pct] : {std::pair{"p50_ms", 50}, std::pair{"p95_ms", 95}})
-    if (const auto took = wakes.wake_times().percentile(pct)) out[key] = took->count();
-  out["reserve"] = host.reserve;
-  out["wake_methods"] = Json::array();
-  for (const WakeMethodRecord& method : wakes.methods())
-    out["wake_methods"].push_back(wake_method_status(method));
-  return out;
-}
-
 Json maintenance_status(Instant now, const HostRecord& record) {
   Json out{{"why", "its maintenance to end"}};
   if (const auto until = record.maintenance_until()) out["clears_in_ms"] = age(*until, now);
@@ -85,6 +56,8 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   if (const auto pct = pool.load_pct(host)) out["load_pct"] = *pct;
   out["memory_kib"] = host.actor.info() ? host.actor.info()->memory.count : 0;
   out["allocated_kib"] = host.use.memory.count;
+  out["memory_used_kib"] = pool.memory_of(host).count;
+  out["memory_limit_kib"] = host.terms.admission.most.memory.count;
   out["vms"] = host.use.residents.size();
   out["needed_by"] = Pool::needed_by(host);
   out["maintenance"] = host.actor.in_maintenance();
@@ -111,6 +84,15 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
     out["waits"] = wait_of(now, *why);
   out["admission"] = admission_status(host);
   return out;
+}
+
+void add_deferred_move(Json& out, const Pool& pool, const VmId& id) {
+  for (const DeferredMove& deferred : pool.deferred) {
+    if (deferred.move.vm != id || out.contains("target")) continue;
+    out["target"] = deferred.move.to.text;
+    out["waits"] = {
+        {"why", "room on " + deferred.move.to.text + "; other VMs must leave it first"}};
+  }
 }
 
 Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
@@ -143,6 +125,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
     out["waits"] = wait_of(now, *reason);
   else if (known && host->second.actor.in_maintenance() && vm.last_error)
     out["waits"] = {{"why", *vm.last_error}};
+  if (vm.actor.state() == VmState::resting) add_deferred_move(out, pool, id);
   return out;
 }
 
@@ -273,7 +256,7 @@ Json status_of(Instant now, const Reconciler& reconciler, const std::vector<Host
 Json status_of(Instant now, const Reconciler& reconciler) {
   const Pool& pool = reconciler.pool();
   Json out = status_of(now, reconciler, {}, {});
-  for (const char* list : {"shut_off", "migrations", "alerts"})
+  for (const char* list : {"shut_off", "migrations", "restores", "alerts"})
     out[list] = Json::array();
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));
@@ -287,6 +270,9 @@ Json status_of(Instant now, const Reconciler& reconciler) {
     if (const VmEntry& vm = pool.inventory.at(id); vm.is_inherited())
       out["migrations"].push_back(saved_migration_status(pool, vm.operation->saved));
   add_manual_migrations(pool, out["migrations"]);
+  for (const auto& [id, restore] : pool.restores)  // after a failure, an alert tells of it
+    if (restore.failures == 0 && pool.vms.contains(id) && !pool.migration_of(id))
+      out["restores"].push_back({{"id", id.text()}, {"name", pool.name_of_vm(id)}});
   for (const Alert& alert : reconciler.alerts().open())
     out["alerts"].push_back(alert_status(now, alert));
   return out;
