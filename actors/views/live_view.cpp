@@ -41,6 +41,8 @@ Json host_view(Instant now, const Pool& pool, const EnergyBooks& books, const Ho
            {"c", host.load.latest().count},
            {"m", pool.capacity(host).count},
            {"k", host.actor.info() ? host.actor.info()->memory.count : 0},
+           {"u", pool.memory_of(host).count},
+           {"l", host.terms.admission.most.memory.count},
            {"v", Json::array()}};
   const PowerProfile& profile = host.actor.profile();
   if (profile.powers_off()) out["o"] = profile.up_takes.count();

@@ -30,11 +30,37 @@ class Web(RunningPool):
         until(lambda: browser.run(places) != before, "a VM has moved to another host")
         until(lambda: browser.run("return document.querySelectorAll('#lines li').length") > 0, "lines")
         self.assertRegex(browser.run("return document.getElementById('power').textContent"), r"\d+ W")
+        self.assertIn("Simulation", browser.run("return document.querySelector('header').innerText"))
+        self.check_memory_and_the_row_of_a_migration(browser)
+        self.check_the_row_of_a_broken_migration(browser)
         browser.run("document.querySelector('.vm').click()")
         until(lambda: "runs here" in browser.run("return document.body.innerText"), "a click explains the VM")
-        self.assertEqual(browser.run("""addLine({type: 'change', wall_ms: 0, actor: 'vm', name: 'x": NEEDS OPERATOR'});
+        self.assertEqual(browser.run("""addLine({type: 'change', wall_ms: 0, actor: 'vm', from: '', to: '', name: 'x": NEEDS OPERATOR'});
             return document.querySelector('#lines span').textContent"""), 'vm "x\': NEEDS OPERATOR"')
         self.assertEqual(browser.console(), [])
+
+    def check_memory_and_the_row_of_a_migration(self, browser):
+        memory = browser.run("return [...document.querySelectorAll('.figure.memory')].map(one => one.textContent)")
+        self.assertEqual(sum(float(text.removesuffix(" of 15.5 GiB")) for text in memory), 9)
+        rows = "return [...document.querySelectorAll('#lines li')].map(row => row.innerText.replace(/\\s+/g, ' '))"
+        moved = until(lambda: [row for row in browser.run(rows) if " moved " in row], "a row shows the migration")
+        self.assertRegex(moved[-1], r"vm \w+ moved (srv\d) → srv\d leaves \1, so that the host can sleep$")
+        self.assertIn("host srv0 unreachable → awake", " ".join(browser.run(rows)))
+        self.assertNotIn("switched", " ".join(browser.run(rows)))
+        browser.run("document.querySelectorAll('.journey summary').forEach(row => row.click())")
+        self.assertRegex(" ".join(browser.run(rows)), "copying → switched.*resumed → complete")
+
+    def check_the_row_of_a_broken_migration(self, browser):
+        def row_after(actor, before, after, text):
+            line = {"type": "change", "wall_ms": 0, "actor": actor, "id": "1", "vm": "1", "name": "a", "host": "h1",
+                    "from": before, "to": after, "text": text}
+            return browser.run("""addLine(arguments[0]);
+                return [...document.querySelectorAll('#lines li:first-child summary span')].map(one => one.textContent)""", line)
+
+        row_after("vm", "resting", "waiting", "h1 is overloaded")
+        self.assertEqual(row_after("vm", "waiting", "moving", "starts"), ["vm a", "moving from h1", "h1 is overloaded"])
+        self.assertEqual(row_after("migration", "resumed", "stranded", "NEEDS OPERATOR"), ["vm a", "stranded, from h1", "NEEDS OPERATOR"])
+        self.assertEqual(row_after("vm", "stranded", "resting", "it failed"), ["vm a", "stayed on h1", "it failed"])
 
     def test_only_this_machine_is_answered_and_nothing_can_be_changed(self):
         self.assertEqual(self.ask("/", Host="evil.example").status, 403)

@@ -22,11 +22,13 @@ constexpr reactor::Duration kBetweenViews{1'000};
 }  // namespace
 
 LivePage::LivePage(reactor::Loop& loop, const std::string& listen,
-                   const actors::Controller& controller, const EnergyRecorder& energy)
+                   const actors::Controller& controller, const EnergyRecorder& energy,
+                   bool simulated)
     : loop_(loop),
       listen_(listen),
       controller_(controller),
       energy_(energy),
+      simulated_(simulated),
       server_(loop, listen, "/events", [this](const std::string& path) { return answer(path); }),
       timer_(loop, [this] {
         if (server_.has_listeners()) server_.publish("pool", view());
@@ -76,7 +78,7 @@ const std::string& LivePage::history() {
   for (const std::string& line : lines_)
     out += line + ',';
   if (out.ends_with(',')) out.pop_back();
-  return out += "]}";
+  return out += simulated_ ? "],\"simulated\":true}" : "]}";
 }
 
 std::string LivePage::view() const {

@@ -13,7 +13,7 @@ namespace commands {
 class LivePage {
  public:
   LivePage(reactor::Loop& loop, const std::string& listen, const actors::Controller& controller,
-           const EnergyRecorder& energy);
+           const EnergyRecorder& energy, bool simulated);
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
@@ -34,6 +34,7 @@ class LivePage {
   const std::string listen_;
   const actors::Controller& controller_;
   const EnergyRecorder& energy_;
+  const bool simulated_;
   actors::TurnTimes turns_;
   std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later
   std::string history_;            ///< built at most once a second, however many ask for it

@@ -84,7 +84,7 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
           loop, config_.drivers, hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
-      page_(loop, config_.drivers.web_listen, controller_, energy_),
+      page_(loop, config_.drivers.web_listen, controller_, energy_, !options_.simulate.empty()),
       requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   loop_.on_tick([this] { controller_.tick(); });

@@ -2,7 +2,7 @@
 // tail. Names from the pool go into the page as text only, never as HTML.
 "use strict";
 
-const MANY_HOSTS = 24, ROWS_OF_VMS = 3, LINES_KEPT = 100, BETWEEN_POINTS_MS = 10000;
+const MANY_HOSTS = 24, ROWS_OF_VMS = 3, LINES_KEPT = 100, STEPS_KEPT = 50, BETWEEN_POINTS_MS = 10000;
 const LEAST_WAIT = 50; // thousandths of a core; every VM waits a little, even on an idle host
 const OF_POWEROFF = { suspending: "shutting down", asleep: "off", waking: "booting" };
 const hosts = new Map(), vms = new Map();
@@ -20,6 +20,7 @@ const asName = (name) => (/^[!#-~]+$/.test(name) ? name : `"${name.replaceAll('"
 const count = (number, word) => `${number} ${word}${number === 1 ? "" : "s"}`;
 const watts = (mw) => (mw < 1e6 ? `${Math.round(mw / 1000)} W` : `${(mw / 1e6).toFixed(2)} kW`);
 const kwh = (joules) => (joules < 3.6e5 ? `${(joules / 3600).toFixed(1)} Wh` : `${(joules / 3.6e6).toFixed(2)} kWh`);
+const gib = (kib) => (kib / 1048576).toFixed(kib < 100 * 1048576 ? 1 : 0);
 const percent = (part, whole) => (whole > 0 ? `${Math.round((100 * part) / whole)} %` : "-");
 
 function age(ms) {
@@ -59,13 +60,26 @@ function showFigures(pool) {
 
 // ---- hosts and VMs
 
+function makeGauge(parent, name, kind, meaning) {
+  const label = make(parent, "small"), bar = make(parent, "div", `bar ${kind}`), figure = make(parent, "small", `figure ${kind}`);
+  label.textContent = name;
+  label.title = bar.title = meaning;
+  return { bar: make(bar, "i"), figure };
+}
+
+function showGauge(gauge, used, most, text) {
+  gauge.bar.style.width = `${most ? Math.min(100, (100 * used) / most) : 0}%`;
+  gauge.figure.textContent = most ? text : "-";
+}
+
 function hostBox(name) {
   const box = make(find("hosts"), "article", "host");
-  const title = make(box, "h3");
+  const title = make(box, "h3"), gauges = make(box, "div", "gauges");
   make(title, "span").textContent = name;
   const known = { box, state: make(title, "small"), power: make(title, "small"),
-                  load: make(make(box, "div", "load"), "i"), vms: make(box, "div", "vms"), why: make(box, "p", "why") };
-  known.load.parentNode.title = "CPU in use";
+                  load: makeGauge(gauges, "CPU", "load", "CPU in use"),
+                  memory: makeGauge(gauges, "Memory", "memory", "Memory that the VMs have or use, of the most that nemuri admits here"),
+                  vms: make(box, "div", "vms"), why: make(box, "p", "why") };
   explainOnClick(box, name);
   hosts.set(name, known);
   return known;
@@ -76,7 +90,8 @@ function showHost(host) {
   known.box.className = `host ${host.s}`;
   known.state.textContent = `${(host.o !== undefined && OF_POWEROFF[host.s]) || host.s.replace("_", " ")} ${age(host.f)}`;
   known.power.textContent = host.w === undefined ? "" : (host.e ? "~" : "") + watts(host.w);
-  known.load.style.width = `${host.m && host.s === "awake" ? Math.min(100, (100 * host.c) / host.m) : 0}%`;
+  showGauge(known.load, host.c, host.s === "awake" ? host.m : 0, percent(host.c, host.m));
+  showGauge(known.memory, host.u, host.l, `${gib(host.u)} of ${gib(host.l)} GiB`);
   known.why.textContent = known.why.title = host.y || (host.o && host.s === "waking" ? `a boot takes about ${age(host.o)}` : "");
   for (const vm of host.v) showVm(known, host, vm);
 }
@@ -98,7 +113,7 @@ function showVm(host, { n, k }, [id, name, state, load, memory, wait]) {
   vm.style.setProperty("--load", Math.min(1, load / 1000).toFixed(2));
   vm.firstChild.textContent = name;
   const more = waits ? `, waits for ${(wait / 1000).toFixed(2)} more` : "";
-  vm.title = `${asName(name)} on ${n}: ${(load / 1000).toFixed(2)} cores${more}, ${(memory / 1048576).toFixed(1)} GiB, ${state}`;
+  vm.title = `${asName(name)} on ${n}: ${(load / 1000).toFixed(2)} cores${more}, ${gib(memory)} GiB, ${state}`;
   if (from) travel(vm, from);
 }
 
@@ -169,16 +184,67 @@ function addPoint(at, [now, all]) {
 
 // ---- the tail
 
+const ON_THE_WAY = ["asking", "waiting", "moving", "stranded"]; // states of a VM
+const USUAL_STEPS = ["moving", "copying", "switched", "resumed", "complete"];
+const journeys = new Map(); // the migrations that are not over, by the UUID of their VM
+const changeOf = (line) => (line.from === line.to ? line.to : `${line.from} → ${line.to}`).replaceAll("_", " ");
+
+// Writes four columns: when, who, what changed, and why.
+function writeColumns(parent, line, who, change, why) {
+  parent.replaceChildren();
+  make(parent, "time").textContent = clock(line.wall_ms);
+  make(parent, "span").textContent = who;
+  make(parent, "span", change === line.to ? "same" : "change").textContent = change;
+  make(parent, "span").textContent = why;
+}
+
+function makeRow(kind) {
+  const details = make(document.createElement("li"), "details", kind);
+  make(details, "summary");
+  return details;
+}
+
+function lineRow(line) {
+  const row = makeRow("");
+  writeColumns(row.firstChild, line, `${line.actor} ${asName(line.name)}`, changeOf(line), line.text);
+  make(row, "p").textContent = `${line.host ? `On ${line.host}, ` : ""}${new Date(line.wall_ms).toLocaleString()}`;
+  return row;
+}
+
+// The journey that this line begins or continues. Undefined: the line is not about a migration.
+function journeyOf(line) {
+  if (line.actor !== "vm" && line.actor !== "migration") return undefined;
+  const id = line.actor === "vm" ? line.id : line.vm;
+  const goesOn = line.actor === "migration" || ON_THE_WAY.includes(line.to);
+  if (goesOn && !journeys.has(id)) journeys.set(id, { row: makeRow("journey"), source: line.host });
+  const journey = journeys.get(id);
+  if (journey) journey.over = !goesOn;
+  if (journey?.over) journeys.delete(id);
+  return journey;
+}
+
+function stateOf(journey, line) {
+  if (line.actor === "vm" && line.to === "gone") return `gone from ${journey.source}`;
+  if (journey.over) return line.host === journey.source ? `stayed on ${journey.source}` : `moved ${journey.source} → ${line.host}`;
+  if (line.to === "asking" || line.to === "waiting") return `waits to leave ${journey.source}`;
+  return USUAL_STEPS.includes(line.to) ? `moving from ${journey.source}` : `${line.to}, from ${journey.source}`;
+}
+
+// While all goes well, the row says why the VM moves. Otherwise it shows the latest line.
+function journeyRow(journey, line) {
+  const changes = line.from !== line.to, arrived = journey.over && line.to === "resting" && line.host !== journey.source;
+  if (changes && line.to === "waiting") journey.motive = line.text;
+  const usual = changes && (USUAL_STEPS.includes(line.to) || arrived);
+  writeColumns(journey.row.firstChild, line, `vm ${asName(line.name)}`, stateOf(journey, line), (usual && journey.motive) || line.text);
+  writeColumns(make(journey.row, "div", "step"), line, line.actor, changeOf(line), line.text);
+  if (journey.row.childElementCount > 1 + STEPS_KEPT) journey.row.children[1].remove();
+  return journey.row;
+}
+
 function addLine(line) {
   if (line.type !== "change") return;
-  const item = document.createElement("li");
-  const details = make(item, "details"), summary = make(details, "summary");
-  make(summary, "time").textContent = clock(line.wall_ms);
-  make(summary, "span").textContent = `${line.actor} ${asName(line.name)}`;
-  make(summary, "span").textContent = line.text;
-  const change = line.from === line.to ? line.to : `${line.from} → ${line.to}`;
-  make(details, "p").textContent = `${change}${line.host ? `, on ${line.host}` : ""}. ${new Date(line.wall_ms).toLocaleString()}`;
-  find("lines").prepend(item);
+  const journey = journeyOf(line);
+  find("lines").prepend((journey ? journeyRow(journey, line) : lineRow(line)).parentNode);
   while (find("lines").childElementCount > LINES_KEPT) find("lines").lastChild.remove();
 }
 
@@ -187,7 +253,9 @@ function addLine(line) {
 async function begin() {
   const history = await (await fetch("history")).json();
   points = history.points.map(([at, now, all]) => [new Date(at), all / 1000, now / 1000]);
+  find("simulated").hidden = !history.simulated;
   find("lines").replaceChildren();
+  journeys.clear();
   history.lines.forEach(addLine);
   show(history.pool);
   drawChart();
