@@ -100,6 +100,7 @@ nemuri_tests(sim_command sim sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
 python_test(sim_live sim sim_live/live_test.py)
+python_test(sim_live_commands "sim;long" sim_live/commands_test.py)
 python_test(sim_cases sim sim_command/goals_test.py Cases.test_short)
 nemuri_tests(report sim report)
 
@@ -115,6 +116,7 @@ set_tests_properties(libvirt PROPERTIES ENVIRONMENT
                      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
 
 python_test(cli cli cli/cli_test.py)
+python_test(cli_replay "cli;long" cli/replay_test.py)
 # Of the scripts in tools/, and of what tests/lab/ is made of: no lab is needed.
 file(GLOB tools_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
 foreach(tools_test ${tools_tests})

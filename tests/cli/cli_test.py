@@ -4,6 +4,7 @@ import grp
 import itertools
 import json
 import os
+import re
 import resource
 import shutil
 import signal
@@ -16,9 +17,7 @@ import unittest
 
 NEMURI = os.environ["NEMURI"]
 LIMIT = 60  # seconds: beside builds one start took 13 s
-COMMANDS = ["run", "agent", "tail", "status", "explain", "energy", "report", "maintenance", "sleep", "create", "place",
-            "start", "migrate", "stop", "pool",
-            "replay", "join", "doctor", "wake", "power", "sim", "settings"]
+COMPLETION = os.path.join(os.path.dirname(__file__), "../../tools/debian/completions/nemuri")
 CONF = """pool: cli
 state_dir: {state}
 redis: {{listen: ""}}
@@ -33,12 +32,59 @@ def nemuri(*words, **more):
     return subprocess.run([NEMURI, *words], capture_output=True, text=True, timeout=LIMIT, **more)
 
 
+def listed(*group):
+    """The commands in the help of the program, or of a group."""
+    return re.findall(r"(?m)^  ([a-z]+(?: [a-z-]+)?)  ", nemuri(*group, "--help").stdout)
+
+
 class Usage(unittest.TestCase):
-    def test_help_has_an_example(self):
-        for command in COMMANDS:
-            done = nemuri(command, "--help")
+    def test_help_lists_each_command_once_in_a_section_and_each_has_an_example(self):
+        commands = listed()
+        self.assertEqual(len(commands), len(set(commands)))
+        self.assertLessEqual({"status", "start", "vm list", "pool pause", "power test", "agent"}, set(commands))
+        self.assertRegex(nemuri("help").stdout, r"(?s)\nSet up:\n.*\nWatch:\n  status .*\nVMs:\n.*\nHosts:\n")
+        self.assertNotIn("\nOther:", nemuri("help").stdout)
+        for command in commands:
+            done = nemuri(*command.split(), "--help")
             self.assertEqual(done.returncode, 0)
             self.assertRegex(done.stdout, rf"Examples?:\s+nemuri {command}\b")
+
+    def test_a_group_lists_its_commands(self):
+        self.assertLessEqual({"list", "start", "migrate"}, set(listed("vm")))
+        self.assertLessEqual({"list", "maintenance", "wake"}, set(listed("host")))
+        self.assertNotIn("wake", listed("vm"))
+        alone = nemuri("vm")
+        self.assertEqual((alone.returncode, alone.stderr), (2, nemuri("vm", "help").stdout))
+
+    def test_nouns_and_old_spellings_lead_to_the_same_command(self):
+        for words, command in (("vm start", "start"), ("host maintenance", "maintenance"), ("vm destroy", "stop"),
+                               ("host ready", "maintenance"), ("host explain", "explain"), ("explain vm", "explain")):
+            self.assertIn(f"nemuri {command}: cannot connect to /nonexistent",
+                          nemuri("--socket", "/nonexistent", *words.split(), "status").stderr)
+        self.assertEqual(nemuri("help", "vm", "start").stdout, nemuri("start", "--help").stdout)
+
+    def test_a_typo_gets_a_suggestion(self):
+        for words, meant in (("stauts", "nemuri status"), ("help enrgy", "nemuri energy"), ("vm strat a", "nemuri vm start"),
+                             ("pool puase", "nemuri pool pause"), ("tset", "nemuri power test"),
+                             ("status --jsno", "--json"), ("migrate --no-wiat", "--no-wait"), ("--verison", "--version")):
+            done = nemuri(*words.split())
+            self.assertEqual(done.returncode, 2)
+            self.assertRegex(done.stderr, f"^nemuri.*; did you mean `{meant}`\\?\n$")
+
+    def test_the_shell_completes_commands_and_options(self):
+        def offered(*words):
+            script = f'''nemuri() {{ "$NEMURI" "$@"; }}; . {COMPLETION}
+                COMP_WORDS=(nemuri "$@") COMP_CWORD=$#; _nemuri nemuri "${{!#}}"; echo "${{COMPREPLY[@]}}"'''
+            return subprocess.check_output(["bash", "-c", script, "bash", *words], text=True).split()
+
+        self.assertEqual(offered("po"), ["pool", "power"])
+        self.assertEqual(offered("vm", "st"), ["start", "stop"])
+        self.assertEqual(offered("pool", "pause", "--w"), ["--wait"])
+
+    def test_settings_as_json(self):
+        settings = {one["key"]: one for one in json.loads(nemuri("settings", "--json").stdout)["settings"]}
+        self.assertEqual(settings["window"]["default"], "10s")
+        self.assertIn("hosts[].wake[].wol.mac", settings)
 
     def test_pause_and_resume_without_pool_still_run_and_give_a_hint(self):
         for word in ("pause", "resume"):
@@ -55,13 +101,17 @@ class Usage(unittest.TestCase):
         self.assertIn("waking -> awake", done.stdout)
 
     def test_version(self):
-        done = nemuri("version")
-        self.assertEqual(done.returncode, 0)
-        self.assertRegex(done.stdout, r"\d+\.\d+\.\d+")
+        for word in ("--version", "version"):
+            done = nemuri(word)
+            self.assertEqual(done.returncode, 0)
+            self.assertRegex(done.stdout, r"^nemuri \d+\.\d+\.\d+\n$")
 
     def test_bad_usage_is_2(self):
         for words in ([], ["dance"], ["tail", "--since", "soon"], ["tail", "--since=-1h"], ["run", "--no-such-option"],
-                      ["doctor", "--limit", "soon"], ["doctor", "--config", "/nonexistent"]):
+                      ["doctor", "--limit", "soon"], ["doctor", "--config", "/nonexistent"],
+                      ["status", "--config", "/nonexistent"], ["replay", "--file", "/nonexistent"], ["vm", "delete", "a"],
+                      ["pool", "pause", "--until", "25:00"], ["pool", "pause", "--for", "0s"],
+                      ["maintenance", "h1", "--for", "1h", "--until", "18:00"], ["maintenance", "h1", "--end", "--for", "1h"]):
             self.assertEqual(nemuri(*words).returncode, 2, words)
 
     def test_an_agent_with_two_ways_of_suspending_or_none_is_2(self):
@@ -146,6 +196,17 @@ class Waiting(unittest.TestCase):
         self.assertEqual(exit_code(moving, {"host": "h2", "state": "resting"}), 0)
         self.assertEqual(exit_code({"host": "h1", "state": "unmanaged"}, None), 0)  # its owner shut it down
 
+    def test_pause_waits_for_snapshots_and_a_blind_controller_and_fails_if_the_pause_ends(self):
+        def waits(*states):
+            return self.play(["pool", "pause", "--wait"], [{"state": "leading"}], [{"type": "pause"}],
+                             *([state] for state in states))
+
+        code, said = waits({"state": "blind", "why": "no Redis"}, {"state": "paused", "restores": [{"name": "a"}]},
+                           {"state": "paused"})
+        self.assertEqual(code, 0)
+        self.assertRegex(said, "(?s)no Redis.*snapshots of a\nno migration runs\n$")
+        self.assertEqual(waits({"state": "leading"})[0], 1)
+
     def test_migrate_fails_if_the_vm_ends_on_its_target(self):
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="resting"), 0)
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="gone"), 1)
@@ -155,7 +216,7 @@ class Waiting(unittest.TestCase):
         self.assertEqual(self.exit_code(["stop", "a"], actor="host", id="h1", name="h1", to="unreachable"), 1)
 
 
-class Controller(unittest.TestCase):
+class WithController(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.mkdtemp(prefix="nemuri-cli-test.")
         self.addCleanup(shutil.rmtree, self.folder)
@@ -217,6 +278,8 @@ class Controller(unittest.TestCase):
         self.addCleanup(process.kill)
         return process
 
+
+class Controller(WithController):
     def test_settings_with_faults_are_2_and_all_are_named(self):
         self.write(CONF + "window: soon\nno_such_setting: 1\n")
         for check in (["--check"], []):
@@ -250,6 +313,16 @@ class Controller(unittest.TestCase):
         os.symlink("/dev/stdout", link)
         self.assertRegex(nemuri("report", "--config", self.config, "--out", link).stdout, r"</html>\s*$")
         self.assertTrue(os.path.islink(link))
+
+    def test_calibrate_as_json(self):
+        os.makedirs(f"{self.state}/energy")
+        now = int(time.time())
+        with open(f"{self.state}/energy/{time.strftime('%Y-%m-%d', time.gmtime(now))}.csv", "w", encoding="utf-8") as out:
+            out.write("names of the columns\n")
+            for busy_ms in range(6000, 60001, 6000):  # 50 W, and 100 W more under full load
+                out.write(f"{now},s1,{busy_ms // 10},3000,0,0,0,0,0,0,60000,60000,{busy_ms}\n")
+        line = json.loads(nemuri("calibrate", "s1", "--json", "--config", self.config).stdout)
+        self.assertEqual((round(line["idle_w"]), round(line["full_w"])), (50, 150))
 
     def test_people_are_told_by_their_own_command(self):
         got = f"{self.folder}/alerts"
@@ -294,6 +367,44 @@ class Controller(unittest.TestCase):
         self.assertEqual(self.end(process), 0)
         self.assertEqual(of_s1.stdout.read(), "")
         self.assertEqual([of_s1.wait(LIMIT), plain.wait(LIMIT), lines.wait(LIMIT)], [1, 1, 1])  # the controller has ended
+
+    def test_each_way_to_name_the_pool_serves_each_command(self):
+        self.start()
+        for option, value in (("config", self.config), ("state-dir", self.state), ("socket", self.socket)):
+            variable = {"NEMURI_" + option.upper().replace("-", "_"): value}
+            for words in (["status"], ["replay", "--tail"], ["wake", "s1", "--watch", "0s"]):
+                for done in (nemuri(*words, f"--{option}", value, env=dict(os.environ, NEMURI_SOCKET="/other")),
+                             nemuri(*words, env=dict(os.environ, **variable))):
+                    self.assertEqual(done.returncode, 0, done)
+
+    @unittest.skipUnless(os.geteuid() == 0, "needs a second user")
+    def test_another_user_cannot_lead_root_to_a_conf_yaml(self):
+        self.end(self.start())
+        shutil.chown(f"{self.socket}.pool", "nobody")
+        done = nemuri("wake", "s1", "--socket", self.socket)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("name it with --config", done.stderr)
+
+    def test_an_unknown_host_is_1_everywhere(self):
+        self.start()
+        for words in ("wake", "sleep", "maintenance", "explain", "power test", "tail --host"):
+            done = nemuri(*words.split(), "s2", "--config", self.config)
+            self.assertEqual(done.returncode, 1, done)
+            self.assertIn("'s2'", done.stderr)
+
+    def test_pause_resume_and_maintenance_take_an_end_and_say_what_they_did(self):
+        self.start()
+        in_two_hours = time.strftime("%H:%M", time.localtime(time.time() + 7200))
+        for words, said in (("resume", "was not paused"), ("pause --for 1h", "is paused for 1h 0m: "),
+                            (f"pause --until {in_two_hours}", r"is paused for \dh \d+m: "),
+                            ("pause", "is paused until you type"), ("pause --for 1m", "does not shorten"),
+                            ("resume", "the pause has ended")):
+            self.assertRegex(nemuri("pool", *words.split(), "--config", self.config).stdout, said)
+        nemuri("maintenance", "wh1", "--for", "1h", "--no-wait", "--config", self.config)
+        hosts = json.loads(nemuri("host", "list", "--json", "--config", self.config).stdout)["hosts"]
+        self.assertEqual([host["maintenance"] for host in hosts], [True, False])
+        self.assertIn("does not shorten", nemuri("maintenance", "wh1", "--for", "59m", "--no-wait", "--config", self.config).stdout)
+        self.assertEqual(nemuri("maintenance", "wh1", "--for", "61m", "--no-wait", "--config", self.config).stdout, "")
 
     def test_a_pause_outlives_its_controller(self):
         process = self.start()
@@ -385,7 +496,8 @@ class Controller(unittest.TestCase):
         self.assertRegex(first, r"only the lines of the last [\d.]+s; `nemuri replay --tail`")
         older = ("replay", "--config", self.config, "--tail")
         self.assertIn("window: 10s -> 20s", nemuri(*older).stdout)
-        self.assertEqual(nemuri(*older, "--vm", "nobody").stdout, "")
+        nothing = nemuri(*older, "--vm", "nobody")
+        self.assertEqual((nothing.returncode, nothing.stdout), (1, ""))
 
     # Other long lines end with commands to paste.
     def test_the_tail_shows_a_long_line_whole(self):

@@ -107,12 +107,12 @@ class Wake(unittest.TestCase):
         hosts = self.host("s1", "true")
         for words, said in (((), "give the names of hosts, or --all"),
                             (("--all", "s1"), "give the names of hosts, or --all"),
-                            (("s1", "s9"), "there is no host 's9'"),
                             (("wh1",), "host wh1 has no `wake:`"),
                             (("s1", "--watch", "soon"), "")):
             done = self.run_wake(*words, hosts=hosts)
             self.assertEqual(done.returncode, 2, done)
             self.assertIn(said, done.stderr)
+        self.assertEqual(self.run_wake("s1", "s9", hosts=hosts).returncode, 1)  # like every unknown name
         self.assertEqual(self.run_wake("s1", hosts=hosts + "  nonsense").returncode, 2)
         self.assertFalse(os.path.exists(f"{self.folder}/log"))
 

@@ -31,7 +31,7 @@ def anything(dice, depth=0):
     return dice.choice(makers[:6] if depth > 3 else makers)()
 
 
-class Live(unittest.TestCase):
+class WithSimulation(unittest.TestCase):
     def setUp(self):
         self.folder = tempfile.TemporaryDirectory(prefix="nm-")
         self.state = os.path.join(self.folder.name, "state")
@@ -69,6 +69,8 @@ class Live(unittest.TestCase):
         self.run.send_signal(signal.SIGINT)
         self.assertEqual(self.run.wait(LIMIT), 0, self.logged())
 
+
+class Live(WithSimulation):
     def test_the_first_distribution_shows_on_the_tail_and_sigint_ends_all_of_it(self):
         self.start("--simulate", DAY, "--state-dir", self.state)
         tail = self.tail()

@@ -13,7 +13,7 @@
 
 namespace commands {
 
-inline constexpr int kFailed = 1;
+inline constexpr int kFailed = 1;    ///< also if the pool has no host or VM of the given name
 inline constexpr int kBadUsage = 2;  ///< wrong options or wrong settings
 
 /// The default path of the pool's settings.
@@ -41,14 +41,16 @@ struct TailOptions {
   std::int64_t since_ms = 0;
 };
 int tail(const TailOptions& options);
-/// Prints one JSON line of the tail as the options ask, or not at all.
-void print_line(const TailOptions& options, const std::string& text);
+/// Prints one JSON line of the tail as the options ask. False: the options leave it out.
+bool print_line(const TailOptions& options, const std::string& text);
 
 struct StatusOptions {
   std::string socket, name;
   bool json = false, power = false, meters = false;
 };
 int status(const StatusOptions& options);
+int list_hosts(const StatusOptions& options);
+int list_vms(const StatusOptions& options);
 int explain(const StatusOptions& options);
 
 struct EnergyOptions {
@@ -75,19 +77,28 @@ int test_power(const TestOptions& options);
 std::optional<std::chrono::seconds> time_until(const std::string& clock);
 
 struct HostOptions {
-  std::string socket, until;
+  std::string socket;
   std::vector<std::string> hosts;
+  std::int64_t for_ms = 0;  ///< 0: until it is ended
   bool end = false, no_wait = false;
 };
 int maintain(const HostOptions& options);
 int let_sleep(const HostOptions& options);
-int pause(const std::string& socket, bool on, std::int64_t ms);
+
+struct PauseOptions {
+  std::string socket;
+  std::int64_t for_ms = 0;  ///< 0: until it is ended
+  bool wait = false;
+};
+int pause_pool(const PauseOptions& options);
+int resume_pool(const PauseOptions& options);
 
 struct VmOptions {
   std::string socket{}, vm{}, host{}, file{};
-  bool now = false, no_wait = false;
+  bool now = false, no_wait = false, json = false;
 };
-int create(const char* command, const VmOptions& options);
+int create(const VmOptions& options);
+int place(const VmOptions& options);
 int migrate(const VmOptions& options);
 int start(const VmOptions& options);
 int stop(const VmOptions& options);
@@ -117,11 +128,13 @@ struct ReplayOptions {
   std::string config = kConfigFile, state_dir, file, save, scenario, policy;
   std::vector<std::string> set;
   bool tail = false;
-  TailOptions lines;  ///< which lines --tail prints, and how
+  TailOptions lines;  ///< which lines --tail prints; its `json` also applies to the result
   bool what_if = false;
   bool from_snapshot = false;
   bool all_runs = false;
 };
 int replay(const ReplayOptions& options);
+
+int print_settings(bool json);
 
 }  // namespace commands

@@ -156,9 +156,18 @@ void print_table(const std::string& by, const Use& use, const Use& vms,
       age_text(use.pool.covered_ms / std::ssize(use.hosts)), metered, kPercent - metered);
 }
 
+int print_power_line(const std::string& host, const PowerLine& line) {
+  Json out{{"host", host}, {"idle_w", line.idle}, {"full_w", line.full}};
+  if (line.asleep) out["asleep_w"] = *line.asleep;
+  out.update({{"error_w", line.error}, {"minutes", line.minutes}});
+  fmt::print("{}\n", actors::print_json(out));
+  return 0;
+}
+
 int no_figures(const char* command, const std::string& folder) {
   return fail(command, "no figures for this time in " + folder +
-                           ". Check that `nemuri run` runs, and that you may read this folder");
+                           ". The controller writes them at the end of each minute; check that it "
+                           "runs, and that you may read this folder");
 }
 
 }  // namespace
@@ -218,6 +227,7 @@ int calibrate(const EnergyOptions& options) {
                             "Needed: 10, with and without load. Check nemuri status --meters, let "
                             "all its cores work for 5 minutes, and try again as root",
                             options.host, fit.minutes()));
+  if (options.json) return print_power_line(options.host, *line);
   fmt::print("{}: idle {:.1f} W, with all cores busy {:.1f} W", options.host, line->idle,
              line->full);
   if (line->asleep) fmt::print(", asleep {:.1f} W", *line->asleep);

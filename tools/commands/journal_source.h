@@ -24,8 +24,9 @@ class JournalSource {
       const actors::input::Stats& range) = 0;
 };
 
-/// Opens the pool's Redis as a source. Errors: malformed (redis.url). Reads block, and fail with
-/// `unreachable` after ten seconds without a connection.
+/// Opens the pool's Redis as a source, or a copy if nemuri's own Redis is down. Errors: malformed
+/// (redis.url), refused. Reads block, and fail with `unreachable` after ten seconds without a
+/// connection.
 reactor::Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config);
 
 /// Opens a file that save() wrote. Errors: unreachable, malformed (with the line).

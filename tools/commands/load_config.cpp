@@ -7,6 +7,7 @@
 
 #include "drivers/power/secret.h"
 #include "drivers/process/service.h"
+#include "tools/commands/find_pool.h"
 
 namespace commands {
 
@@ -16,6 +17,7 @@ std::optional<Loaded> load_config(const std::string& path, const std::string& st
   if (!state_dir.empty()) {
     Loaded out;
     out.drivers.state_dir = state_dir;
+    out.settings.pool = simulated_pool(state_dir).value_or(out.settings.pool);
     return out;
   }
   auto read = drivers::config::load(path);

@@ -1,4 +1,4 @@
-// What operators tell a running controller to do: maintenance, sleep, pause, resume.
+// What operators tell a running controller to do: maintenance, sleep.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -166,8 +166,7 @@ std::optional<std::chrono::seconds> time_until(const std::string& clock) {
 
 int maintain(const HostOptions& options) {
   Json request{{"op", "maintenance"}, {"hosts", options.hosts}, {"on", !options.end}};
-  if (!options.until.empty())
-    request["time_ms"] = std::chrono::milliseconds{*time_until(options.until)}.count();
+  if (options.for_ms > 0) request["time_ms"] = options.for_ms;
   const auto answer = ask(command_socket(options.socket), request);
   if (!answer.ok()) return fail("maintenance", answer.error().detail);
   for (const Json& host : answer.value().value("longer", Json::array()))
@@ -194,20 +193,6 @@ int let_sleep(const HostOptions& options) {
   if (!answer.ok()) return fail("sleep", answer.error().detail);
   Departures departures;
   return options.no_wait ? 0 : wait_until_done("sleep", options, awake_of, departures);
-}
-
-// Only a controller that leads can save a pause. Scripts must not fail because it has just started.
-int pause(const std::string& socket, bool on, std::int64_t ms) {
-  constexpr int kSecondsToWait = 30;
-  for (int second = 0; second < kSecondsToWait; ++second) {
-    const auto status = ask(command_socket(socket), {{"op", "status"}, {"hosts", Json::array()}});
-    if (!status.ok() || status.value().value("state", "") != "blind") break;
-    std::this_thread::sleep_for(std::chrono::seconds{1});
-  }
-  Json request{{"op", "pause"}, {"on", on}};
-  if (ms > 0) request["time_ms"] = ms;
-  const auto answer = ask(command_socket(socket), request);
-  return answer.ok() ? 0 : fail(on ? "pool pause" : "pool resume", answer.error().detail);
 }
 
 }  // namespace commands

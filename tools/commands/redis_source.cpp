@@ -5,6 +5,8 @@
 #include "drivers/redis/server.h"
 #include "drivers/redis/wire.h"
 #include "tools/commands/journal_source.h"
+#include "tools/commands/redis_copy.h"
+#include "tools/commands/socket_client.h"
 
 namespace commands {
 
@@ -22,14 +24,18 @@ constexpr std::size_t kPageEntries = 200;
 
 class RedisSource final : public JournalSource {
  public:
-  RedisSource(drivers::redis::Endpoint endpoint, const std::string& pool)
-      : name_(to_string(endpoint)),
+  RedisSource(drivers::redis::Endpoint endpoint, const std::string& pool,
+              std::unique_ptr<RedisCopy> copy)
+      : copy_(std::move(copy)),
+        name_(to_string(endpoint)),
         keys_(pool),
         connection_(loop_, std::move(endpoint), {[this] { loop_.stop(); }, [](const auto&) {}}) {}
 
   // Reads the journal in pages, so that no reply of Redis is large.
   Result<std::vector<JournalFields>> entries() override {
-    if (!connected()) return Error{Errc::unreachable, "no answer from Redis at " + name_};
+    if (!connected())
+      return Error{Errc::unreachable,
+                   "no answer from Redis at " + name_ + ": " + connection_.why_down()};
     std::vector<JournalFields> out;
     for (std::string from = "-";;) {
       std::optional<Result<std::vector<drivers::redis::Entry>>> page;
@@ -87,19 +93,36 @@ class RedisSource final : public JournalSource {
     loop_.stop();
   }
 
+  std::unique_ptr<RedisCopy> copy_;  ///< null: we read the pool's Redis itself
   std::string name_;
   drivers::redis::Keys keys_;
   reactor::Loop loop_;
   drivers::redis::Connection connection_;
 };
 
+Result<std::unique_ptr<JournalSource>> open_copy(const drivers::config::Loaded& config) {
+  auto copy = RedisCopy::start(config.drivers.state_dir);
+  if (!copy.ok()) return copy.error();
+  drivers::redis::Endpoint endpoint;
+  endpoint.unix_path = copy.value()->socket();
+  return std::unique_ptr<JournalSource>{std::make_unique<RedisSource>(
+      std::move(endpoint), config.settings.pool, std::move(copy).value())};
+}
+
 }  // namespace
 
 Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config) {
   auto endpoint = drivers::redis::endpoint_of(config.drivers);
   if (!endpoint.ok()) return endpoint.error();
+  if (config.drivers.redis.url.empty()) {
+    const auto own = SocketClient::connect(endpoint.value().unix_path, std::chrono::seconds{2});
+    if (!own.ok() && own.error().code == Errc::unreachable) return open_copy(config);
+    if (!own.ok())
+      return Error{Errc::refused, "cannot read the journal in " + config.drivers.state_dir +
+                                      "; try again as root"};
+  }
   return std::unique_ptr<JournalSource>{
-      std::make_unique<RedisSource>(std::move(endpoint).value(), config.settings.pool)};
+      std::make_unique<RedisSource>(std::move(endpoint).value(), config.settings.pool, nullptr)};
 }
 
 }  // namespace commands

@@ -5,10 +5,14 @@
 #include <algorithm>
 #include <cstdio>
 #include <memory>
+#include <nlohmann/json.hpp>
+#include <set>
 #include <utility>
 
 #include "actors/controller/replay.h"
+#include "actors/ports/json.h"
 #include "actors/ports/text.h"
+#include "drivers/log.h"
 #include "drivers/redis/long_entries.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/journal_source.h"
@@ -31,20 +35,28 @@ std::string field_of(const actors::ports::JournalFields& fields, std::string_vie
   return {};
 }
 
+struct ChosenRuns {
+  std::vector<JournalEntry> entries;
+  std::set<std::string> left_out;  ///< the ids of earlier runs
+};
+
 // Reads the entries of the last run, or of all runs. Sorts them by run and turn, because some may
 // have been written late, after Redis was unreachable.
-Result<std::vector<JournalEntry>> read_runs(JournalSource& source, const ReplayOptions& options) {
+Result<ChosenRuns> read_runs(JournalSource& source, const ReplayOptions& options) {
   auto entries = source.entries();
   if (!entries.ok()) return entries.error();
   const std::string last = entries.value().empty() ? "" : field_of(entries.value().back(), "run");
   const auto is_unused = [&](const auto& field) {
     return options.tail && (field.first == "inputs" || field.first == "effects");
   };
-  std::vector<JournalEntry> out;
+  ChosenRuns out;
   std::size_t old = 0;
   auto all = std::move(entries).value();
   for (auto& fields : all) {
-    if (!options.all_runs && !options.tail && field_of(fields, "run") != last) continue;
+    if (!options.all_runs && !options.tail && field_of(fields, "run") != last) {
+      out.left_out.insert(field_of(fields, "run"));
+      continue;
+    }
     if (actors::to_number(field_of(fields, "v"), 1, actors::kJournalFormat - 1)) {
       ++old;
       continue;
@@ -52,12 +64,13 @@ Result<std::vector<JournalEntry>> read_runs(JournalSource& source, const ReplayO
     std::erase_if(fields, is_unused);
     auto entry = actors::read_entry(std::exchange(fields, {}));
     if (!entry.ok()) return entry.error();
-    out.push_back(std::move(entry).value());
+    out.entries.push_back(std::move(entry).value());
   }
   if (old > 0)
     fmt::print(stderr,
                "nemuri replay: skipped {} entries that an earlier version of nemuri wrote\n", old);
-  std::ranges::stable_sort(out, {}, [](const JournalEntry& e) { return std::pair{e.run, e.turn}; });
+  std::ranges::stable_sort(out.entries, {},
+                           [](const JournalEntry& e) { return std::pair{e.run, e.turn}; });
   return out;
 }
 
@@ -90,23 +103,56 @@ Result<reactor::Unit> fill(JournalSource& source, JournalEntry& entry) {
 }
 
 // Shows both texts around their first difference. They are cleaned, as they contain XML from hosts.
-int report(const actors::Difference& different) {
+int report(const actors::Difference& different, bool json) {
   constexpr std::ptrdiff_t kBefore = 300;
   const auto at = std::ranges::mismatch(different.journal, different.replay).in1;
   const auto from = std::max(at - different.journal.begin(), kBefore) - kBefore;
   const auto part = [&](const std::string& text) {
     return (from > 0 ? "..." : "") + actors::clean(text.substr(static_cast<std::size_t>(from)));
   };
-  fmt::print("turn {}: {} differs\n  journal: {}\n  replay:  {}\n", different.turn, different.what,
-             part(different.journal), part(different.replay));
+  const std::string journal = part(different.journal), replay = part(different.replay);
+  if (json)
+    fmt::print("{}\n", actors::print_json({{"type", "replay"},
+                                           {"identical", false},
+                                           {"turn", different.turn},
+                                           {"what", different.what},
+                                           {"journal", journal},
+                                           {"replay", replay}}));
+  else
+    fmt::print("turn {}: {} differs\n  journal: {}\n  replay:  {}\n", different.turn,
+               different.what, journal, replay);
   return kFailed;
 }
 
+void say_identical(const actors::Replay& replay, const ChosenRuns& runs, bool json) {
+  if (json)
+    return fmt::print("{}\n", actors::print_json({{"type", "replay"},
+                                                  {"identical", true},
+                                                  {"turns", replay.turns()},
+                                                  {"entries", runs.entries.size()},
+                                                  {"states", replay.states()},
+                                                  {"skipped_turns", replay.passed_over()},
+                                                  {"runs_left_out", runs.left_out.size()}}));
+  fmt::print("{} turns of {} entries replayed, {} states compared: identical\n", replay.turns(),
+             runs.entries.size(), replay.states());
+  if (replay.holes() > 0)
+    fmt::print("skipped {} turns in {} gaps, where Redis has lost entries or samples\n",
+               replay.passed_over(), replay.holes());
+}
+
+void say_left_out(std::size_t runs) {
+  if (runs == 0) return;
+  fmt::print("this replay leaves out {} earlier run{} of the controller; --all replays every run\n",
+             runs, runs == 1 ? "" : "s");
+}
+
 int print_tail(const std::vector<JournalEntry>& entries, const TailOptions& options) {
+  bool any = false;
   for (const JournalEntry& entry : entries)
     for (const actors::Change& change : entry.changes)
-      print_line(options, tail_line(entry, change));
-  return 0;
+      any |= print_line(options, tail_line(entry, change));
+  if (any || options.vm.empty()) return 0;
+  return fail("replay", "the journal has no line about a VM '" + options.vm + "'");
 }
 
 int make_scenario(const RecordedLoads& loads, std::int64_t migrations, const std::string& folder) {
@@ -141,18 +187,18 @@ int simulate(const RecordedLoads& loads, std::int64_t migrations, const ReplayOp
   return sim_tool::simulate(then);
 }
 
-int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOptions& options) {
+int run(JournalSource& source, ChosenRuns runs, const ReplayOptions& options) {
   const bool compares = options.what_if || !options.scenario.empty();
   actors::Replay replay;
   RecordedLoads loads;
   std::int64_t migrations = 0;
-  for (JournalEntry& next : entries) {
+  for (JournalEntry& next : runs.entries) {
     JournalEntry entry = std::move(next);  // frees its state and samples after this turn
     const auto filled = fill(source, entry);
     if (!filled.ok()) return fail("replay", filled.error().detail);
     const auto different = replay.feed(entry);
     if (!different.ok()) return fail("replay", different.error().detail);
-    if (different.value()) return report(*different.value());
+    if (different.value()) return report(*different.value(), options.lines.json);
     if (!compares || !replay.reconciler()) continue;
     loads.look(entry.t, replay.reconciler()->pool());
     migrations += std::ranges::count_if(entry.changes, [](const actors::Change& change) {
@@ -163,11 +209,7 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
     return fail("replay",
                 "nothing to replay: the journal has no turn after a full state of the pool. The "
                 "controller adds one at each `snapshot_every`");
-  fmt::print("{} turns of {} entries replayed, {} states compared: identical\n", replay.turns(),
-             entries.size(), replay.states());
-  if (replay.holes() > 0)
-    fmt::print("skipped {} turns in {} gaps, where Redis has lost entries or samples\n",
-               replay.passed_over(), replay.holes());
+  say_identical(replay, runs, options.lines.json);
   if (options.what_if) return simulate(loads, migrations, options);
   return compares ? make_scenario(loads, migrations, options.scenario) : 0;
 }
@@ -175,6 +217,7 @@ int run(JournalSource& source, std::vector<JournalEntry> entries, const ReplayOp
 }  // namespace
 
 int replay(const ReplayOptions& options) {
+  drivers::log::silence();  // an error of Redis appears in the command's own message
   const auto config = options.file.empty() ? load_config(options.config, options.state_dir)
                                            : std::optional{drivers::config::Loaded{}};
   if (!config) return kBadUsage;
@@ -185,11 +228,12 @@ int replay(const ReplayOptions& options) {
     const auto saved = save(*source, options.save);
     return saved.ok() ? 0 : fail("replay", saved.error().detail);
   }
-  auto entries = read_runs(*source, options);
-  if (!entries.ok()) return fail("replay", entries.error().detail);
-  if (options.tail) return print_tail(entries.value(), options.lines);
-  std::vector<JournalEntry> chosen = std::move(entries).value();
-  if (options.from_snapshot) keep_from_snapshot(chosen);
+  auto runs = read_runs(*source, options);
+  if (!runs.ok()) return fail("replay", runs.error().detail);
+  if (options.tail) return print_tail(runs.value().entries, options.lines);
+  ChosenRuns chosen = std::move(runs).value();
+  if (options.from_snapshot) keep_from_snapshot(chosen.entries);
+  if (!options.lines.json) say_left_out(chosen.left_out.size());
   return run(*source, std::move(chosen), options);
 }
 

@@ -241,7 +241,10 @@ Requests::Answer Requests::pause(const Request& request) {
       on && known && known->on && known->until.value_or(never) > until.value_or(never);
   if (!shortens) controller_.command(input::PauseAsked{on, until});
   std::remove(pause_file_.c_str());
-  return Json{{"type", "pause"}};
+  Json out{{"type", "pause"}, {"was_on", known && known->on}, {"longer", shortens}};
+  if (const auto end = shortens ? known->until : until)
+    out["ends_in_ms"] = (*end - loop_.now()).count();
+  return out;
 }
 
 // Continues the pause of an earlier version. The next pause or resume deletes its file.

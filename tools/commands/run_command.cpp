@@ -9,6 +9,7 @@
 #include "drivers/log.h"
 #include "drivers/process/service.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/find_pool.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/running.h"
 #include "tools/commands/simulation_setup.h"
@@ -64,6 +65,12 @@ struct Job {
   std::optional<reactor::Duration> length;  ///< stop after this time; none: run until a signal
 };
 
+void leave_note(const Job& job) {
+  const auto left =
+      leave_pool_note(job.config, job.options.simulate.empty() ? job.options.config : "");
+  if (!left.ok()) drivers::log::warn("{}", left.error().detail);
+}
+
 // Stops our Redis before `running` is destroyed, because stop() runs the loop, and the loop calls
 // `running` in every turn.
 int serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* server,
@@ -75,6 +82,7 @@ int serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* ser
   if (job.length) loop.after(*job.length, [&running] { running.wind_down(); });
   const auto opened = running.open();
   if (opened.ok()) {
+    leave_note(job);
     drivers::process::report_ready(loop);
     loop.run();
   }

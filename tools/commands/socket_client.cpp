@@ -6,7 +6,6 @@
 
 #include <array>
 #include <cerrno>
-#include <cstdlib>
 #include <cstring>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -45,7 +44,7 @@ Result<SocketClient> SocketClient::connect(const std::string& path, std::chrono:
     return socket_error("cannot connect to " + path,
                         errno == EACCES
                             ? " (be root, or see socket.group and socket.admin_group in conf.yaml)"
-                            : " (is `nemuri run` running? --socket names another socket)");
+                            : " (is `nemuri run` running? --config names another pool)");
   return client;
 }
 
@@ -94,13 +93,13 @@ Result<actors::Json> SocketClient::ask(const actors::Json& question) {
 }
 
 Result<actors::Json> ask(const std::string& socket, const actors::Json& question) {
-  auto connected = SocketClient::connect(socket_path(socket));
+  auto connected = SocketClient::connect(socket);
   if (!connected.ok()) return connected.error();
   return std::move(connected).value().ask(question);
 }
 
 Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms) {
-  auto connected = SocketClient::connect(socket_path(socket));
+  auto connected = SocketClient::connect(socket);
   if (!connected.ok()) return connected;
   SocketClient client = std::move(connected).value();
   const actors::Json request{{"op", "tail"}, {"since_ms", since_ms}};
@@ -109,14 +108,8 @@ Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms)
   return client;
 }
 
-std::string socket_path(const std::string& given) {
-  if (!given.empty()) return given;
-  const char* set = std::getenv("NEMURI_SOCKET");
-  return set ? set : "/var/lib/nemuri/nemuri.sock";
-}
-
-std::string command_socket(const std::string& given) {
-  return socket_path(given) + drivers::kCommandSocketEnd;
+std::string command_socket(const std::string& tail_socket) {
+  return tail_socket + drivers::kCommandSocketEnd;
 }
 
 }  // namespace commands

@@ -33,16 +33,14 @@ class SocketClient {
   std::string buffer_;
 };
 
-/// Connects, sends one request and returns the answer. `socket`: as in socket_path(). Errors:
-/// unreachable, refused (with the controller's reason), malformed (the request is not UTF-8).
+/// Connects, sends one request and returns the answer. Errors: unreachable,
+/// refused (with the controller's reason), malformed (the request is not UTF-8).
 reactor::Result<actors::Json> ask(const std::string& socket, const actors::Json& question);
 
 /// Begins to read the tail, with the lines of the last `since_ms`. Errors: as connect().
 reactor::Result<SocketClient> open_tail(const std::string& socket, std::int64_t since_ms = 0);
 
-/// The path of the tail socket: `given`, or else $NEMURI_SOCKET, or else the default path.
-std::string socket_path(const std::string& given);
 /// The path of the socket for commands, which is next to the tail socket.
-std::string command_socket(const std::string& given);
+std::string command_socket(const std::string& tail_socket);
 
 }  // namespace commands

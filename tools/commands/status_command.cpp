@@ -23,6 +23,16 @@ std::string cores(const Json& in, const char* key) {
   return fmt::format("{:.2f}", in[key].get<double>() / 1000);
 }
 
+// The memory that counts as used, and how much the host admits: "5.0/15.5".
+std::string memory_column(const Json& host) {
+  constexpr double kKibPerGib = 1 << 20;
+  const double most = host.value("memory_limit_kib", 0.0) / kKibPerGib;
+  if (most == 0) return "-";
+  const int decimals = most < 100 ? 1 : 0;
+  return fmt::format("{:.{}f}/{:.{}f}", host.value("memory_used_kib", 0.0) / kKibPerGib, decimals,
+                     most, decimals);
+}
+
 // At most four characters: 999, 1.2k, 34M.
 std::string short_bytes(double bytes) {
   constexpr std::array kPrefixes{"", "k", "M", "G", "T", "P"};
@@ -64,9 +74,9 @@ void print_hosts(const Json& status) {
   const Json& hosts = status["hosts"];
   const bool roles = std::ranges::any_of(hosts, [](const Json& h) { return h.contains("role"); });
   const int wide = roles ? 11 : 0;
-  fmt::print("{:<14}{:<{}}{:<13}{:>8}  {:>11} {:>5} {:>4}  {}  {:<20}{}\n", "HOST",
-             roles ? "ROLE" : "", wide, "STATE", "SINCE", "CORES", "LOAD", "VMS", kIoHeading,
-             "TICKETS", "WAITS FOR");
+  fmt::print("{:<14}{:<{}}{:<13}{:>8}  {:>11} {:>5} {:>11} {:>4}  {}  {:<20}{}\n", "HOST",
+             roles ? "ROLE" : "", wide, "STATE", "SINCE", "CORES", "LOAD", "MEMORY GiB", "VMS",
+             kIoHeading, "TICKETS", "WAITS FOR");
   for (const Json& host : hosts) {
     const std::string load =
         host.contains("load_pct") ? fmt::format("{}%", host["load_pct"].get<std::int64_t>()) : "-";
@@ -75,11 +85,11 @@ void print_hosts(const Json& status) {
       admission = fmt::format("{}/{} out, {} wait", host["admission"]["tickets_out"].get<int>(),
                               host["admission"]["tickets"].get<int>(),
                               host["admission"]["waiting"].get<int>());
-    fmt::print("{:<13} {:<{}}{:<13}{:>8}  {:>5}/{:>5} {:>5} {:>4}  {}  {:<20}{}\n",
+    fmt::print("{:<13} {:<{}}{:<13}{:>8}  {:>5}/{:>5} {:>5} {:>11} {:>4}  {}  {:<20}{}\n",
                host.value("name", ""), host.value("role", ""), wide, host.value("state", ""),
                age_text(host.value("for_ms", std::int64_t{0})), cores(host, "cpu_mcores"),
-               cores(host, "capacity_mcores"), load, host.value("vms", 0), io_columns(host),
-               admission, waits(host));
+               cores(host, "capacity_mcores"), load, memory_column(host), host.value("vms", 0),
+               io_columns(host), admission, waits(host));
   }
 }
 
@@ -129,7 +139,7 @@ std::size_t column(const Json& list, std::size_t least) {
 
 void print_vms(const Json& status) {
   const std::size_t wide = column(status["vms"], 20);
-  fmt::print("\n{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {}  {:<14}{}\n", "VM", wide, "HOST", "STATE",
+  fmt::print("{:<{}}{:<14}{:<11}{:>8}  {:>6} {:>8}  {}  {:<14}{}\n", "VM", wide, "HOST", "STATE",
              "SINCE", "CORES", "MEMORY", kIoHeading, "GOES TO", "WAITS FOR");
   for (const Json& vm : status["vms"]) {
     const std::string memory =
@@ -188,10 +198,26 @@ void print(const Json& status) {
              status.contains("why") ? ": " + reason_text(status) : "",
              status.value("dry_run", false) ? " (dry run)" : "");
   print_hosts(status);
+  fmt::print("\n");
   print_vms(status);
   print_shut_off(status);
   print_migrations(status);
   print_alerts(status);
+}
+
+/// Asks for the status, and keeps only these lists of it.
+reactor::Result<Json> ask_lists(const std::string& socket,
+                                std::initializer_list<const char*> lists) {
+  const auto status = ask(socket, {{"op", "status"}});
+  if (!status.ok()) return status.error();
+  Json out = Json::object();
+  for (const char* list : lists)
+    out[list] = status.value().value(list, Json::array());
+  return out;
+}
+
+int print_as_json(const Json& answer) {
+  return std::puts(actors::print_json(answer).c_str()) < 0 ? kFailed : 0;
 }
 
 }  // namespace
@@ -199,8 +225,25 @@ void print(const Json& status) {
 int status(const StatusOptions& options) {
   const auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
   if (!status.ok()) return fail("status", status.error().detail);
-  if (options.json) return std::puts(actors::print_json(status.value()).c_str()) < 0 ? kFailed : 0;
+  if (options.json) return print_as_json(status.value());
   (options.meters ? print_meters : options.power ? print_power : print)(status.value());
+  return 0;
+}
+
+int list_hosts(const StatusOptions& options) {
+  const auto lists = ask_lists(options.socket, {"hosts"});
+  if (!lists.ok()) return fail("host list", lists.error().detail);
+  if (options.json) return print_as_json(lists.value());
+  print_hosts(lists.value());
+  return 0;
+}
+
+int list_vms(const StatusOptions& options) {
+  const auto lists = ask_lists(options.socket, {"vms", "shut_off"});
+  if (!lists.ok()) return fail("vm list", lists.error().detail);
+  if (options.json) return print_as_json(lists.value());
+  print_vms(lists.value());
+  print_shut_off(lists.value());
   return 0;
 }
 
@@ -208,7 +251,7 @@ int explain(const StatusOptions& options) {
   const auto answer = ask(options.socket, {{"op", "explain"}, {"name", options.name}});
   if (!answer.ok()) return fail("explain", answer.error().detail);
   const Json& all = answer.value();
-  if (options.json) return std::puts(actors::print_json(all).c_str()) < 0 ? kFailed : 0;
+  if (options.json) return print_as_json(all);
   fmt::print("{}: {} for {}\n", shown_name(all), all.value("state", ""),
              age_text(all.value("for_ms", std::int64_t{0})));
   std::size_t wide = 0;

@@ -1,11 +1,13 @@
 // nemuri tail: the lines of a running controller, as they come.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 #include <memory>
 #include <nlohmann/json.hpp>
 
 #include "actors/ports/json.h"
+#include "drivers/config/spelling.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/socket_client.h"
@@ -25,18 +27,45 @@ void warn_of_short_history(const TailOptions& options) {
                      "; `nemuri replay --tail` also prints older ones");
 }
 
+/// Says that these lists of the status have no entry with this name or id. Empty: they have one.
+std::string not_listed(const Json& status, std::initializer_list<const char*> lists,
+                       const std::string& kind, const std::string& name) {
+  std::vector<std::string> known;
+  for (const char* list : lists)
+    for (const Json& entry : status.value(list, Json::array()))
+      for (const char* key : {"name", "id"})
+        if (entry.contains(key)) known.push_back(entry.value(key, ""));
+  if (name.empty() || std::ranges::count(known, name) > 0) return {};
+  const std::string meant = drivers::config::nearest(name, known);
+  return "no " + kind + " '" + name + "' in the pool" +
+         (meant.empty() ? "" : " (did you mean " + actors::as_name(meant) + "?)");
+}
+
+// An unknown VM is no error: it may have ended a moment ago, or be about to start.
+int check_names(const TailOptions& options) {
+  if (options.vm.empty() && options.host.empty()) return 0;
+  const auto status = ask(options.socket, {{"op", "status"}});
+  if (!status.ok()) return fail("tail", status.error().detail);
+  if (const auto why = not_listed(status.value(), {"hosts"}, "host", options.host); !why.empty())
+    return fail("tail", why);
+  const auto why = not_listed(status.value(), {"vms", "shut_off"}, "VM", options.vm);
+  return why.empty() ? 0 : fail("tail", why + "; waiting for such a VM until you press Ctrl-C", 0);
+}
+
 }  // namespace
 
-void print_line(const TailOptions& options, const std::string& text) {
+bool print_line(const TailOptions& options, const std::string& text) {
   static const bool colour = isatty(STDOUT_FILENO) != 0;
   const Json line = actors::parse_json(text);
-  if (line.is_discarded()) return;
-  if (line.value("type", "") == "change" && !is_about(line, options.vm, options.host)) return;
+  if (line.is_discarded()) return false;
+  if (line.value("type", "") == "change" && !is_about(line, options.vm, options.host)) return false;
   std::puts(options.json ? text.c_str() : to_terminal(line, colour).c_str());
   std::fflush(stdout);
+  return true;
 }
 
 int tail(const TailOptions& options) {
+  if (const int code = check_names(options); code != 0) return code;
   if (options.since_ms > 0) warn_of_short_history(options);
   auto client = open_tail(options.socket, options.since_ms);
   if (!client.ok()) return fail("tail", client.error().detail);

@@ -36,7 +36,10 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
   if (!options.host.empty()) request["to"] = options.host;
   const auto answer = socket.ask(request);
   if (!answer.ok()) return fail(command, answer.error().detail);
-  if (request.contains("xml")) std::puts(answer.value().value("host", "").c_str());
+  if (options.json)
+    std::puts(actors::print_json(answer.value()).c_str());
+  else if (request.contains("xml"))
+    std::puts(answer.value().value("host", "").c_str());
   if (options.no_wait) return 0;
   const std::string id = answer.value().value("id", "");
   while (true) {
@@ -78,9 +81,7 @@ std::optional<int> has_stopped(const Json& line, const Json& answer) {
   return fail("stop", "a copy on another host has stopped, but the VM may still run on " + host);
 }
 
-}  // namespace
-
-int create(const char* command, const VmOptions& options) {
+int send_definition(const char* command, const VmOptions& options) {
   const auto file = reactor::read_file(options.file);
   if (!file.ok()) return fail(command, options.file + " " + file.error().detail, kBadUsage);
   const std::string& xml = file.value();
@@ -89,6 +90,16 @@ int create(const char* command, const VmOptions& options) {
   std::string uuid;
   std::ifstream{"/proc/sys/kernel/random/uuid"} >> uuid;
   return follow(command, options, {{"xml", drivers::xml::with_uuid(xml, uuid)}}, has_started);
+}
+
+}  // namespace
+
+int create(const VmOptions& options) {
+  return send_definition("create", options);
+}
+
+int place(const VmOptions& options) {
+  return send_definition("place", options);
 }
 
 int migrate(const VmOptions& options) {

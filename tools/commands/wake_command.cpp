@@ -117,15 +117,17 @@ std::vector<HostId> chosen(const WakeOptions& options, const Loaded& config) {
   return out;
 }
 
-std::string unknown_host(const WakeOptions& options, const Loaded& config) {
+/// Says why a named host cannot be woken, and returns the exit code. 0: all can be woken.
+int check_named_hosts(const WakeOptions& options, const Loaded& config) {
   for (const std::string& name : options.hosts) {
     const auto found = config.drivers.wake.hosts.find(HostId{name});
     if (found == config.drivers.wake.hosts.end())
-      return "there is no host '" + name + "' in " + options.config;
+      return fail("wake", "there is no host '" + name + "' in " + options.config);
     if (found->second.wake.empty())
-      return "host " + name + " has no `wake:` in " + options.config + "; add it";
+      return fail("wake", "host " + name + " has no `wake:` in " + options.config + "; add it",
+                  kBadUsage);
   }
-  return {};
+  return 0;
 }
 
 /// Wakes the hosts. Returns the number of hosts for which every method failed.
@@ -167,8 +169,7 @@ int wake_them(const WakeOptions& options) {
     return fail("wake", "give the names of hosts, or --all", kBadUsage);
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
-  if (const std::string fault = unknown_host(options, *config); !fault.empty())
-    return fail("wake", fault, kBadUsage);
+  if (const int code = check_named_hosts(options, *config); code != 0) return code;
   auto hosts = chosen(options, *config);
   const auto in_maintenance = leave_awake(config->drivers, hosts);
   if (options.all && in_maintenance)

@@ -1,0 +1,58 @@
+"""The commands that a user types while `tools/run` simulates a pool."""
+import json
+import os
+import subprocess
+import unittest
+
+from live_test import LIMIT, NEMURI, WithSimulation
+
+NO_ROOM = os.path.join(os.path.dirname(__file__), "no_room.yaml")
+
+
+class Commands(WithSimulation):
+    def exported(self):
+        """The environment after the line that tools/run prints."""
+        return dict(os.environ, NEMURI_SOCKET=os.path.join(self.state, "nemuri.sock"))
+
+    def typed(self, *words):
+        return subprocess.run([NEMURI, *words], capture_output=True, text=True, timeout=LIMIT, env=self.exported())
+
+    def test_status_shows_memory_and_a_move_that_waits_for_room_and_a_pause_waits_for_the_migration(self):
+        self.start("--simulate", NO_ROOM, "--state-dir", self.state)
+        first = self.tail().wait(LIMIT, actor="vm", to="moving")["name"]
+        status = self.typed("status").stdout
+        self.assertRegex(status, r"\nhot .* 2\.0/4\.0 +2 .*\nfull .* 2\.0/2\.0 +2 ")
+        self.assertRegex(status, r"\n(mail|web) +hot +resting .* full +room on full; other VMs must leave")
+        self.assertRegex(self.typed("pool", "pause", "--wait").stdout,
+                         f"(?s)the migration of {first} from full to hot.*no migration runs\n$")
+        self.assertRegex(self.typed("host", "list").stdout, r"^HOST .*\nhot .* 3\.0/4\.0 .*\nfull .* 1\.0/2\.0 .*\n$")
+        self.assertRegex(self.typed("vm", "list").stdout, f"(?s)^VM .*\n{first} +hot ")
+        self.end()
+
+    def test_the_exported_socket_serves_all_commands(self):
+        self.start("--simulate", NO_ROOM, "--state-dir", self.state)
+        self.tail().wait(LIMIT, actor="vm", to="resting")
+        for words in (["doctor"], ["wake", "hot"]):
+            done = self.typed(*words)
+            self.assertEqual(done.returncode, 2)
+            self.assertRegex(done.stderr, "^nemuri .* is a simulation, .*\n$")
+        with subprocess.Popen(["timeout", str(LIMIT), NEMURI, "tail", "--vm", "mial"], stderr=subprocess.PIPE, text=True,
+                              env=self.exported()) as tail:
+            said = tail.stderr.readline()
+            tail.terminate()
+        self.assertIn("no VM 'mial' in the pool (did you mean mail?)", said)
+        path = os.path.join(self.folder.name, "vm.xml")
+        with open(path, "w") as out:
+            out.write("<domain type='kvm'><name>new</name><memory>65536</memory></domain>")
+        self.assertEqual(json.loads(self.typed("place", "--json", path).stdout)["host"], "hot")
+        self.assertIn("simulated hosts run only the VMs of their scenario", self.typed("create", path).stdout)
+        self.assertIn("identical", self.typed("replay").stdout)
+        self.run.terminate()
+        self.end()  # the second signal does not wait for migrations
+        for words in (["energy"], ["report", "--out", os.path.join(self.folder.name, "report.html")], ["replay"]):
+            done = self.typed(*words)
+            self.assertEqual(done.returncode, 0, done)
+
+
+if __name__ == "__main__":
+    unittest.main()
