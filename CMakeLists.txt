@@ -143,7 +143,8 @@ nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt
 nemuri_library(views actors/views actors)
 nemuri_library(drivers_log drivers actors spdlog::spdlog)
 nemuri_library(drivers_config drivers/config actors yaml-cpp)
-nemuri_library(drivers_redis drivers/redis actors drivers_process PkgConfig::HIREDIS OpenSSL::SSL
+nemuri_library(drivers_pki drivers/pki reactor OpenSSL::Crypto)
+nemuri_library(drivers_redis drivers/redis actors drivers_pki drivers_process PkgConfig::HIREDIS OpenSSL::SSL
                PkgConfig::ZLIB drivers_log)
 nemuri_library(drivers_xml drivers/xml actors PkgConfig::PUGIXML OpenSSL::Crypto)
 nemuri_library(drivers_libvirt drivers/libvirt drivers_xml PkgConfig::LIBVIRT drivers_log)

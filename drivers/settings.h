@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -35,6 +36,9 @@ struct LibvirtSettings {
   std::int64_t control_calls = 4;  ///< most short calls at a time; they have their own threads
   reactor::Duration call_timeout{10'000};
   reactor::Duration reconnect_longest{10'000};
+  /// The folder with the controller's certificate. Empty: libvirt looks in its usual places.
+  std::string pki_path{};
+  std::set<actors::HostId> migration_tls{};  ///< migrations between two of these are encrypted
 };
 
 /// The command socket's path is the tail socket's path plus this suffix.
@@ -126,6 +130,7 @@ struct WakeSettings {
   std::int64_t operations = 16;               ///< most power operations at a time, in the pool
   reactor::Duration command_timeout{10'000};  ///< time limit of one command
   std::map<actors::HostId, HostPower> hosts;
+  IpmiSettings bmc{};  ///< the login for the BMCs that hosts have reported; its address is not used
 };
 
 /// The command that sends alerts to people. It runs without a shell.

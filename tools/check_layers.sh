@@ -54,11 +54,11 @@ forbid tools/planners '#include "(drivers|tools)/' 'planners see what a policy s
 forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/log.h' \
   '^./(tools/command_line/|drivers/log.cpp|tests/|build)'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(agent/|redis/|xml/|process/|log\.h|libvirt_objects\.h)'
-for driver in redis libvirt local power energy web process config xml; do
+  '"drivers/(agent/|redis/|xml/|pki/|process/|member\.h|log\.h|libvirt_objects\.h)'
+for driver in redis libvirt local power energy web process config xml pki; do
   forbid drivers/$driver '#include "drivers/' \
-    'drivers do not know one another (xml is pure, process runs commands)' \
-    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|xml/|process/)"
+    'drivers do not know one another (xml and pki are pure, process runs commands)' \
+    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|member\.h|xml/|pki/|process/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)

@@ -255,7 +255,8 @@ void Pack::observe_growth(ClusterView& cluster) {
   growth_.observe(cluster.now(), load, fastest->second);
   const auto usual = sizes.begin() + (std::ssize(sizes) - 1) / 2;
   std::ranges::nth_element(sizes, usual);
-  headroom_ = {std::clamp<std::int64_t>(growth_.likely().count - usual->count / 10, 0, 2 * usual->count)};
+  headroom_ = {
+      std::clamp<std::int64_t>(growth_.likely().count - usual->count / 10, 0, 2 * usual->count)};
 }
 
 std::vector<Reason> Pack::explain(ClusterView& cluster, const Host& host) const {

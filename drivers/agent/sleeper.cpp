@@ -29,35 +29,40 @@ std::string folder_of(const std::string& sys, const std::string& name) {
   return sys + "/class/net/" + name;
 }
 
-// Reads the device's Wake-on-LAN settings. None: the driver does not report them (many virtual
-// devices do not), or there is no such device.
-std::optional<ethtool_wolinfo> wake_on_lan(const std::string& name) {
+bool call_ethtool(const std::string& name, ethtool_wolinfo& wol) {
   const int file = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-  if (file < 0) return std::nullopt;
-  ethtool_wolinfo found{};
-  found.cmd = ETHTOOL_GWOL;
+  if (file < 0) return false;
   ifreq request{};
   name.copy(request.ifr_name, IFNAMSIZ - 1);
-  request.ifr_data = reinterpret_cast<char*>(&found);
+  request.ifr_data = reinterpret_cast<char*>(&wol);
   const int failed = ioctl(file, SIOCETHTOOL, &request);
   close(file);
-  return failed == 0 ? std::optional{found} : std::nullopt;
+  return failed == 0;
 }
 
-/// Checks the network device that must wake the host. The device can lose its Wake-on-LAN setting:
-/// with a new driver, after a reset, after some resumes. Failure: the device would not wake the
-/// host. The text has the command that repairs this. `sys`: /sys, or a folder of a test.
-Failure check_wake_device(const std::string& sys, const std::string& name) {
+// Many virtual devices do not report their settings. That is no failure.
+bool wait_for_magic_packets(const std::string& name) {
+  ethtool_wolinfo wol{};
+  wol.cmd = ETHTOOL_GWOL;
+  if (!call_ethtool(name, wol) || wol.supported == 0) return true;
+  if ((wol.wolopts & (WAKE_MAGIC | WAKE_MAGICSECURE)) != 0) return true;
+  wol.cmd = ETHTOOL_SWOL;
+  wol.wolopts |= WAKE_MAGIC;
+  return call_ethtool(name, wol);
+}
+
+/// Arms the network device that must wake the host. The device loses its Wake-on-LAN setting at a
+/// boot, and after some resumes. Failure: the device would not wake the host. `sys`: /sys, or a
+/// folder of a test.
+Failure arm_wake_device(const std::string& sys, const std::string& name) {
+  if (!wait_for_magic_packets(name))
+    return name + " would not wake this host: it refuses ethtool -s " + name + " wol g";
   const std::string path = folder_of(sys, name) + "/device/power/wakeup";
   const std::string said = first_word(path);
   if (said.empty()) return name + " cannot wake this host: there is no " + path;
   if (said != "enabled")
     return name + " would not wake this host: " + path + " is " + said + "; ethtool -s " + name +
            " wol g, or echo enabled >" + path;
-  const auto wol = wake_on_lan(name);
-  if (wol && wol->supported != 0 && (wol->wolopts & (WAKE_MAGIC | WAKE_MAGICSECURE)) == 0)
-    return name + " would not wake this host: it does not wait for magic packets; ethtool -s " +
-           name + " wol g";
   return std::nullopt;
 }
 
@@ -192,7 +197,7 @@ void Sleeper::run(std::function<Result()> work, std::function<void(Result)> done
 
 Failure Sleeper::check_now(const SleepPlan& plan) {
   if (!settings_.wake_device.empty())
-    if (auto failure = check_wake_device(settings_.sys, settings_.wake_device)) return failure;
+    if (auto failure = arm_wake_device(settings_.sys, settings_.wake_device)) return failure;
   if (plan.mode == SleepMode::poweroff) return power_off(settings_, true);
   RtcAlarm alarm{settings_.sys};
   const Failure failure = plan.wake_after ? alarm.set(*plan.wake_after) : std::nullopt;

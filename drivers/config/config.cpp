@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <iterator>
 #include <sstream>
 #include <system_error>
@@ -36,9 +37,12 @@ std::optional<Fault> strange_character(std::string_view text) {
   return std::nullopt;
 }
 
-void read_root(Reader& reader, const YAML::Node& root, Loaded& into) {
+/// Adds what the state folder has to the settings, and returns the members.
+using StateReader = std::function<Members(Loaded&)>;
+
+void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
   read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
-  if (reader.places().contains("hosts")) read_hosts(reader, root["hosts"], into);
+  read_hosts(reader, root["hosts"], state(into), into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
   read_meters(reader, root["meters"], into);
   check_together(reader, into);
@@ -72,22 +76,20 @@ std::variant<YAML::Node, Faults> parsed(std::string_view text) {
   }
 }
 
-}  // namespace
-
-std::variant<Loaded, Faults> read(std::string_view text) {
+std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader& state) {
   if (text.size() > kMostBytes) return whole_file("is larger than 4 MiB; is it a conf.yaml?");
   if (const auto fault = strange_character(text)) return Faults{*fault};
   const auto document = parsed(text);
   if (const auto* faults = std::get_if<Faults>(&document)) return *faults;
   const auto& root = std::get<YAML::Node>(document);
   if (!root.IsDefined() || root.IsNull())
-    return whole_file("is empty; begin with the conf.yaml that comes with nemuri");
+    return whole_file("is empty; delete it, and type: nemuri init");
   Reader reader;
   Loaded loaded;
   if (const auto second = second_document(text))
     reader.fault(*second, "", "has a second document (after --- or ...); keep one");
   else if (root.IsMap())
-    read_root(reader, root, loaded);
+    read_root(reader, root, state, loaded);
   else
     reader.fault(root.Mark(), "", "is not a list of `key: value` lines");
   if (reader.any_fault()) return std::move(reader).take_faults();
@@ -95,14 +97,28 @@ std::variant<Loaded, Faults> read(std::string_view text) {
   return loaded;
 }
 
-std::variant<Loaded, Faults> load(const std::string& path) {
+}  // namespace
+
+std::variant<Loaded, Faults> read(std::string_view text) {
+  return read_text(text, [](Loaded&) { return Members{}; });
+}
+
+std::variant<Loaded, Faults> load(const std::string& path, const std::string& left_out) {
   std::error_code gone;
   const auto status = std::filesystem::status(path, gone);
+  if (gone == std::errc::no_such_file_or_directory)
+    return whole_file("cannot be read: there is no such file; `nemuri init` writes it");
   if (gone) return whole_file("cannot be read: " + gone.message());
   if (!std::filesystem::is_regular_file(status)) return whole_file("is not a regular file");
   const auto text = reactor::read_file(path, kMostBytes);
   if (!text.ok()) return whole_file(text.error().detail);
-  return read(text.value());
+  return read_text(text.value(), [&](Loaded& into) {
+    const std::string pki = into.drivers.state_dir + kPki;
+    if (std::filesystem::exists(pki + "/cacert.pem", gone)) into.drivers.libvirt.pki_path = pki;
+    Members members = read_members(into.drivers.state_dir);
+    members.erase(left_out);
+    return members;
+  });
 }
 
 std::string to_text(const Fault& fault, std::string_view file) {

@@ -35,8 +35,9 @@ std::string reference();
 /// Parses the text of a conf.yaml.
 std::variant<Loaded, Faults> read(std::string_view text);
 
-/// Reads a file of at most 1 MiB. An unreadable file is a fault, too.
-std::variant<Loaded, Faults> load(const std::string& path);
+/// Reads a file of at most 4 MiB. An unreadable file is a fault, too. Adds the hosts that have
+/// joined the pool (members.h), except for `left_out`.
+std::variant<Loaded, Faults> load(const std::string& path, const std::string& left_out = {});
 
 /// "conf.yaml:12:5: paper2011.return_threshold: ..."
 std::string to_text(const Fault& fault, std::string_view file);

@@ -49,7 +49,10 @@ std::vector<Rule> of_times(const Loaded& in) {
            "must not be longer than power.wake_timeout, the time for all wake methods together"},
           {{"power.command_timeout", "power.wake_method_timeout"},
            in.drivers.wake.command_timeout > power.wake_method_timeout,
-           "must not be longer than power.wake_method_timeout, the time for one wake method"}};
+           "must not be longer than power.wake_method_timeout, the time for one wake method"},
+          {{"bmc.user", "bmc.password_file"},
+           in.drivers.wake.bmc.user.empty() != in.drivers.wake.bmc.password_file.empty(),
+           "and bmc.password_file belong together; write both, or none"}};
 }
 
 std::vector<Rule> of_redis(const RedisSettings& redis) {
@@ -182,9 +185,9 @@ void check_together(Reader& reader, Loaded& loaded) {
     reader.check_hosts("power.never_sleep", loaded.settings.power.never_sleep,
                        loaded.settings.hosts);
   if (!roles_are_known(reader, loaded.settings.hosts)) return;
-  if (loaded.settings.hosts.empty())
+  if (loaded.settings.hosts.empty() && loaded.drivers.redis.listen.empty())
     return reader.fault(reader.place("hosts"), "hosts",
-                        "there are no hosts; expected `- name: ...` for each");
+                        "there are no hosts; expected `- name: ...` for each, or redis.listen");
   if (loaded.settings.policy != "paper2011") return;
   check_roles(reader, loaded.settings.hosts);
   if (loaded.settings.memory_overcommit_pct > 100)

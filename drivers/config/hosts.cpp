@@ -51,9 +51,9 @@ void check(Reader& reader, const std::string& label, const YAML::Mark& mark, con
     reader.fault(mark, label + "name", "is missing; every host needs a name");
   if (host.plan.may_sleep && host.power.wake.empty() && !reader.faulty(label + "wake") &&
       !reader.faulty(label + "may_sleep"))
-    reader.fault(
-        reader.place(label + "may_sleep", mark), label + "may_sleep",
-        "the host may sleep, but nothing can wake it; add `wake:`, or write may_sleep: false");
+    reader.fault(reader.place(label + "may_sleep", mark), label + "may_sleep",
+                 "the host may sleep, but nothing can wake it; add `wake:`, or write may_sleep: "
+                 "false. A host that joins by `nemuri host add` needs no entry before that");
   check_proof(reader, label, mark, host);
 }
 
@@ -92,7 +92,29 @@ actors::ports::Watts watts_of(const HostPower& host, actors::ports::Watts pool) 
   return pool;
 }
 
-void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded& into) {
+// The BMC comes first, because it also says whether the host is on.
+std::vector<WakeMethodSettings> wake_methods_of(const Member& member, IpmiSettings bmc) {
+  std::vector<WakeMethodSettings> out;
+  bmc.address = member.bmc;
+  if (!bmc.address.empty() && !bmc.user.empty()) out.emplace_back(bmc);
+  if (!member.mac.empty())
+    out.emplace_back(
+        WolSettings{.mac = member.mac, .broadcast = member.broadcast, .secure_on_file = {}});
+  return out;
+}
+
+// conf.yaml wins over what the host has reported.
+void add_report(const Reader& reader, const std::string& label, const Member& member, Host& host,
+                DriverSettings& into) {
+  if (!reader.places().contains(label + "wake"))
+    host.power.wake = wake_methods_of(member, into.wake.bmc);
+  if (!reader.places().contains(label + "may_sleep"))
+    host.plan.may_sleep = !host.power.wake.empty();
+  if (member.migration_tls) into.libvirt.migration_tls.insert(host.plan.name);
+}
+
+void read_host(Reader& reader, const YAML::Node& node, std::size_t place, const Members& members,
+               Loaded& into) {
   const std::string label = node.IsMap() ? label_of(node, place) : std::string{};
   if (!node.IsMap()) {
     reader.fault(node.Mark(), kHosts,
@@ -103,6 +125,8 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
   Host host;
   const Table table = host_table(host.plan, host.power);
   reader.map(node, {table, label, "", {}});
+  const auto member = members.find(host.plan.name.text);
+  if (member != members.end()) add_report(reader, label, member->second, host, into.drivers);
   check(reader, label, node.Mark(), host);
   host.plan.sleeps_on_duty =
       host.plan.may_sleep && reader.places().contains(label + "may_sleep");  // set explicitly
@@ -116,15 +140,21 @@ void read_host(Reader& reader, const YAML::Node& node, std::size_t place, Loaded
 
 }  // namespace
 
-void read_hosts(Reader& reader, const YAML::Node& node, Loaded& into) {
-  if (!node.IsSequence()) {
+void read_hosts(Reader& reader, const YAML::Node& node, const Members& members, Loaded& into) {
+  const bool listed = reader.places().contains(kHosts);
+  if (listed && !node.IsSequence()) {
     const YAML::Mark mark = node.IsNull() ? reader.places().at(kHosts) : node.Mark();
     reader.fault(mark, kHosts, "is not a list; expected `- name: ...` for each host");
     return;
   }
   std::size_t place = 0;
-  for (const YAML::Node& host : node)
-    read_host(reader, host, ++place, into);
+  for (std::size_t i = 0; listed && i < node.size(); ++i)
+    read_host(reader, node[i], ++place, members, into);
+  for (const auto& [name, member] : members) {
+    YAML::Node entry;
+    entry["name"] = name;
+    if (!into.drivers.wake.hosts.contains({name})) read_host(reader, entry, ++place, members, into);
+  }
 }
 
 }  // namespace drivers::config

@@ -6,6 +6,7 @@
 #include "actors/messages/host_record.h"
 #include "actors/policy/policy.h"
 #include "drivers/config/text_rules.h"
+#include "drivers/config/wake_method_rules.h"
 
 namespace drivers::config {
 
@@ -295,6 +296,18 @@ Table libvirt(actors::Settings& s, LibvirtSettings& l) {
            "Timeout of one such call.", kRestart}};
 }
 
+TextFault bad_bmc_user(const std::string& text) {
+  return text.empty() ? TextFault{} : bad_ipmi_user(text);
+}
+
+Table bmc_login(IpmiSettings& bmc) {
+  return {{"bmc.user", Text{&bmc.user, bad_bmc_user},
+           "IPMI user for the BMCs that hosts reported when they joined. Empty: nemuri uses only "
+           "Wake-on-LAN, and `hosts[].wake`."},
+          {"bmc.password_file", Text{&bmc.password_file, bad_path},
+           "File with the password of this user."}};
+}
+
 Table sockets(SocketSettings& t, DriverSettings& d) {
   return {
       {"socket.path", Text{&t.socket, bad_socket_path},
@@ -343,10 +356,10 @@ Table settings_table(Loaded& into) {
   actors::Settings& s = into.settings;
   DriverSettings& d = into.drivers;
   Table all;
-  for (Table part :
-       {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
-        power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
-        libvirt(s, d.libvirt), sockets(d.tail, d), energy(d.energy), for_lab_tests(s, d)})
+  for (Table part : {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
+                     power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
+                     libvirt(s, d.libvirt), bmc_login(d.wake.bmc), sockets(d.tail, d),
+                     energy(d.energy), for_lab_tests(s, d)})
     all.insert(all.end(), std::make_move_iterator(part.begin()),
                std::make_move_iterator(part.end()));
   return all;
@@ -389,7 +402,9 @@ Table host_table(actors::HostConfig& plan, HostPower& power) {
        "poweroff."},
       {"suspend.below", config::power(power.asleep_below_mw),
        "More than the host uses asleep, and less than it uses awake."},
-      {"wake", WakeMethods{&power.wake}, "Its wake methods. Required if the host may sleep."},
+      {"wake", WakeMethods{&power.wake},
+       "Its wake methods. Default: the BMC and the network card that the host reported when it "
+       "joined."},
       {"power_command", Command{&power.power_command},
        "A program that prints `on`, `asleep` or `off`. Without it, nemuri asks the first BMC or "
        "AMT in `wake`."}};

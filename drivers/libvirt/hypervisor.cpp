@@ -87,7 +87,9 @@ HostConnectionEvents Hypervisor::connection_events() {
 }
 
 void Hypervisor::open(const HostId& host, const std::string& uri) {
-  peers_.open(host, uri);
+  const bool own_pki =
+      !settings_.pki_path.empty() && uri.starts_with("qemu+tls:") && uri.find('?') == uri.npos;
+  peers_.open(host, own_pki ? uri + "?pkipath=" + settings_.pki_path : uri);
 }
 void Hypervisor::close(const HostId& host) {
   peers_.close(host);
@@ -227,12 +229,14 @@ std::optional<Owner> Hypervisor::begin(const MigrateCall& call, MigrateKind kind
         {Errc::busy, what + ": too many calls between these hosts hang; restart libvirt there"});
   const Owner id = ++last_owner_;
   const auto job = std::make_shared<OwnJob>();
+  const bool tls = settings_.migration_tls.contains(call.source) &&
+                   settings_.migration_tls.contains(call.target);
   const bool begun = migrate_pool_.submit(
-      [this, uri = link->uri, id, call, kind, job] {
+      [this, uri = link->uri, id, call, kind, tls, job] {
         scope_.post([this, id] {
           scope_.after(settings_.call_timeout, [this, id] { events_.cut_if_connecting(id); });
         });
-        return libvirt::migrate(uri, id, call, kind, *job);
+        return libvirt::migrate(uri, id, call, kind, tls, *job);
       },
       [this, id](const MigrateEnd& end) { migrated(id, end); });
   if (!begun) return fail({Errc::busy, what + ": the pool of migrations is full"});

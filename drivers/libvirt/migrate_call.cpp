@@ -133,7 +133,7 @@ std::string_view verb_of(MigrateKind kind) {
 }
 
 MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall& call,
-                   MigrateKind kind, OwnJob& job) {
+                   MigrateKind kind, bool tls, OwnJob& job) {
   const auto conn = connect(source_uri, owner);
   if (!conn.ok()) return {conn.error(), {}};
   // The text need not name the VM or the source, because the line in `nemuri tail` does.
@@ -148,7 +148,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
       return {left_alone(tried, *why), {}};
   Params params;
   fill(params, call);
-  const unsigned flags = flags_of(call, kind, domain.get());
+  const unsigned flags = flags_of(call, kind, domain.get()) | (tls ? unsigned{VIR_MIGRATE_TLS} : 0);
   job.may_run = true;
   const int code = virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(),
                                           params.count(), flags);

@@ -52,11 +52,13 @@ User controller(const ServerSettings& settings, const std::string& secret) {
   return {settings.user, {"on", password_rule(secret), "~" + keys.prefix() + "*", "+@all"}};
 }
 
-// `nemuri join` adds a password to this user for each new host. set_users() keeps these passwords.
+// `nemuri host add` adds a password to this user for each new host. set_users() keeps these
+// passwords.
 User newcomer(const ServerSettings& settings) {
   const Keys keys{settings.pool};
   return {kNewcomer,
-          {"on", "clearselectors", "-@all", "+auth", "+ping", "(+getdel ~" + keys.join("*") + ")"}};
+          {"on", "clearselectors", "-@all", "+auth", "+ping",
+           "(+get +getdel ~" + keys.join("*") + ")", "(+set %W~" + keys.application() + ")"}};
 }
 
 // Selectors allow each command only on certain keys. With one common list, a host could replace its
@@ -67,6 +69,7 @@ User agent(const ServerSettings& settings, const HostId& host, const std::string
   return {agent_user(host),
           {"on", password_rule(secret), "-@all", "+auth", "+ping", "+time",
            "(+hset ~" + keys.host(host) + ")", "(+xread +xrevrange %R~" + keys.orders(host) + ")",
+           "(+get %R~" + keys.certificate(host) + ")",
            "(+xadd %W~" + keys.stats(host) + " %W~" + keys.replies(host) + ")"}};
 }
 
@@ -93,7 +96,7 @@ Result<std::string> secret_of(const ServerSettings& settings, const std::string&
   if (!missing)
     log::warn(
         "new password for {}, as Redis has another certificate: join this host again "
-        "(nemuri join)",
+        "(nemuri host add)",
         name);
   const std::string secret = random_hex(kSecretBytes) + certificate;
   const auto written = write_private_file(path, secret + "\n");

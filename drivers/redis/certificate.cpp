@@ -9,6 +9,7 @@
 #include <array>
 #include <memory>
 
+#include "drivers/pki/pki.h"
 #include "drivers/redis/private_files.h"
 #include "reactor/invariant.h"
 
@@ -20,12 +21,10 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-constexpr int kDays = 36'500;  ///< how long the certificate is valid
 constexpr std::size_t kDigestLength = 64;
 
 struct Free {
   void operator()(BIO* bio) const { BIO_free(bio); }
-  void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(X509* certificate) const { X509_free(certificate); }
 };
 template <class T>
@@ -41,36 +40,6 @@ std::string to_hex(const unsigned char* bytes, std::size_t size) {
     text.push_back(kDigits[bytes[i] & 15U]);
   }
   return text;
-}
-
-Owned<X509> sign(EVP_PKEY* key) {
-  Owned<X509> out{X509_new()};
-  X509* it = out.get();
-  X509_set_version(it, X509_VERSION_3);
-  ASN1_INTEGER_set(X509_get_serialNumber(it), 1);
-  X509_gmtime_adj(X509_getm_notBefore(it), 0);
-  X509_time_adj_ex(X509_getm_notAfter(it), kDays, 0, nullptr);
-  X509_set_pubkey(it, key);
-  constexpr std::string_view kName = "nemuri";
-  X509_NAME_add_entry_by_txt(X509_get_subject_name(it), "CN", MBSTRING_ASC,
-                             reinterpret_cast<const unsigned char*>(kName.data()),
-                             static_cast<int>(kName.size()), -1, 0);
-  X509_set_issuer_name(it, X509_get_subject_name(it));
-  INVARIANT(X509_sign(it, key, EVP_sha256()) > 0);
-  return out;
-}
-
-/// A new key and its certificate, in PEM.
-std::string make_certificate() {
-  const Owned<EVP_PKEY> key{EVP_EC_gen("P-256")};
-  INVARIANT(key);
-  const Owned<X509> certificate = sign(key.get());
-  const Owned<BIO> text{BIO_new(BIO_s_mem())};
-  PEM_write_bio_PrivateKey(text.get(), key.get(), nullptr, nullptr, 0, nullptr, nullptr);
-  PEM_write_bio_X509(text.get(), certificate.get());
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(text.get(), &data);
-  return {data, static_cast<std::size_t>(size)};
 }
 
 // OpenSSL needs much time for a hello with long lists of signature algorithms.
@@ -95,7 +64,8 @@ Result<std::string> own_certificate(const std::string& path) {
   auto text = read_small_file(path);
   if (!text.ok()) return text;
   if (text.value().empty()) {
-    text = make_certificate();
+    const std::string key = pki::new_key();
+    text = key + pki::self_signed(key, "nemuri");
     const auto written = write_private_file(path, text.value());
     if (!written.ok()) return written.error();
   }

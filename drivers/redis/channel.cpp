@@ -263,7 +263,7 @@ Error Channel::Tls::failed() const {
   if (wrong == X509_V_ERR_CERT_REJECTED)
     return {Errc::refused,
             "the server's certificate is not the one that our password names, so it is not told "
-            "our password; `nemuri join` gives this host a new one"};
+            "our password; `nemuri host add` gives this host a new one"};
   const char* why =
       wrong == X509_V_OK ? ERR_reason_error_string(code) : X509_verify_cert_error_string(wrong);
   return {Errc::refused, std::string{"TLS: "} + (why == nullptr ? "unknown error" : why)};

@@ -35,6 +35,10 @@ class Keys {
   std::string histories() const { return prefix_ + "histories"; }
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }
+  std::string application() const { return prefix_ + "application"; }
+  std::string certificate(const actors::HostId& host) const {
+    return prefix_ + "certificate:" + host.text;
+  }
   std::string definition(const std::string& vm) const { return prefix_ + "domain:" + vm; }
   std::string snapshots() const { return prefix_ + "snapshots"; }
   std::string snapshots(const std::string& vm) const { return snapshots() + ":" + vm; }

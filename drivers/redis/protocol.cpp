@@ -47,7 +47,7 @@ bool is_agent_command(const Words& command) {
   return begins_with(command, {"XADD", "_", "*"}) || begins_with(command, {"HSET", "_"}) ||
          is({"XREAD", "COUNT", "_", "BLOCK", "_", "STREAMS", "_", "_"}) ||
          is({"XREVRANGE", "_", "+", "-", "COUNT", "_"}) || is({"TIME"}) || is({"PING"}) ||
-         is({"GETDEL", "_"});
+         is({"GET", "_"}) || is({"GETDEL", "_"}) || is({"SET", "_", "_"});
 }
 
 void CommandReader::feed(std::string_view bytes) {

@@ -135,7 +135,7 @@ class Usage(unittest.TestCase):
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
             file.write('redis: {url: "unix:/nonexistent"}\nhosts: [{name: h1, may_sleep: false}]\n')
             file.flush()
-            done = nemuri("join", "h1", "10.0.0.1", "--config", file.name)
+            done = nemuri("host", "add", "h1", "--config", file.name)
         self.assertEqual(done.returncode, 2)
         self.assertIn("set up each agent manually", done.stderr)
 
@@ -437,7 +437,7 @@ class Controller(WithController):
         self.start()
         joined = nemuri("agent", "--join", input=f"unix:{self.state}/redis/redis.sock/cli/outdated")
         self.assertEqual(joined.returncode, 1)
-        self.assertIn("does not know this command", joined.stderr)
+        self.assertIn("does not know this line", joined.stderr)
 
     def test_the_socket_is_for_owner_and_group(self):
         self.start()

@@ -14,7 +14,7 @@ declare -A INIT=() # the first process of each machine
 
 finish() {
   local name
-  kill "${POWER:-}"
+  kill "${POWER:-}" "${WATCHER:-}"
   for name in "${!INIT[@]}"; do kill -KILL "${INIT[$name]}"; done # all processes of a machine end with its first one
   wait
   for name in "${MACHINES[@]}"; do
@@ -62,16 +62,22 @@ on_all() {
 make_packages() { "$REPO/tools/package" "$SCRATCH/first" && "$REPO/tools/package" "$SCRATCH/second"; }
 
 quick_start() { # quick_start N: the commands of its Nth block
-  on srv1 "$(awk -v wanted="$1" '/^## / { here = /^## Quick start/ }
+  awk -v wanted="$1" '/^## / { here = /^## Quick start/ }
     here && /^```/ { inside = $0 != "```" && ++block == wanted; next }
-    inside' "$REPO/README.md")"
+    inside' "$REPO/README.md"
 }
+type_block() { on srv1 "$(quick_start "$1")"; }
+few_commands() { [ "$(for block in 2 3 4; do quick_start $block; done | grep -c '^[a-z]')" -le 5 ]; }
+add_hosts() { type_block 2 >"$SCRATCH/lines" && [ "$(grep -c -- --join "$SCRATCH/lines")" = 3 ]; }
+line_of() { grep "# on $1\$" "$SCRATCH/lines"; }
+refuses() { ! on "$1" "$2" 2>"$SCRATCH/said" && grep "$3" "$SCRATCH/said"; }
 
-# The machines reach only each other. So apt gets all packages before they start. The card of a container has no Wake-on-LAN.
+# The machines reach only each other. So apt gets all packages before they start. The card of a container has no Wake-on-LAN,
+# so `ethtool` pretends.
 make_disk() {
   local mirror disk=$SCRATCH/srv1
   mirror=$(debian_mirror) || return 1
-  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,udev,iproute2,openssh-server "$(release_name)" "$disk" "$mirror" ||
+  debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,udev,iproute2,iputils-ping,openssl "$(release_name)" "$disk" "$mirror" ||
     return 1
   echo 'APT::Install-Recommends "false";' >"$disk/etc/apt/apt.conf.d/small"
   mkdir -p "$disk"/root/nemuri/{tools,build}
@@ -79,12 +85,10 @@ make_disk() {
   cp -r "$SCRATCH/second" "$disk/root/"
   chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 &&
     chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb || return 1
-  ssh-keygen -q -t ed25519 -N '' -f "$SCRATCH/key" || return 1
-  install -D -m 600 "$SCRATCH/key" "$disk/root/.ssh/id_ed25519"
-  install -m 600 "$SCRATCH/key.pub" "$disk/root/.ssh/authorized_keys"
-  echo 'StrictHostKeyChecking accept-new' >"$disk/root/.ssh/config"
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
-  printf '#!/bin/sh\n' | tee "$disk/root/nemuri/tools/package" >"$disk/usr/local/bin/ethtool"
+  printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
+  printf '#!/bin/sh\necho "Supports Wake-on: g"\n' >"$disk/usr/local/bin/ethtool"
+  rm -f "$disk/etc/hostname"
   chmod +x "$disk/root/nemuri/tools/package" "$disk/usr/local/bin/ethtool"
 }
 
@@ -104,7 +108,7 @@ boot() { # boot MACHINE
   local name=$1 network
   network=$(network_of "$name")
   ip netns add "$network"
-  ip -n "$network" link add eth0 type veth peer name "$name" netns "$SWITCH"
+  ip -n "$network" link add eth0 address "52:54:00:00:00:0${name#srv}" type veth peer name "$name" netns "$SWITCH"
   ip -n "$network" address add "10.0.0.${name#srv}/24" dev eth0
   ip -n "$network" link set lo up
   ip -n "$network" link set eth0 up
@@ -137,6 +141,7 @@ be_different() {
   on_all 'cat /proc/sys/kernel/random/uuid >/run/machine
     echo "host_uuid = \"$(cat /run/machine)\"" >>/etc/libvirt/libvirtd.conf
     echo "cgroup_controllers = []" >>/etc/libvirt/qemu.conf
+    echo "migrate_tls_priority = \"NORMAL\"" >>/etc/libvirt/qemu.conf # so that an old libvirt encrypts, too
     systemctl restart libvirtd'
 }
 
@@ -166,23 +171,46 @@ suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini
     on srv1 'printf "power:\n  max_sleep: 0s\n  manual_grace: 0s\nhold:\n  manual: 0s\n" >>/etc/nemuri/conf.yaml'
 }
 password_of_root() {
-  on srv1 'echo 01:02:03:04 | install -m 600 /dev/stdin /tmp/secret
-    sed "s|{mac:|{secure_on_file: /tmp/secret, mac:|" /etc/nemuri/conf.yaml >/tmp/conf.yaml
+  on srv1 'echo secret | install -m 600 /dev/stdin /tmp/secret
+    { cat /etc/nemuri/conf.yaml; echo "hosts: [{name: srv2, wake: [{ipmi: {address: bmc, user: u, password_file: /tmp/secret}}]}]"; } >/tmp/conf.yaml
     nemuri run --check --config /tmp/conf.yaml 2>&1 | grep "/tmp/secret: permission denied"
     chown nemuri /tmp/secret
     nemuri run --check --config /tmp/conf.yaml'
+}
+# Somebody who knows the pool's authority, but has a certificate of another one, or none.
+stranger_is_refused() {
+  on srv2 'virsh -c qemu+tls://10.0.0.3/system list
+    mkdir /tmp/pki; cd /tmp/pki; cp /etc/pki/CA/cacert.pem .
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=srv2 -keyout clientkey.pem -out clientcert.pem
+    if virsh -c "qemu+tls://10.0.0.3/system?pkipath=/tmp/pki&no_sanity=1" list || virsh -c qemu+tcp://10.0.0.3/system list; then exit 1; fi
+    sleep 2 | openssl s_client -connect 10.0.0.3:16514 2>&1 | grep -E "alert|errno"'
+}
+certificate_expires() {
+  on srv2 'cd /etc/nemuri/pki; openssl x509 -in cert.pem -key key.pem -days 0 -out cert.pem; sleep 1
+    cp cert.pem /etc/pki/libvirt/servercert.pem; systemctl restart libvirtd || true'
 }
 stand_in_for_sleep() {
   ip netns exec "$SWITCH" "$HERE/sleep_stand_in.py" "srv2=${INIT[srv2]}" "srv3=${INIT[srv3]}" &
   POWER=$!
 }
+# Writes the packets of migrations to srv1 into a file. Without TLS, QEMU's stream begins with QEVM.
+watch_migrations() {
+  ip netns exec "$SWITCH" python3 -c 'import socket, sys
+port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
+port.bind(("srv1", 0))
+while packet := port.recv(70000):
+    if packet[12:14] == b"\x08\x00" and packet[23] == 6 and 49152 <= int.from_bytes(packet[36:38], "big") <= 49215:
+        sys.stdout.buffer.write(packet)' >"$SCRATCH/packets" &
+  WATCHER=$!
+}
+was_encrypted() { [ "$(stat -c %s "$SCRATCH/packets")" -gt 100000 ] && ! grep -qaE 'QEVM|SeaBIOS' "$SCRATCH/packets"; }
 
 # srv3 becomes a server without S3. It has a VM that is marked for autostart, and that its owner has stopped.
 make_server() {
   on srv1 'nemuri pool pause; nemuri wake srv3' && soon shows '^srv3 .* awake ' &&
     sed s/vm1/vm2/ "$SCRATCH/srv2/root/vm.xml" >"$SCRATCH/srv3/root/vm.xml" &&
     on srv3 'virsh define /root/vm.xml; virsh autostart vm2' &&
-    on srv1 'sed -i "s/name: srv3,/name: srv3, sleep_mode: poweroff,/" /etc/nemuri/conf.yaml
+    on srv1 'echo "hosts: [{name: srv3, sleep_mode: poweroff}]" >>/etc/nemuri/conf.yaml
       systemctl reload nemuri; nemuri pool resume'
 }
 is_off() { ! pgrep -f -- "--machine $1 --boot" && ! kill -0 "${INIT[$1]}"; }
@@ -192,24 +220,33 @@ check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb
 check "three machines with systemd" make_machines
 check "they boot" boot_all
-check "quick start: install" quick_start 1
+check "quick start: at most five commands" few_commands
+check "the packages are installed" eval "on srv1 'apt-get install -y ./build/packages/nemuri.deb' && on_all 'apt-get install -y ./build/packages/nemuri-agent.deb'"
 check "both services wait for their settings" units_are inactive
-check "and say so" on srv1 'grep "then type: systemctl start nemuri" /var/log/apt/term.log'
+check "and say so" on srv1 'grep "type: nemuri init" /var/log/apt/term.log'
 check "each machine has an identity of its own" be_different
 check "a VM starts on srv2" start_vm
-check "quick start: Wake-on-LAN" quick_start 2
-check "quick start: start the controller" quick_start 3
+check "quick start: init and host add" add_hosts
 check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri)")" = nemuri'
+check "a line on the wrong host is refused" refuses srv3 "$(line_of srv2)" "this machine is srv3"
+for host in "${MACHINES[@]}"; do check "quick start: $host joins" on "$host" "$(line_of "$host")"; done
+check "a line works once" refuses srv2 "$(line_of srv2)" "used before"
+check "the VM has survived the join" on srv2 'virsh domstate vm1 | grep running'
+check "libvirt refuses a client without the pool's certificate" stranger_is_refused
 check "run --check names a password that it cannot read" password_of_root
-check "quick start: start the agents" quick_start 4
 check "the agents know that they are in containers" adapt_agents
-check "a second join keeps these settings" on srv1 'nemuri join srv1 10.0.0.1 | sh; grep suspend-command /etc/nemuri/agent.ini'
+check "a second join keeps these settings" on srv1 'nemuri host add srv1 | sh; grep suspend-command /etc/nemuri/agent.ini'
+check "a certificate expires" certificate_expires
+check "the timer's service renews it" on srv2 'systemctl is-enabled nemuri-renew.timer; systemctl start nemuri-renew'
 for host in "${MACHINES[@]}"; do check "the controller shows $host" soon shows "^$host .* awake "; done
 check "srv1's agent has found the controller" soon on srv1 'nemuri status --power | grep "^srv1 .*nemuri controller"'
 check "the controller shows the VM" soon shows '^vm1 +srv2 '
+check "quick start: doctor and energy" soon type_block 3
 stand_in_for_sleep
-check "quick start: let nemuri act" quick_start 6
+watch_migrations
+check "quick start: let nemuri act" type_block 4
 check "the VM moves to srv1" soon shows '^vm1 +srv1 '
+check "its memory was encrypted" was_encrypted
 for host in srv2 srv3; do check "$host sleeps" soon shows "^$host .* asleep "; done
 VM=$(vm_pid)
 OLD=$(version)
@@ -233,7 +270,8 @@ check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "
 check "remove" on srv1 'apt-get remove -y nemuri nemuri-agent'
-for host in 2 3; do check "srv$host was woken" on srv1 "timeout 20 ssh 10.0.0.$host true"; done
+for host in 2 3; do check "srv$host was woken" on srv1 "ping -c 1 -w 20 10.0.0.$host"; done
+check "libvirt's port is closed, and its certificates are gone" on srv1 '! ss -ltn | grep :16514 && ! ls /etc/pki/libvirt/*.pem'
 check "the data stays" on srv1 'ls /var/lib/nemuri/secrets/agent-srv1 /etc/nemuri/conf.yaml'
 check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l /proc/[0-9]*/cwd | grep /var/lib/nemuri'
 check "purge" on srv1 'apt-get purge -y nemuri nemuri-agent'

@@ -1,8 +1,6 @@
 #include <algorithm>
-#include <cerrno>
 #include <cstdint>
 #include <cstdio>
-#include <cstring>
 #include <fstream>
 #include <iostream>
 #include <iterator>
@@ -16,8 +14,7 @@
 
 #include "actors/ports/text.h"
 #include "drivers/agent/agent.h"
-#include "drivers/redis/connection.h"
-#include "drivers/redis/keys.h"
+#include "drivers/agent/membership.h"
 #include "tools/command_line/options.h"
 #include "tools/commands/commands.h"
 
@@ -52,7 +49,7 @@ Exit codes: 0 ended by a signal, 1 could not start, 2 wrong options.)";
 struct Options {
   AgentSettings settings;
   std::string config, capacity_cores, suspend_command;
-  bool join = false;
+  bool join = false, renew = false, leave = false;
 };
 
 /// "0.8" -> 800. None: the text is not a number from 0.001 to 10000 with at most three decimals.
@@ -130,8 +127,8 @@ void add_sleep_options(CLI::App& app, Options& options) {
       ->group("Host");
   app.add_option(
          "--wake-device", settings.wake_device,
-         "Network interface that wakes the host; the agent refuses to sleep while Wake-on-LAN "
-         "is off there (ethtool -s eth0 wol g); default: not checked")
+         "Network card that wakes the host. Before each sleep, the agent arms Wake-on-LAN there, "
+         "and refuses to sleep if that fails")
       ->group("Host");
   app.add_option("--state-dir", settings.state_dir,
                  "Folder for what the agent must know after a boot")
@@ -153,8 +150,11 @@ void add_options(CLI::App& app, Options& options) {
   app.add_option("--config", options.config, "File with these options, one a line: host = server1")
       ->check(CLI::ExistingFile)
       ->configurable(false);
-  app.add_flag("--join", options.join,
-               "Set up this agent, and start it by systemd. `nemuri join` prints the whole command")
+  app.add_flag("--join", options.join, "Join a pool. `nemuri host add` prints the whole line")
+      ->configurable(false);
+  app.add_flag("--leave", options.leave, "Undo --join. VMs keep running")->configurable(false);
+  app.add_flag("--renew", options.renew,
+               "Fetch a new certificate for libvirt if it is time, and end")
       ->configurable(false);
   app.allow_config_extras(CLI::config_extras_mode::error);
   app.footer(kFooter);
@@ -179,35 +179,18 @@ void read_options(CLI::App& agent, const std::string& path) try {
   throw CLI::ParseError{path + ": " + error.what(), CLI::ExitCodes::ConfigError};
 }
 
-/// Runs the script that `nemuri join` has left in Redis. Reads the address of Redis, the pool and a
-/// token from standard input, because every user of this machine can see arguments.
+int exit_code_of(const reactor::Result<reactor::Unit>& result) {
+  if (result.ok()) return 0;
+  std::fflush(stdout);
+  return fail("agent", result.error().detail,
+              result.error().code == reactor::Errc::malformed ? kBadUsage : kFailed);
+}
+
+// The token comes from standard input, because every user of this machine can see arguments.
 int join() {
   std::string word;
   std::cin >> word;
-  const std::size_t token = word.rfind('/');
-  const std::size_t pool = token == std::string::npos ? token : word.rfind('/', token - 1);
-  auto redis = drivers::redis::parse_url(word.substr(0, pool), drivers::redis::kNewcomer);
-  if (pool == std::string::npos || !redis.ok())
-    return fail("agent", "type the whole command that `nemuri join` printed", kBadUsage);
-  drivers::redis::Endpoint endpoint = std::move(redis).value();
-  endpoint.password = word.substr(token + 1);
-  const drivers::redis::Keys keys{word.substr(pool + 1, token - pool - 1)};
-  const auto script = drivers::redis::ask_once(endpoint, {"GETDEL", keys.join(endpoint.password)});
-  if (!script.ok() && script.error().detail.find("WRONGPASS") == std::string::npos)
-    return fail("agent", script.error().detail);
-  if (!script.ok())
-    return fail("agent",
-                "the controller does not know this command, perhaps because it has restarted; "
-                "`nemuri join` prints a new one");
-  if (script.value().text.empty())
-    return fail(
-        "agent",
-        "this command was used before, or is older than an hour; `nemuri join` prints a new "
-        "one");
-  std::FILE* shell = popen("/bin/sh", "w");
-  if (shell == nullptr) return fail("agent", std::string{"/bin/sh: "} + std::strerror(errno));
-  std::fputs(script.value().text.c_str(), shell);
-  return pclose(shell) == 0 ? 0 : kFailed;
+  return exit_code_of(drivers::agent::join_pool(word));
 }
 
 int run(const Options& options) {
@@ -216,6 +199,7 @@ int run(const Options& options) {
   if (settings.address.empty()) settings.address = settings.host.text;
   settings.suspend_command = words(options.suspend_command);
   if (!options.capacity_cores.empty()) settings.capacity = {*mcores(options.capacity_cores)};
+  if (options.renew) return exit_code_of(drivers::agent::renew_certificate(settings));
   return drivers::agent::run_agent(settings);
 }
 
@@ -233,8 +217,8 @@ void add_agent(CLI::App& app, int& exit_code) {
   agent.callback([&agent, &exit_code, options] {
     if (const std::string path = std::exchange(options->config, ""); !path.empty())
       return read_options(agent, path);
-    if (options->join) {
-      exit_code = join();
+    if (options->join || options->leave) {
+      exit_code = options->join ? join() : exit_code_of(drivers::agent::leave_pool());
       return;
     }
     check_needed(agent, *options);

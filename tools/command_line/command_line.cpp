@@ -71,9 +71,10 @@ bool take_help(const CLI::App& app, Words& words) {
 
 /// Turns `host ready h1` into `maintenance --end h1`, and so on.
 void replace_old_spelling(Words& words) {
+  if (words.size() > 2 && words[0] == "join") words.insert(words.begin() + 2, "--address");
   const std::map<Words, Words> spellings{{{"vm", "destroy"}, {"stop", "--now"}},
-                                         {{"host", "add"}, {"join"}},
                                          {{"host", "ready"}, {"maintenance", "--end"}},
+                                         {{"join"}, {"host", "add"}},
                                          {{"version"}, {"--version"}},
                                          {{"pause"}, {"pool", "pause"}},
                                          {{"resume"}, {"pool", "resume"}}};

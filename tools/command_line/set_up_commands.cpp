@@ -3,7 +3,7 @@
 
 #include "tools/command_line/options.h"
 #include "tools/command_line/pool_options.h"
-#include "tools/commands/commands.h"
+#include "tools/commands/setup.h"
 
 namespace command_line {
 
@@ -37,22 +37,61 @@ void add_run(CLI::App& app, int& exit_code) {
   command.callback([options, &exit_code] { exit_code = commands::run_controller(*options); });
 }
 
-void add_join(CLI::App& app, int& exit_code) {
-  auto options = std::make_shared<commands::JoinOptions>();
+void add_init(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<commands::InitOptions>();
   CLI::App& command = add_command(
-      app, kSetUp, "join", "Prints a command that sets up the agent of a host",
-      "Examples: nemuri join srv2 10.0.0.2\n"
-      "          nemuri join srv2 10.0.0.2 | ssh 10.0.0.2 sh\n"
-      "The printed command works once, and for an hour. The package nemuri-agent must be\n"
-      "installed on the host. If you type `nemuri join` in a terminal, it waits until the host\n"
-      "has joined, and then prints what `nemuri doctor` finds.");
-  command.add_option("host", options->host, "Name of the host in conf.yaml")->required();
+      app, kSetUp, "init", "Sets up this machine as the controller, and starts a dry run",
+      "Examples: nemuri init\n"
+      "          nemuri init --bmc-user admin --bmc-password-file /root/bmc\n"
+      "Writes conf.yaml, and creates the certificates for libvirt. Keeps what exists, so you can\n"
+      "repeat it.");
+  command.add_option("--config", options->config, "Settings of the pool")
+      ->envname("NEMURI_CONFIG")
+      ->capture_default_str();
   command
-      .add_option("address", options->address,
-                  "Address at which the controller and other hosts reach it")
-      ->required()
+      .add_option(
+          "--address", options->address,
+          "Address at which the hosts reach this machine; default: that of the default route")
       ->check(CLI::Validator{no_address, ""});
-  on_pool(command, exit_code, Needs::hosts, options, commands::join);
+  auto* user =
+      command.add_option("--bmc-user", options->bmc_user,
+                         "IPMI user of all BMCs; without it, nemuri uses only Wake-on-LAN");
+  user->needs(command
+                  .add_option("--bmc-password-file", options->bmc_password_file,
+                              "File with the password of this user; nemuri keeps a copy")
+                  ->needs(user));
+  command.callback([options, &exit_code] { exit_code = commands::init(*options); });
+}
+
+void add_members(CLI::App& host, int& exit_code) {
+  auto options = std::make_shared<commands::MemberOptions>();
+  CLI::App& add = add_command(
+      host, kSetUp, "add", "Prints a line for each host, with which it joins the pool",
+      "Examples: nemuri host add srv1 srv2 srv3\n"
+      "          nemuri host add srv2 | ssh srv2 sh\n"
+      "The host needs the package nemuri-agent. Its line gives libvirt a certificate, arms\n"
+      "Wake-on-LAN and starts the agent. Repeat this if the host gets another address or card.");
+  add.add_option("host", options->hosts, "Host names of the machines")->required();
+  add.add_option("--address", options->address,
+                 "Address at which the others reach the host. With it, the host may have any name")
+      ->check(CLI::Validator{no_address, ""});
+  on_pool(add, exit_code, Needs::hosts, options, commands::add_hosts);
+  CLI::App& remove = add_command(host, kSetUp, "remove", "Removes a host without VMs from the pool",
+                                 "Example: nemuri host remove srv2 | ssh srv2 sh\n`nemuri "
+                                 "maintenance` moves its VMs away first.");
+  remove.add_option("host", options->hosts, "Name of the host")->required()->expected(1);
+  on_pool(remove, exit_code, Needs::hosts, options, commands::remove_host);
+}
+
+void add_dry_run(CLI::App& pool, int& exit_code) {
+  auto word = std::make_shared<std::string>();
+  CLI::App& command = add_command(
+      pool, kSetUp, "dry-run", "With off, nemuri acts; with on, it only shows what it would do",
+      "Example: nemuri pool dry-run off\nChanges conf.yaml, and restarts the controller.");
+  command.add_option("state", *word, "on or off")->required()->check(CLI::IsMember({"on", "off"}));
+  on_pool(command, exit_code, Needs::hosts, [word](const commands::PoolAddress& address) {
+    return commands::set_dry_run(address.config, *word == "on");
+  });
 }
 
 void add_doctor(CLI::App& app, int& exit_code) {
@@ -103,7 +142,9 @@ void add_settings(CLI::App& app, int& exit_code) {
 }  // namespace
 
 void add_set_up_commands(CLI::App& app, int& exit_code) {
-  add_join(app, exit_code);
+  add_init(app, exit_code);
+  add_members(*app.get_subcommand("host"), exit_code);
+  add_dry_run(*app.get_subcommand("pool"), exit_code);
   add_doctor(app, exit_code);
   add_power_test(app, exit_code);
   add_settings(app, exit_code);

@@ -103,11 +103,6 @@ int migrate(const VmOptions& options);
 int start(const VmOptions& options);
 int stop(const VmOptions& options);
 
-struct JoinOptions {
-  std::string config = kConfigFile, host, address;
-};
-int join(const JoinOptions& options);
-
 struct DoctorOptions {
   std::string config = kConfigFile;
   std::vector<std::string> vms{};

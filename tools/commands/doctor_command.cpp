@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/host/power_profile.h"
+#include "drivers/config/members.h"
 #include "drivers/log.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"
@@ -55,6 +56,26 @@ void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
     if (errors.contains(row.vm.text())) row.last_error = errors.at(row.vm.text());
 }
 
+std::vector<std::string> advice_on_setup(const Loaded& config) {
+  const auto members = drivers::config::read_members(config.drivers.state_dir);
+  std::string plain, with_bmc;
+  for (const actors::HostConfig& host : config.settings.hosts) {
+    const auto member = members.find(host.name.text);
+    if (!config.drivers.libvirt.migration_tls.contains(host.name)) plain += " " + host.name.text;
+    if (member != members.end() && !member->second.bmc.empty() && !host.reads_power)
+      with_bmc += " " + host.name.text;
+  }
+  std::vector<std::string> out;
+  if (!plain.empty())
+    out.push_back("The memory of migrating VMs is not encrypted to and from:" + plain +
+                  "\n  fix: before libvirt 11.6, QEMU's TLS can crash. Upgrade libvirt, and repeat "
+                  "`nemuri host add`; or keep strangers out of this network");
+  if (!with_bmc.empty())
+    out.push_back("nemuri does not use the BMCs of:" + with_bmc +
+                  "\n  fix: nemuri init --bmc-user USER --bmc-password-file FILE");
+  return out;
+}
+
 PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {
   reactor::Loop loop;
   doctor::Examination examination{loop, config, drivers::redis::endpoint_of(config.drivers), limit};
@@ -64,6 +85,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
     loop.stop();
   });
   loop.run();
+  out.advice = advice_on_setup(config);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)
       out.hosts[i].sleep =

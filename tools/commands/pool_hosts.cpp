@@ -29,6 +29,7 @@ class RealHosts final : public PoolHosts {
   actors::ports::Meter& meter() override { return meters_; }
   void configure(const Loaded& config) override {
     meters_.configure(config.drivers);
+    hypervisor_.encrypt_between(config.drivers.libvirt.migration_tls);
     wake_.configure(make_ways(config), config.drivers.wake.operations);
   }
 

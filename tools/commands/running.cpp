@@ -66,7 +66,8 @@ drivers::redis::StoreSettings store_settings(const Loaded& config,
 
 Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
                  const drivers::redis::Holder& holder, drivers::redis::Server* own_redis,
-                 drivers::redis::Endpoint redis, PoolHosts& hosts, actors::ports::Relay& relay)
+                 const drivers::redis::Endpoint& redis, PoolHosts& hosts,
+                 actors::ports::Relay& relay)
     : loop_(loop),
       options_(std::move(options)),
       config_(std::move(config)),
@@ -77,7 +78,7 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
                 [this](const auto& request) { return requests_.answer(request, true); }),
       hosts_(hosts),
       relay_(relay),
-      stream_(loop, store_settings(config_, holder, std::move(redis)), relay_),
+      stream_(loop, store_settings(config_, holder, redis), relay_),
       alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
       energy_(
@@ -87,6 +88,8 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
       page_(loop, config_.drivers.web_listen, controller_, energy_, !options_.simulate.empty()),
       requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
+  if (!config_.drivers.redis.listen.empty())
+    enrolment_.emplace(loop, redis, config_, [this] { read_config_again(); });
   loop_.on_tick([this] { controller_.tick(); });
   loop_.on_tick([this] { leave_when_done(); });
   loop_.on_turn_end([this] {

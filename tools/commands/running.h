@@ -14,6 +14,7 @@
 #include "drivers/redis/server.h"
 #include "reactor/loop.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/enrolment.h"
 #include "tools/commands/live_page.h"
 #include "tools/commands/pool_hosts.h"
 #include "tools/commands/requests.h"
@@ -26,7 +27,7 @@ class Running {
   /// through `relay`.
   Running(reactor::Loop& loop, RunOptions options, drivers::config::Loaded config,
           const drivers::redis::Holder& holder, drivers::redis::Server* own_redis,
-          drivers::redis::Endpoint redis, PoolHosts& hosts, actors::ports::Relay& relay);
+          const drivers::redis::Endpoint& redis, PoolHosts& hosts, actors::ports::Relay& relay);
   ~Running();
   Running(const Running&) = delete;
   Running& operator=(const Running&) = delete;
@@ -59,6 +60,7 @@ class Running {
   EnergyRecorder energy_;
   LivePage page_;
   Requests requests_;
+  std::optional<Enrolment> enrolment_;          ///< none: no host can join
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
   bool left_ = false;
 };

@@ -31,8 +31,9 @@ struct HostSeen {
 };
 
 struct PoolSeen {
-  std::vector<HostSeen> hosts;  ///< in the order of conf.yaml
-  std::string why_no_redis;     ///< why Redis did not answer; empty: it answered
+  std::vector<HostSeen> hosts;        ///< in the order of conf.yaml
+  std::string why_no_redis;           ///< why Redis did not answer; empty: it answered
+  std::vector<std::string> advice{};  ///< about the set-up of the pool
 };
 
 /// A definition from a file.

@@ -97,6 +97,8 @@ std::string moves_of(const Said& said) {
 std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
   std::string out = rows.empty() ? "No VM runs on the hosts that answered.\n" : table(pool, rows);
   out += sleep_modes(pool);
+  for (const std::string& advice : pool.advice)
+    out += "\n" + advice + "\n";
   for (const Said& said : gathered(rows))
     out += fmt::format("\n{} ({}): {}\n  {}\n  fix: {}\n", name_of(said.finding.severity),
                        name_of(said.finding.check), moves_of(said), said.finding.what,
@@ -123,7 +125,7 @@ std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows) {
   std::string out;
   actors::Writer writer{out};
   writer("type", std::string{"doctor"})("vms", rows)("unseen", unseen)("sleep", sleep);
-  writer("no_redis", pool.why_no_redis).end();
+  writer("advice", pool.advice)("no_redis", pool.why_no_redis).end();
   return out + "\n";
 }
 

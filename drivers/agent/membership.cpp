@@ -1,0 +1,213 @@
+#include "drivers/agent/membership.h"
+
+#include <cstdio>
+#include <cstdlib>
+#include <map>
+#include <sstream>
+#include <thread>
+
+#include "actors/ports/json.h"
+#include "drivers/member.h"
+#include "drivers/pki/pki.h"
+#include "drivers/process/child.h"
+#include "drivers/redis/connection.h"
+#include "drivers/redis/keys.h"
+#include "drivers/redis/private_files.h"
+#include "reactor/fd.h"
+
+namespace drivers::agent {
+
+namespace {
+
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+using reactor::Unit;
+
+constexpr const char* kNewLine = "; `nemuri host add` prints a new one";
+
+// Tests have a file system of their own in $NEMURI_ROOT.
+std::string path_of(const std::string& path) {
+  const char* root = std::getenv("NEMURI_ROOT");
+  return root != nullptr ? root + path : path;
+}
+
+std::string pki_file(const char* name) {
+  return path_of("/etc/nemuri/pki/") + name;
+}
+
+/// Returns what the program prints. `input` may be secret.
+Result<std::string> setup_host(std::vector<std::string> argv, std::string input = {}) {
+  argv.insert(argv.begin(), path_of("/usr/libexec/nemuri/setup-host"));
+  reactor::Loop loop;
+  process::Children children{loop};
+  process::ChildResult result;
+  children.run({argv, reactor::Duration{600'000}, std::move(input)}, [&](process::ChildResult got) {
+    result = std::move(got);
+    loop.stop();
+  });
+  loop.run();
+  if (result.good()) return result.out;
+  std::fputs(result.out.c_str(), stdout);
+  return Error{Errc::refused, result.err.empty() ? process::describe(argv, result)
+                                                 : result.err.substr(0, result.err.size() - 1)};
+}
+
+Result<Unit> change_host(std::vector<std::string> argv, std::string input = {}) {
+  const auto said = setup_host(std::move(argv), std::move(input));
+  if (!said.ok()) return said.error();
+  std::fputs(said.value().c_str(), stdout);
+  return Unit{};
+}
+
+// The key stays the same when the host joins again, or gets a new certificate.
+Result<std::string> own_public_key() {
+  const auto old = reactor::read_file(pki_file("key.pem"));
+  if (const auto key = old.ok() ? pki::public_key_in(old.value()) : std::nullopt) return *key;
+  const std::string key = pki::new_key();
+  auto done = redis::make_private_folder(path_of("/etc/nemuri/pki"));
+  if (done.ok()) done = redis::write_private_file(pki_file("key.pem"), key);
+  if (!done.ok()) return done.error();
+  return pki::public_key_in(key).value();
+}
+
+/// `facts`: lines of KEY=VALUE.
+Member member_of(const std::string& facts, std::string public_key) {
+  std::map<std::string, std::string> of;
+  std::istringstream lines{facts};
+  for (std::string key, value; std::getline(lines, key, '=') && std::getline(lines, value);)
+    of[key] = value;
+  return {of["address"], of["migration_address"], of["mac"],         of["broadcast"],
+          of["bmc"],     std::move(public_key),   of["s3"] == "yes", of["migration_tls"] == "yes"};
+}
+
+struct Join {
+  redis::Endpoint controller;
+  std::string url, pool;
+
+  std::string key() const { return redis::Keys{pool}.join(controller.password); }
+
+  Result<Invitation> invitation() const {
+    const auto saved = redis::ask_once(controller, {"GET", key()});
+    if (!saved.ok() && saved.error().detail.find("WRONGPASS") == std::string::npos)
+      return saved.error();
+    if (!saved.ok())
+      return Error{
+          Errc::refused,
+          std::string{"the controller does not know this line, perhaps because it has restarted"} +
+              kNewLine};
+    if (Invitation out; actors::from_json_text(saved.value().text, out)) return out;
+    return Error{Errc::refused,
+                 std::string{"this line was used before, or is older than an hour"} + kNewLine};
+  }
+
+  // All hosts write their applications to one key. So one may replace another, and we repeat ours.
+  Result<Welcome> apply(const Member& member) const {
+    constexpr int kTries = 60;
+    const std::string application = actors::json_text(Application{controller.password, member});
+    for (int tries = 0; tries < kTries; ++tries) {
+      const auto sent =
+          redis::ask_once(controller, {"SET", redis::Keys{pool}.application(), application});
+      if (!sent.ok()) return sent.error();
+      std::this_thread::sleep_for(std::chrono::milliseconds{500});
+      const auto answer = invitation();
+      if (!answer.ok()) return answer.error();
+      const Invitation& it = answer.value();
+      if (!it.public_key.empty() && it.public_key != member.public_key)
+        return Error{Errc::refused, std::string{"another machine has used this line"} + kNewLine};
+      if (it.objection)
+        return Error{Errc::refused, "the controller refuses this host: " + *it.objection};
+      if (it.welcome) return *it.welcome;
+    }
+    return Error{Errc::unreachable,
+                 "the controller does not admit this host; type there: nemuri run --check"};
+  }
+
+  Result<Unit> set_up(const Invitation& invited, const Member& member,
+                      const Welcome& welcome) const {
+    const std::string& host = invited.host;
+    Result<Unit> done = Unit{};
+    if (!welcome.certificate.empty()) {
+      done = redis::write_private_file(pki_file("ca.pem"), welcome.authority);
+      if (done.ok()) done = redis::write_private_file(pki_file("cert.pem"), welcome.certificate);
+      if (done.ok()) done = change_host({"tls"});
+    }
+    if (done.ok())
+      done = change_host({"agent", host, pool, url, member.address, member.migration_address},
+                         welcome.secret + "\n");
+    if (!done.ok())
+      return Error{done.error().code,
+                   done.error().detail + "; repair this, and type the line again"};
+    static_cast<void>(redis::ask_once(controller, {"GETDEL", key()}));
+    std::printf("%s has joined the pool. It %s.\n", host.c_str(), welcome.sleep.c_str());
+    return done;
+  }
+};
+
+std::optional<Join> parse_word(const std::string& word) {
+  const std::size_t token = word.rfind('/');
+  const std::size_t pool =
+      token == std::string::npos || token == 0 ? std::string::npos : word.rfind('/', token - 1);
+  auto controller = redis::parse_url(word.substr(0, pool), redis::kNewcomer);
+  if (pool == std::string::npos || !controller.ok()) return std::nullopt;
+  Join out{std::move(controller).value(), word.substr(0, pool),
+           word.substr(pool + 1, token - pool - 1)};
+  out.controller.password = word.substr(token + 1);
+  return out;
+}
+
+Result<std::string> fetch_certificate(const AgentSettings& settings, const std::string& old) {
+  const auto controller =
+      redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
+  if (!controller.ok()) return controller.error();
+  const auto fresh = redis::ask_once(
+      controller.value(), {"GET", redis::Keys{settings.pool}.certificate(settings.host)});
+  if (!fresh.ok()) return fresh.error();
+  if (pki::public_key_in(fresh.value().text) == pki::public_key_in(old)) return fresh.value().text;
+  return Error{Errc::refused,
+               "the controller has no certificate for this machine; type there: nemuri host add " +
+                   settings.host.text};
+}
+
+}  // namespace
+
+Result<Unit> join_pool(const std::string& word) {
+  const auto join = parse_word(word);
+  if (!join) return Error{Errc::malformed, "type the whole line that `nemuri host add` printed"};
+  const auto invitation = join->invitation();
+  if (!invitation.ok()) return invitation.error();
+  const Invitation& invited = invitation.value();
+  const auto facts = setup_host(
+      {"facts", invited.host, join->controller.host, invited.address, invited.tls ? "tls" : ""});
+  if (!facts.ok()) return facts.error();
+  const auto key = own_public_key();
+  if (!key.ok()) return key.error();
+  const Member member = member_of(facts.value(), key.value());
+  const auto welcome = join->apply(member);
+  if (!welcome.ok()) return welcome.error();
+  return join->set_up(invited, member, welcome.value());
+}
+
+// libvirtd does not start with an expired certificate. So TLS is then switched off.
+Result<Unit> renew_certificate(const AgentSettings& settings) {
+  constexpr int kRenewsAtDays = 300;
+  const auto old = reactor::read_file(pki_file("cert.pem"));
+  const int days = old.ok() ? pki::days_left(old.value()).value_or(-1) : kRenewsAtDays;
+  if (days >= kRenewsAtDays) return Unit{};
+  const auto fresh = fetch_certificate(settings, old.value());
+  if (fresh.ok()) {
+    const auto written = redis::write_private_file(pki_file("cert.pem"), fresh.value());
+    return written.ok() ? change_host({"tls"}) : written;
+  }
+  if (days < 0) static_cast<void>(change_host({"no-tls"}));
+  return Error{fresh.error().code,
+               (days < 0 ? "libvirt's certificate has expired"
+                         : "libvirt's certificate expires in " + std::to_string(days) + " days") +
+                   ", and cannot be renewed: " + fresh.error().detail};
+}
+
+Result<Unit> leave_pool() {
+  return change_host({"leave"});
+}
+
+}  // namespace drivers::agent

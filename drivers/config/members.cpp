@@ -1,0 +1,40 @@
+#include "drivers/config/members.h"
+
+#include <filesystem>
+
+#include "actors/ports/json.h"
+#include "drivers/config/text_rules.h"
+#include "drivers/config/wake_method_rules.h"
+#include "reactor/fd.h"
+
+namespace drivers::config {
+
+std::string member_file(const std::string& state_dir, const std::string& name) {
+  return state_dir + kMembers + "/" + name + ".json";
+}
+
+Members read_members(const std::string& state_dir) {
+  Members out;
+  std::error_code missing;
+  for (const auto& file : std::filesystem::directory_iterator{state_dir + kMembers, missing}) {
+    const std::string name = file.path().stem();
+    if (file.path().extension() != ".json" || bad_name(name)) continue;
+    const auto text = reactor::read_file(file.path());
+    if (Member member;
+        text.ok() && actors::from_json_text(text.value(), member) && !fault_of(member))
+      out.emplace(name, std::move(member));
+  }
+  return out;
+}
+
+std::optional<std::string> fault_of(const Member& member) {
+  for (const std::string& address : {member.address, member.migration_address})
+    if (TextFault fault = bad_bmc_address(address)) return fault;
+  if (TextFault fault = member.bmc.empty() ? TextFault{} : bad_bmc_address(member.bmc))
+    return fault;
+  if (member.mac.empty()) return std::nullopt;
+  const TextFault fault = bad_mac(member.mac);
+  return fault ? fault : bad_broadcast(member.broadcast);
+}
+
+}  // namespace drivers::config

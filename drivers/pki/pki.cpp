@@ -1,0 +1,131 @@
+#include "drivers/pki/pki.h"
+
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+#include <memory>
+
+#include "reactor/invariant.h"
+
+namespace drivers::pki {
+
+namespace {
+
+struct Free {
+  void operator()(BIO* bio) const { BIO_free(bio); }
+  void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
+  void operator()(X509* certificate) const { X509_free(certificate); }
+  void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
+  void operator()(ASN1_OCTET_STRING* bytes) const { ASN1_OCTET_STRING_free(bytes); }
+};
+template <class T>
+using Owned = std::unique_ptr<T, Free>;
+
+// The empty password keeps OpenSSL from asking for one on the terminal.
+template <class T>
+Owned<T> parse(T* (*read)(BIO*, T**, pem_password_cb*, void*), const std::string& pem) {
+  const Owned<BIO> text{BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size()))};
+  char password = 0;
+  return Owned<T>{read(text.get(), nullptr, nullptr, &password)};
+}
+
+std::string printed(const auto& write) {
+  const Owned<BIO> text{BIO_new(BIO_s_mem())};
+  INVARIANT(write(text.get()) == 1);
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(text.get(), &data);
+  return {data, static_cast<std::size_t>(size)};
+}
+
+Owned<X509> unsigned_certificate(EVP_PKEY* key, const std::string& name, int days) {
+  Owned<X509> out{X509_new()};
+  std::uint64_t serial = 0;
+  INVARIANT(RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1);
+  X509_set_version(out.get(), X509_VERSION_3);
+  ASN1_INTEGER_set_uint64(X509_get_serialNumber(out.get()), serial | 1U);
+  X509_time_adj_ex(X509_getm_notBefore(out.get()), -1, 0, nullptr);
+  X509_time_adj_ex(X509_getm_notAfter(out.get()), days, 0, nullptr);
+  X509_set_pubkey(out.get(), key);
+  X509_NAME_add_entry_by_txt(X509_get_subject_name(out.get()), "CN", MBSTRING_ASC,
+                             reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+  return out;
+}
+
+using Extensions = std::vector<std::pair<int, std::string>>;
+
+std::optional<std::string> sign(X509* certificate, X509* issuer, EVP_PKEY* key,
+                                const Extensions& extensions) {
+  X509_set_issuer_name(certificate, X509_get_subject_name(issuer));
+  X509V3_CTX context{};
+  X509V3_set_ctx(&context, issuer, certificate, nullptr, nullptr, 0);
+  for (const auto& [id, value] : extensions) {
+    const Owned<X509_EXTENSION> one{X509V3_EXT_conf_nid(nullptr, &context, id, value.c_str())};
+    if (!one || X509_add_ext(certificate, one.get(), -1) != 1) return std::nullopt;
+  }
+  if (X509_sign(certificate, key, EVP_sha256()) <= 0) return std::nullopt;
+  return printed([&](BIO* to) { return PEM_write_bio_X509(to, certificate); });
+}
+
+std::string alternative_names(const std::vector<std::string>& addresses) {
+  std::string out;
+  for (const std::string& address : addresses) {
+    const bool is_ip = Owned<ASN1_OCTET_STRING>{a2i_IPADDRESS(address.c_str())} != nullptr;
+    out.append(out.empty() ? "" : ",").append(is_ip ? "IP:" : "DNS:").append(address);
+  }
+  return out;
+}
+
+}  // namespace
+
+std::string new_key() {
+  const Owned<EVP_PKEY> key{EVP_EC_gen("P-256")};
+  INVARIANT(key);
+  return printed([&](BIO* to) {
+    return PEM_write_bio_PrivateKey(to, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+}
+
+std::optional<std::string> public_key_in(const std::string& pem) {
+  Owned<EVP_PKEY> key = parse(PEM_read_bio_PrivateKey, pem);
+  if (!key) key = parse(PEM_read_bio_PUBKEY, pem);
+  if (const auto certificate = parse(PEM_read_bio_X509, pem); !key && certificate)
+    key.reset(X509_get_pubkey(certificate.get()));
+  if (!key) return std::nullopt;
+  return printed([&](BIO* to) { return PEM_write_bio_PUBKEY(to, key.get()); });
+}
+
+std::string self_signed(const std::string& key, const std::string& name) {
+  const auto own = parse(PEM_read_bio_PrivateKey, key);
+  INVARIANT(own);
+  const auto certificate = unsigned_certificate(own.get(), name, kForEverDays);
+  return sign(certificate.get(), certificate.get(), own.get(),
+              {{NID_basic_constraints, "critical,CA:TRUE"},
+               {NID_key_usage, "critical,keyCertSign,digitalSignature"},
+               {NID_subject_key_identifier, "hash"}})
+      .value();
+}
+
+std::optional<std::string> Authority::issue(const Subject& subject, int days) const {
+  const auto own_key = parse(PEM_read_bio_PrivateKey, key);
+  const auto issuer = parse(PEM_read_bio_X509, certificate);
+  const auto their_key = parse(PEM_read_bio_PUBKEY, subject.public_key);
+  if (!own_key || !issuer || !their_key) return std::nullopt;
+  Extensions extensions{{NID_basic_constraints, "critical,CA:FALSE"},
+                        {NID_ext_key_usage, "serverAuth,clientAuth"},
+                        {NID_authority_key_identifier, "keyid"}};
+  if (!subject.addresses.empty())
+    extensions.emplace_back(NID_subject_alt_name, alternative_names(subject.addresses));
+  return sign(unsigned_certificate(their_key.get(), subject.name, days).get(), issuer.get(),
+              own_key.get(), extensions);
+}
+
+std::optional<int> days_left(const std::string& certificate) {
+  const auto parsed = parse(PEM_read_bio_X509, certificate);
+  int days = 0, seconds = 0;
+  if (!parsed || ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(parsed.get())) != 1)
+    return std::nullopt;
+  return seconds < 0 ? days - 1 : days;
+}
+
+}  // namespace drivers::pki

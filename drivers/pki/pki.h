@@ -1,0 +1,37 @@
+// Keys and X.509 certificates, all as PEM text. Keys are ECDSA P-256.
+// Source: libvirt's kbase "TLS x509 certificate setup".
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace drivers::pki {
+
+/// For a certificate that nobody renews.
+inline constexpr int kForEverDays = 36'500;
+
+std::string new_key();
+/// None: the text has neither a private key, a public key nor a certificate.
+std::optional<std::string> public_key_in(const std::string& pem);
+/// The certificate of an authority, signed by its own key.
+std::string self_signed(const std::string& key, const std::string& name);
+
+struct Subject {
+  std::string name;
+  std::vector<std::string> addresses;  ///< IP addresses or host names, at which others reach it
+  std::string public_key;
+};
+
+struct Authority {
+  std::string key, certificate;
+
+  /// A certificate for a client and a server. It is valid since yesterday, because clocks differ.
+  /// None: the key or the certificate of either side is malformed.
+  std::optional<std::string> issue(const Subject& subject, int days) const;
+};
+
+/// Negative: it has expired. None: the text has no certificate.
+std::optional<int> days_left(const std::string& certificate);
+
+}  // namespace drivers::pki

@@ -1,0 +1,183 @@
+#!/usr/bin/python3
+"""nemuri init, host add, the line on a host, renewal and removal: with a real controller, Redis and setup-host.
+
+The hosts are folders, and their system programs only record their calls. tests/package has real ones.
+"""
+import json
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+import unittest
+
+NEMURI = os.environ["NEMURI"]
+SETUP_HOST = os.path.join(os.path.dirname(__file__), "../../tools/debian/setup-host")
+PROGRAMS = {
+    "systemctl": 'echo "$*" >>$NEMURI_ROOT/calls; [ ! -e $NEMURI_ROOT/broken ] || { echo "no systemd" >&2; exit 1; }\n'
+                 'case $1 in is-*) exit 1; esac',
+    "ethtool": 'echo "ethtool $*" >>$NEMURI_ROOT/calls; [ "$1" != eno1 ] || echo "Supports Wake-on: pumbg"',
+    "ip": 'case "$*" in *route*) echo "x dev br0 src $ADDRESS uid 0";; *"to $ADDRESS") echo "3: br0 inet $ADDRESS/22 scope global";; esac',
+    "ipmitool": 'echo "IP Address Source : DHCP"; echo "IP Address              : 127.0.9.9"',
+    "virsh": "echo ${LIBVIRT:-11.3.0}",
+    "uname": "echo $NAME.example.org",
+    "sysctl": "",
+}
+
+
+def run(*words, **more):
+    return subprocess.run(words, capture_output=True, text=True, timeout=60, check=False, **more)
+
+
+def write(path, text, mode=0o644):
+    os.makedirs(os.path.dirname(path), exist_ok=True)
+    with open(path, "w", encoding="utf-8") as out:
+        out.write(text)
+    os.chmod(path, mode)
+
+
+def read(path):
+    with open(path, encoding="utf-8") as file:
+        return file.read()
+
+
+class Host:
+    def __init__(self, folder, name, address, **more):
+        self.root = f"{folder}/{name}-{address}"
+        for program, text in {**PROGRAMS, "nemuri-agent": f'exec {NEMURI} agent "$@"'}.items():
+            write(f"{self.root}/bin/{program}", f"#!/bin/sh\n{text}\n", 0o755)
+        write(f"{self.root}/usr/libexec/nemuri/setup-host", read(SETUP_HOST), 0o755)
+        write(f"{self.root}/etc/libvirt/qemu.conf", "# qemu\n")
+        for file in ("br0/lower_vnet0", "br0/lower_bond0", "bond0/lower_eno1", "eno1/device/power/wakeup"):
+            write(f"{self.root}/sys/class/net/{file}", "")
+        write(f"{self.root}/sys/class/net/eno1/address", "52:54:00:00:00:02\n")
+        self.env = {"PATH": f"{self.root}/bin:{os.environ['PATH']}", "NEMURI_ROOT": self.root, "NAME": name,
+                    "ADDRESS": address, **more}
+
+    def type(self, line):
+        return run("sh", "-c", line, env=self.env)
+
+    def has(self, path):
+        return os.path.exists(self.root + path)
+
+
+class Setup(unittest.TestCase):
+    def setUp(self):
+        self.folder = tempfile.mkdtemp(prefix="nm-")
+        self.addCleanup(shutil.rmtree, self.folder)
+        self.config, self.state = f"{self.folder}/conf.yaml", f"{self.folder}/state"
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = free.getsockname()[1]
+        write(self.config, f'state_dir: {self.state}\nweb: {{listen: ""}}\ndry_run: true\nredis: {{listen: "127.0.0.1:{port}"}}\n')
+        write(f"{self.folder}/bmc", "secret\n")
+        self.succeeds(self.nemuri("init", "--bmc-user", "admin", "--bmc-password-file", f"{self.folder}/bmc"))
+        controller = subprocess.Popen([NEMURI, "run", "--config", self.config], stderr=subprocess.DEVNULL)
+        self.addCleanup(controller.wait, 60)
+        self.addCleanup(controller.send_signal, signal.SIGTERM)
+        self.until(lambda: self.hosts() == [])
+        self.host = Host(self.folder, "srv2", "127.0.1.2")
+
+    def nemuri(self, *words):
+        return run(NEMURI, *words, "--config", self.config)
+
+    def succeeds(self, done):
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
+
+    def fails(self, done, text):
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn(text, done.stderr)
+
+    def hosts(self):
+        done = run(NEMURI, "status", "--json", "--socket", f"{self.state}/nemuri.sock")
+        return [host["name"] for host in json.loads(done.stdout)["hosts"]] if done.returncode == 0 else None
+
+    def until(self, condition):
+        end = time.monotonic() + 60
+        while not condition():
+            self.assertLess(time.monotonic(), end)
+            time.sleep(0.05)
+
+    def line(self, *words):
+        return self.succeeds(self.nemuri("host", "add", *words))
+
+    def test_a_host_joins_with_one_line_and_leaves(self):
+        line = self.line("srv2")
+        stranger = Host(self.folder, "srv3", "127.0.1.3")
+        self.fails(stranger.type(line), "this line is for srv2, but this machine is srv3")
+        self.assertFalse(stranger.has("/etc/nemuri"))
+        self.assertIn("srv2 has joined the pool. It sleeps by poweroff", self.succeeds(self.host.type(line)))
+        self.fails(self.host.type(line), "was used before")
+        self.until(lambda: self.hosts() == ["srv2"])
+
+        member = json.loads(read(f"{self.state}/hosts/srv2.json"))
+        self.assertEqual([member[key] for key in ("mac", "broadcast", "bmc", "migration_tls")],
+                         ["52:54:00:00:00:02", "127.0.3.255", "127.0.9.9", False])
+        self.assertIn("ethtool -s eno1 wol g", read(f"{self.host.root}/calls"))
+        self.assertIn("wake-device = eno1", read(f"{self.host.root}/etc/nemuri/agent.ini"))
+        self.succeeds(run("openssl", "verify", "-CAfile", f"{self.state}/pki/cacert.pem", "-verify_ip", "127.0.1.2",
+                          "-purpose", "sslserver", f"{self.host.root}/etc/pki/libvirt/servercert.pem"))
+        self.assertIn("not encrypted to and from: srv2", self.nemuri("doctor", "--limit", "1s").stdout)
+
+        settings = read(self.config)
+        write(self.config, settings + "rules: [{vms: [db], hosts: [srv2]}]\n")
+        self.fails(self.nemuri("host", "remove", "srv2"), "rules")
+        write(self.config, settings)
+        self.succeeds(self.host.type(self.succeeds(self.nemuri("host", "remove", "srv2"))))
+        self.until(lambda: self.hosts() == [])
+        self.assertEqual([files for _, _, files in os.walk(f"{self.host.root}/etc") if files], [["qemu.conf"]])
+
+    def test_an_interrupted_join_is_repeated_but_not_by_another_machine(self):
+        line = self.line("srv2")
+        write(f"{self.host.root}/broken", "")
+        self.fails(self.host.type(line), "type the line again")
+        self.fails(Host(self.folder, "srv2", "127.0.1.9").type(line), "another machine has used this line")
+        os.remove(f"{self.host.root}/broken")
+        self.succeeds(self.host.type(line))
+        self.fails(Host(self.folder, "clone", "127.0.1.2").type(self.line("clone")), "srv2 has the address")
+
+    def test_other_certificates_stay_and_a_new_libvirt_encrypts_migrations(self):
+        write(f"{self.host.root}/etc/pki/libvirt/servercert.pem", "theirs")
+        new = Host(self.folder, "other-name", "127.0.1.3", LIBVIRT="12.9.0")
+        self.assertIn("its own certificates", self.succeeds(self.host.type(self.line("srv2"))))
+        self.succeeds(new.type(self.line("srv3", "--address", "127.0.1.3")))
+        self.assertTrue(new.has("/etc/pki/qemu/server-key.pem"))
+        self.assertIn("migrate_tls_priority", read(f"{new.root}/etc/libvirt/qemu.conf"))
+        self.assertIn("not encrypted to and from: srv2\n", self.nemuri("doctor", "--limit", "1s").stdout)
+        self.succeeds(self.host.type("nemuri-agent --leave"))
+        self.assertEqual(read(f"{self.host.root}/etc/pki/libvirt/servercert.pem"), "theirs")
+
+    def test_an_expired_certificate_is_renewed_or_else_switched_off(self):
+        self.succeeds(self.host.type(self.line("srv2")))
+        own, renew = f"{self.host.root}/etc/nemuri", "nemuri-agent --config $NEMURI_ROOT/etc/nemuri/agent.ini --renew"
+
+        def expire():
+            self.succeeds(run("openssl", "x509", "-in", f"{own}/pki/cert.pem", "-key", f"{own}/pki/key.pem", "-days", "0",
+                              "-out", f"{own}/pki/cert.pem"))
+            time.sleep(1.1)
+
+        self.assertEqual(self.succeeds(self.host.type(renew)), "")
+        expire()
+        self.assertIn("has a certificate", self.succeeds(self.host.type(renew)))
+        self.succeeds(run("openssl", "x509", "-checkend", "30000000", "-in", f"{self.host.root}/etc/pki/libvirt/clientcert.pem"))
+        expire()
+        self.succeeds(self.nemuri("host", "remove", "srv2"))
+        self.fails(self.host.type(renew), "has expired, and cannot be renewed")
+        self.assertIn("disable -q --now libvirtd-tls.socket", read(f"{self.host.root}/calls"))
+
+    def test_init_and_dry_run_keep_what_exists(self):
+        authority = read(f"{self.state}/pki/cacert.pem")
+        self.succeeds(self.nemuri("init"))
+        self.assertEqual(read(f"{self.state}/pki/cacert.pem"), authority)
+        before = read(self.config)
+        self.succeeds(self.nemuri("pool", "dry-run", "off"))
+        self.assertEqual(read(self.config), before.replace("dry_run: true\n", "") + "dry_run: false\n")
+        write(self.config, "typo: 1\n" + before)
+        self.fails(self.nemuri("pool", "dry-run", "off"), "nothing was done")
+        self.assertEqual(read(self.config), "typo: 1\n" + before)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,174 @@
+#include "tools/commands/enrolment.h"
+
+#include "actors/host/power_profile.h"
+#include "actors/ports/json.h"
+#include "drivers/log.h"
+#include "drivers/redis/access.h"
+#include "drivers/redis/private_files.h"
+
+namespace commands {
+
+using drivers::Application;
+using drivers::Invitation;
+using drivers::Member;
+using drivers::config::kMembers;
+using drivers::config::kPki;
+using drivers::pki::Authority;
+using drivers::redis::Value;
+using reactor::Result;
+using reactor::Unit;
+
+namespace {
+
+constexpr int kHostCertificateDays = 365;
+
+std::filesystem::file_time_type changed_at(const std::string& folder) {
+  std::error_code missing;
+  return std::filesystem::last_write_time(folder, missing);
+}
+
+std::optional<std::string> certificate_for(const Authority& authority, const std::string& host,
+                                           const Member& member) {
+  return authority.issue({host, {member.address, member.migration_address}, member.public_key},
+                         kHostCertificateDays);
+}
+
+std::string secret_file(const std::string& state_dir, const std::string& host) {
+  return state_dir + drivers::redis::kSecrets + "/" + drivers::redis::agent_user({host});
+}
+
+template <class T>
+std::optional<T> parsed_reply(const Result<Value>& reply) {
+  T out;
+  if (reply.ok() && actors::from_json_text(reply.value().text, out)) return out;
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::optional<Authority> authority_of(const std::string& state_dir) {
+  const auto key = reactor::read_file(state_dir + kPki + "/cakey.pem");
+  const auto certificate = reactor::read_file(state_dir + kPki + "/cacert.pem");
+  if (!key.ok() || !certificate.ok()) return std::nullopt;
+  return Authority{key.value(), certificate.value()};
+}
+
+// The controller's certificate never expires, because its key lies beside that of the authority.
+// The authority's certificate comes last, so that an interrupted call can be repeated.
+Result<Unit> create_authority(const std::string& state_dir, const std::string& pool) {
+  namespace pki = drivers::pki;
+  const std::string key = pki::new_key(), client = pki::new_key();
+  const Authority authority{key, pki::self_signed(key, ("nemuri " + pool).substr(0, 64))};
+  const pki::Subject controller{"nemuri controller", {}, pki::public_key_in(client).value()};
+  auto done = drivers::redis::make_private_folder(state_dir + kPki);
+  for (const auto& [name, text] :
+       {std::pair{"/clientkey.pem", client},
+        std::pair{"/clientcert.pem", authority.issue(controller, pki::kForEverDays).value()},
+        std::pair{"/cakey.pem", key}, std::pair{"/cacert.pem", authority.certificate}})
+    if (done.ok()) done = drivers::redis::write_private_file(state_dir + kPki + name, text);
+  return done;
+}
+
+Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
+                     const drivers::config::Loaded& config, std::function<void()> reload)
+    : config_(config),
+      keys_(config.settings.pool),
+      reload_(std::move(reload)),
+      members_(drivers::config::read_members(state_dir())),
+      members_changed_(changed_at(state_dir() + kMembers)),
+      redis_(loop, redis, {.up = [this] { publish_certificates(); }, .down = [](const auto&) {}}, 0,
+             drivers::redis::Voice::silent),
+      looks_(loop, [this] { look(); }),
+      renewals_(loop, [this] { publish_certificates(); }) {
+  constexpr reactor::Duration kOften{250}, kDaily{24 * 3'600'000};
+  looks_.start(kOften, kOften);
+  renewals_.start(kDaily, kDaily);
+}
+
+void Enrolment::look() {
+  follow_members();
+  if (!redis_.up()) return;
+  redis_.command({"GETDEL", keys_.application()}, [this](const Result<Value>& reply) {
+    const auto application = parsed_reply<Application>(reply);
+    if (!application) return;
+    redis_.command({"GET", keys_.join(application->token)},
+                   [this, application](const Result<Value>& saved) {
+                     if (const auto invitation = parsed_reply<Invitation>(saved))
+                       answer(*application, *invitation);
+                   });
+  });
+}
+
+void Enrolment::follow_members() {
+  const auto changed = changed_at(state_dir() + kMembers);
+  if (std::exchange(members_changed_, changed) == changed) return;
+  auto members = drivers::config::read_members(state_dir());
+  if (std::exchange(members_, members) == members) return;
+  reload_();
+  publish_certificates();
+}
+
+void Enrolment::publish_certificates() {
+  const auto authority = authority_of(state_dir());
+  if (!authority) return;
+  for (const auto& [host, member] : members_)
+    if (const auto certificate = certificate_for(*authority, host, member))
+      redis_.command({"SET", keys_.certificate({host}), *certificate});
+}
+
+// The host applies again until it has an answer, so nothing has to be remembered here.
+void Enrolment::answer(const Application& application, Invitation invitation) {
+  const Member& member = application.member;
+  if (!invitation.public_key.empty() && invitation.public_key != member.public_key) return;
+  const auto admitted = admit(invitation.host, member);
+  const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
+                                      &actors::HostConfig::name);
+  invitation.public_key = member.public_key;
+  invitation.objection = admitted.ok() ? std::nullopt : std::optional{admitted.error().detail};
+  if (admitted.ok() && host != config_.settings.hosts.end())
+    invitation.welcome = welcome(*host, member);
+  redis_.command(
+      {"SET", keys_.join(application.token), actors::json_text(invitation), "XX", "KEEPTTL"});
+}
+
+// Another machine with the same name gets another password, so that the old machine is locked out.
+Result<Unit> Enrolment::admit(const std::string& host, const Member& member) {
+  const auto refuse = [](std::string why) {
+    return reactor::Error{reactor::Errc::refused, std::move(why)};
+  };
+  if (const auto fault = drivers::config::fault_of(member)) return refuse(*fault);
+  if (drivers::pki::public_key_in(member.public_key) != member.public_key)
+    return refuse("its key is malformed");
+  for (const auto& [name, other] : members_)
+    if (name != host && other.address == member.address)
+      return refuse(name + " has the address " + member.address +
+                    "; first type there: nemuri host remove " + name);
+  const auto known = members_.find(host);
+  if (known != members_.end() && known->second == member) return Unit{};
+  if (known != members_.end() && known->second.public_key != member.public_key)
+    std::remove(secret_file(state_dir(), host).c_str());
+  auto done = drivers::redis::make_private_folder(state_dir() + kMembers);
+  if (done.ok())
+    done = drivers::redis::write_private_file(drivers::config::member_file(state_dir(), host),
+                                              actors::json_text(member) + "\n");
+  members_changed_ = {};
+  follow_members();
+  return done;
+}
+
+// None: Redis has no user for the host yet.
+std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& host,
+                                                   const Member& member) const {
+  const auto secret = drivers::redis::read_password(secret_file(state_dir(), host.name.text));
+  if (!secret.ok()) return std::nullopt;
+  const auto authority = authority_of(state_dir());
+  return drivers::Welcome{
+      .secret = secret.value(),
+      .authority = authority ? authority->certificate : "",
+      .certificate =
+          authority ? certificate_for(*authority, host.name.text, member).value_or("") : "",
+      .sleep = how_it_sleeps(host, config_.settings.power,
+                             {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
+}
+
+}  // namespace commands

@@ -1,0 +1,133 @@
+// nemuri host add and nemuri host remove. drivers/member.h describes a join.
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+
+#include "drivers/config/text_rules.h"
+#include "drivers/redis/access.h"
+#include "drivers/redis/certificate.h"
+#include "drivers/redis/server.h"
+#include "tools/commands/enrolment.h"
+#include "tools/commands/load_config.h"
+#include "tools/commands/setup.h"
+#include "tools/commands/socket_client.h"
+
+namespace commands {
+
+namespace {
+
+using drivers::config::Loaded;
+using drivers::redis::Words;
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+
+std::optional<std::string> why_none_can_join(const MemberOptions& options, const Loaded& config) {
+  const std::string& listen = config.drivers.redis.listen;
+  for (const std::string& host : options.hosts)
+    if (auto fault = drivers::config::bad_name(host)) return fault;
+  if (!options.address.empty() && options.hosts.size() > 1) return "--address is for a single host";
+  if (!config.drivers.redis.url.empty())
+    return "it does not work with redis.url; set up each agent manually: see nemuri agent --help";
+  if (listen.empty() || listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:"))
+    return "hosts cannot reach the controller; write an address of this machine as redis.listen "
+           "in " +
+           options.config + ", and restart nemuri";
+  return std::nullopt;
+}
+
+/// Returns the word that the host needs. Its end is the digest of the certificate that the host
+/// must expect of the controller.
+Result<std::string> invite(const Loaded& config, const drivers::Invitation& invitation) {
+  constexpr const char* kSeconds = "3600";
+  const std::string& state_dir = config.drivers.state_dir;
+  const auto redis = drivers::redis::endpoint_of_own(state_dir, config.drivers.redis.user);
+  if (!ask(config.drivers.tail_socket(), {{"op", "meters"}}).ok())
+    return Error{Errc::unreachable, "the controller does not run; type: systemctl start nemuri"};
+  const auto digest = drivers::redis::own_certificate(state_dir + drivers::redis::kCertificate);
+  if (!digest.ok()) return digest;
+  const std::string token = drivers::redis::random_hex(16) + digest.value();
+  const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
+  for (const Words& words :
+       {Words{"ACL", "SETUSER", drivers::redis::kNewcomer, drivers::redis::password_rule(token)},
+        Words{"SET", key, actors::json_text(invitation), "EX", kSeconds}})
+    if (const auto done = drivers::redis::ask_once(redis, words); !done.ok()) return done.error();
+  return fmt::format("{}/{}/{}", config.drivers.redis.listen, config.settings.pool, token);
+}
+
+// Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
+std::optional<std::string> why_host_must_stay(const Loaded& config, const std::string& name) {
+  const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  if (!status.ok()) return "the controller does not run; type: systemctl start nemuri";
+  std::string state;
+  for (const actors::Json& host : status.value().value("hosts", actors::Json::array()))
+    if (host.value("name", "") == name) state = host.value("state", "");
+  if (state == "asleep" || state == "suspending" || state == "waking")
+    return name + " is " + state + "; first type: nemuri maintenance " + name;
+  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
+    if (vm.value("host", "") == name || vm.value("target", "") == name)
+      return name + " has VMs; first type: nemuri " +
+             (state == "awake" ? "maintenance " : "recover ") + name;
+  return std::nullopt;
+}
+
+// Tries the settings without the host's file, because rules or meters may name the host.
+std::optional<std::string> why_settings_need(const std::string& path, const std::string& name) {
+  const auto read = drivers::config::load(path, name);
+  if (const auto* faults = std::get_if<drivers::config::Faults>(&read))
+    return "first correct what would be wrong without " + name + ": " +
+           to_text(*faults, path, "; ");
+  if (std::get<Loaded>(read).drivers.wake.hosts.contains({name}))
+    return "first delete the entry of " + name + " under `hosts` in " + path;
+  return std::nullopt;
+}
+
+void forget_in_redis(const Loaded& config, const actors::HostId& host) {
+  const drivers::redis::Keys keys{config.settings.pool};
+  const auto redis = drivers::redis::endpoint_of(config.drivers);
+  if (!redis.ok()) return;
+  for (const Words& words : {Words{"ACL", "DELUSER", drivers::redis::agent_user(host)},
+                             Words{"UNLINK", keys.host(host), keys.stats(host), keys.orders(host),
+                                   keys.replies(host), keys.wakes(host), keys.certificate(host)}})
+    static_cast<void>(drivers::redis::ask_once(redis.value(), words));
+}
+
+}  // namespace
+
+int add_hosts(const MemberOptions& options) {
+  const auto config = load_config_as_service(options.config);
+  if (!config) return kBadUsage;
+  if (const auto why = why_none_can_join(options, *config))
+    return fail("host add", *why, kBadUsage);
+  const bool tls = authority_of(config->drivers.state_dir).has_value();
+  for (const std::string& host : options.hosts) {
+    const auto word = invite(*config, {host, options.address, tls});
+    if (!word.ok()) return fail("host add", word.error().detail);
+    fmt::print("echo {} | nemuri-agent --join  # on {}\n", word.value(), host);
+  }
+  std::fflush(stdout);
+  std::fputs("Type each line as root on its host, within an hour. Then type here: nemuri doctor\n",
+             stderr);
+  return 0;
+}
+
+int remove_host(const MemberOptions& options) {
+  const auto config = load_config_as_service(options.config);
+  if (!config) return kBadUsage;
+  const std::string &name = options.hosts.front(), &state_dir = config->drivers.state_dir;
+  if (!config->drivers.wake.hosts.contains({name}))
+    return fail("host remove", "there is no host '" + name + "' in the pool");
+  auto why = why_host_must_stay(*config, name);
+  if (!why) why = why_settings_need(options.config, name);
+  if (why) return fail("host remove", *why);
+  if (std::remove(drivers::config::member_file(state_dir, name).c_str()) != 0)
+    return fail("host remove", "cannot delete the file of " + name + ": " + std::strerror(errno));
+  std::remove(
+      (state_dir + drivers::redis::kSecrets + "/" + drivers::redis::agent_user({name})).c_str());
+  forget_in_redis(*config, {name});
+  fmt::print(stderr, "{} has left the pool. To undo its set-up, type there as root:\n", name);
+  std::puts("nemuri-agent --leave");
+  return 0;
+}
+
+}  // namespace commands

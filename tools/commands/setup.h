@@ -1,0 +1,24 @@
+// The commands that set up a pool. See commands.h.
+#pragma once
+
+#include "tools/commands/commands.h"
+
+namespace commands {
+
+struct InitOptions {
+  std::string config = kConfigFile;
+  std::string address;  ///< empty: that of the default route
+  std::string bmc_user, bmc_password_file;
+};
+int init(const InitOptions& options);
+int set_dry_run(const std::string& config, bool on);
+
+struct MemberOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> hosts;
+  std::string address;
+};
+int add_hosts(const MemberOptions& options);
+int remove_host(const MemberOptions& options);
+
+}  // namespace commands
