@@ -121,6 +121,14 @@ void blockers(const Move& move, Report& report) {
                text_of(blocker.kind).fix, "{}", blocker.what);
 }
 
+// A taint is only a doubt: nemuri itself asks the monitor whether somebody has paused a VM. So it
+// does not hold back a VM that cannot use precopy.
+ports::ResourceStatus without_useless_taint(const Move& move, ports::ResourceStatus status) {
+  if (status.condition == ports::Condition::tainted && !precopy_is_safe(move))
+    status.condition = ports::Condition::ok;
+  return status;
+}
+
 // A probe has just read the VM's definition. The host info may be older, and has only the blockers.
 void resources(const Move& move, Report& report) {
   const auto add = [&](const std::optional<std::string>& unmovable,
@@ -129,7 +137,8 @@ void resources(const Move& move, Report& report) {
       report.add(no, Check::device, "remove this from the VM, or leave the VM on its host",
                  "its host says: {}", in_quotes(*unmovable));
     for (const ports::ResourceStatus& status : statuses)
-      if (auto finding = examine(move, status)) report.add(*std::move(finding));
+      if (auto finding = examine(move, without_useless_taint(move, status)))
+        report.add(*std::move(finding));
   };
   if (const ports::ProbeResult* probe = move.source.probe) {
     if (json_text(resources_of(*probe)).size() <= ports::kLongestProbe)

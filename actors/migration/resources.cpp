@@ -76,6 +76,11 @@ Problem problem_of(Condition condition) {
       return {"{it} on {host} was upgraded while the VM ran, so a new QEMU may reject the VM",
               "nothing to do: postcopy returns after one migration, or a stop and start of the VM",
               Severity::precopy};
+    case Condition::tainted:
+      return {
+          "{it} on {host} got monitor commands, so the VM may have a device that the target lacks",
+          "nothing to do if the commands added no device; otherwise stop and start the VM",
+          Severity::precopy};
   }
   return {};
 }
@@ -183,7 +188,9 @@ std::optional<Finding> on_target(const Move& move, const ResourceStatus& here) {
 std::optional<Finding> examine(const Move& move, const ResourceStatus& at_source) {
   if (!keeps_vm(move, at_source)) {
     auto finding = on_target(move, at_source);
-    if (finding || at_source.condition != Condition::replaced) return finding;
+    const bool may_differ =
+        at_source.condition == Condition::replaced || at_source.condition == Condition::tainted;
+    if (finding || !may_differ) return finding;
   }
   return describe(problem_of(at_source.condition), at_source, move.source.host);
 }

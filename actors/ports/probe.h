@@ -77,12 +77,13 @@ enum class Condition {
   stale_length,   ///< a growing file on a mount that caches its length (libvirt.md §6)
   deleted,        ///< the running VM uses a disk image that is no longer at its path
   replaced,       ///< QEMU or firmware that was installed after the VM's process began
+  tainted,        ///< QEMU got monitor commands that libvirt does not understand
 };
 constexpr auto names(Condition) {
   return std::array{
       "ok"sv,           "missing"sv,    "unavailable"sv,  "timeout"sv,       "read_only"sv,
       "denied"sv,       "local_file"sv, "local_device"sv, "local_network"sv, "stp"sv,
-      "stale_length"sv, "deleted"sv,    "replaced"sv};
+      "stale_length"sv, "deleted"sv,    "replaced"sv,     "tainted"sv};
 }
 /// True if no other host can have the same resource.
 constexpr bool is_local(Condition condition) {

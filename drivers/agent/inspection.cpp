@@ -50,12 +50,17 @@ bool blocks(const ResourceStatus& status) {
          (is_storage(status.resource.kind) && status.condition == Condition::missing);
 }
 
+// libvirt writes this into the VM's status file. Its API reports it only as a translated text.
+constexpr std::string_view kTainted = "<taint flag='custom-monitor'/>";
+
 /// The VM's QEMU. It keeps the files that it has opened, even if others take their place.
 struct QemuProcess {
   // libvirt writes the pid file when it starts QEMU, also for an incoming migration. These files of
   // /proc answer even if a mount hangs.
   QemuProcess(const AgentSettings& settings, const std::string& name) {
     const std::string pid_file = settings.pid_folder + '/' + name + ".pid";
+    const auto status = read_file(settings.pid_folder + '/' + name + ".xml");
+    is_tainted = status && status->find(kTainted) != std::string::npos;
     struct stat state{};
     if (stat(pid_file.c_str(), &state) != 0) return;
     began = std::chrono::seconds{state.st_mtime};
@@ -77,6 +82,7 @@ struct QemuProcess {
     });
   }
 
+  bool is_tainted = false;  ///< somebody has used `virsh qemu-monitor-command`
   reactor::Duration began = reactor::Duration::max();  ///< since 1970
   std::multimap<std::string, std::string> open_files;  ///< path and fdinfo; empty: not known
 };
@@ -145,6 +151,9 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::
     const Resource& resource = one.status.resource;
     Condition& condition = one.status.condition;
     if (condition == Condition::missing && !std::ranges::binary_search(in_use, resource)) continue;
+    if (qemu.is_tainted && resource.kind == actors::ports::ResourceKind::emulator &&
+        condition == Condition::ok)
+      condition = Condition::tainted;
     if (one.installed > qemu.began) condition = Condition::replaced;
     if (std::ranges::binary_search(images, resource) && qemu.has_lost(one))
       condition = Condition::deleted;

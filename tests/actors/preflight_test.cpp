@@ -253,6 +253,17 @@ TEST_CASE("preflight: a NAT network in the info keeps the VM, unless a rule allo
   CHECK_FALSE(obstacle(move));
 }
 
+TEST_CASE("preflight: a VM that got monitor commands moves by precopy, if that is safe") {
+  Pair pair;
+  const ports::Resource qemu{ports::ResourceKind::emulator, "/usr/bin/kvm"};
+  pair.at_source.resources = {{qemu, ports::Condition::tainted}};
+  pair.at_target.resources = {{qemu}};
+  CHECK(why_precopy(pair.move()).value().check == Check::qemu);
+  CHECK_FALSE(obstacle(pair.move()));
+  pair.vm.virt = pair.target.guests[0].virt = "qemu";
+  CHECK_FALSE(why_precopy(pair.move()));
+}
+
 TEST_CASE("preflight: a no stands before the warnings") {
   Pair pair;
   pair.target.free = {kGib};

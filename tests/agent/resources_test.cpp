@@ -343,6 +343,10 @@ TEST_CASE_FIXTURE(WrittenPair,
   expect(vm, "precopy: QEMU (/usr/bin/kvm) on h1 was upgraded while the VM ran");
   h1.put("a.pid", "2");
   expect(vm, "yes");
+  h1.put("a.xml", "<domstatus>\n  <taint flag='high-privileges'/>\n");
+  expect(vm, "yes");
+  h1.put("a.xml", "<domstatus>\n  <taint flag='custom-monitor'/>\n");
+  expect(vm, "precopy: QEMU (/usr/bin/kvm) on h1 got monitor commands");
 }
 
 TEST_CASE_FIXTURE(WrittenPair, "resources: a console is open while a client is connected") {
