@@ -15,13 +15,10 @@
 
 namespace drivers::sim {
 
-/// The wall clock at the loop's time zero. It is fixed, so that equal runs give equal bytes.
-inline constexpr Duration kWallAtStart{1'700'000'000'000};
-
 class Models {
  public:
   Models(reactor::Scheduler& loop, const Scenario& scenario)
-      : Models(loop, scenario, kWallAtStart, nullptr) {}
+      : Models(loop, scenario, scenario.wall, nullptr) {}
   /// `wall`: the wall clock at the loop's time zero. The agents write to `outlet`, or to stream()
   /// if `outlet` is null.
   Models(reactor::Scheduler& loop, const Scenario& scenario, Duration wall, AgentOutlet* outlet);

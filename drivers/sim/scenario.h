@@ -95,6 +95,7 @@ struct VmModel {
   bool has_snapshot = false;
   bool autostart = false;  ///< on every host that defines it
   std::vector<std::string> labels{};
+  std::optional<actors::VmId> id{};  ///< none: see vm_id()
 };
 
 enum class FaultKind {
@@ -229,6 +230,8 @@ struct Scenario {
   std::string name;
   std::int64_t seed = 1;
   Duration length{};
+  Duration wall{1'700'000'000'000};      ///< the wall clock at time zero; fixed, so that equal runs
+                                         ///< give equal bytes
   Duration loads_end = Duration::max();  ///< from then on, loads no longer change
   actors::Settings settings = default_settings();
   LinkModel link;

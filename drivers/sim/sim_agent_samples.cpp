@@ -102,7 +102,9 @@ void SimAgent::spoil(HostSample& sample) {
 // Like the real agent, this leaves out a VM in the second in which it first appears.
 std::vector<VmSample> SimAgent::vm_samples(const Host& host, std::int64_t dt_ms) {
   const auto is_same = [&](const Counter& one) { return host.domains[one.place].vm == one.vm; };
-  if (counters_.size() != host.domains.size() || !std::ranges::all_of(counters_, is_same))
+  const bool memory_is_old = seq_ % actors::ports::kInfoEvery == 0;
+  if (memory_is_old || counters_.size() != host.domains.size() ||
+      !std::ranges::all_of(counters_, is_same))
     list_domains(host);
   std::vector<VmSample> out;
   out.reserve(counters_.size());
@@ -130,7 +132,10 @@ void SimAgent::list_domains(const Host& host) {
                     .vm = domain.vm,
                     .memory = {vm.model.memory.count * vm.model.resident_pct / 100},
                     .vcpus = static_cast<std::int32_t>(vm.model.vcpus)};
-    if (known != before.end() && known->id == vm.id) counter = *known;
+    if (known != before.end() && known->id == vm.id) {
+      counter.cpu_ns = known->cpu_ns;
+      counter.wait_ns = known->wait_ns;
+    }
     counter.place = counters_.size();
     counters_.push_back(counter);
   }

@@ -28,10 +28,6 @@ constexpr Duration kStarts{500};
 
 constexpr std::string_view kHead = "<domain><uuid>", kTail = "</uuid></domain>";
 
-std::string definition_of(const VmId& vm) {
-  return std::string{kHead} + vm.text() + std::string{kTail};
-}
-
 VmId vm_of(const std::string& definition) {
   const std::size_t length = definition.size() - kHead.size() - kTail.size();
   return VmId::parse(definition.substr(kHead.size(), length)).value_or(VmId{});
@@ -54,6 +50,12 @@ bool may_change_snapshots(const DomainStatus& look) {
   return look.state != actors::ports::DomainState::absent && look.job == actors::ports::Job::none;
 }
 
+}  // namespace
+
+std::string definition_of(const VmId& vm) {
+  return std::string{kHead} + vm.text() + std::string{kTail};
+}
+
 actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model) {
   return {.vm = vm,
           .name = model.name,
@@ -66,8 +68,6 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .blockers = {},
           .labels = model.labels};
 }
-
-}  // namespace
 
 SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, Migrator& migrator,
                              const Faults& faults)

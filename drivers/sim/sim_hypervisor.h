@@ -14,6 +14,10 @@
 
 namespace drivers::sim {
 
+/// The XML of a simulated VM.
+std::string definition_of(const VmId& vm);
+actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& model);
+
 class SimHypervisor final : public actors::ports::Hypervisor, private WorldListener {
  public:
   SimHypervisor(reactor::Scheduler& loop, World& world, Migrator& migrator, const Faults& faults);

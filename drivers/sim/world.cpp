@@ -71,8 +71,10 @@ World::World(reactor::Scheduler& loop, const Scenario& scenario)
   for (const VmModel& model : scenario.vms) {
     const std::size_t vm = vms_.size();
     const std::size_t host = host_at_.at(model.on);
-    vms_.push_back(
-        {.model = model, .id = vm_id(vm), .tape = LoadTape{loads.branch(vm)}, .on = {host}});
+    vms_.push_back({.model = model,
+                    .id = model.id.value_or(vm_id(vm)),
+                    .tape = LoadTape{loads.branch(vm)},
+                    .on = {host}});
     hosts_[host].domains.push_back({.vm = vm, .domain_id = ++runs_});
     define(host, vm);
     follow_load(vm);
@@ -95,6 +97,14 @@ std::optional<std::size_t> World::find(const VmId& vm) const {
 std::size_t World::add_vm(const VmId& id, const VmModel& model) {
   vms_.push_back({.model = model, .id = id, .tape = LoadTape{reactor::Random{0}}, .on = {}});
   return vms_.size() - 1;
+}
+
+void World::remodel(std::size_t vm, VmModel model) {
+  const bool relabeled = vms_[vm].model.labels != model.labels;
+  vms_[vm].model = std::move(model);
+  if (!relabeled) return;
+  for (const std::size_t host : vms_[vm].on)
+    announce(host, vm, DomainEvent::changed);
 }
 
 const Domain* World::domain(std::size_t host, std::size_t vm) const {

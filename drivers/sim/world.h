@@ -133,7 +133,7 @@ class World {
   const Host& counted(std::size_t host);
   const Totals& totals() const { return totals_; }
 
-  /// For tests: adds a VM that is not in the scenario. No host has it yet. Returns its index.
+  /// Adds a VM that is not in the scenario. No host has it yet. Returns its index.
   std::size_t add_vm(const VmId& id, const VmModel& model);
   /// The VM wants this much CPU from now on.
   void want(std::size_t vm, Ucores cpu);
@@ -153,6 +153,8 @@ class World {
   void define(std::size_t host, std::size_t vm);
   void undefine(std::size_t host, std::size_t vm);
   void mark_for_autostart(std::size_t vm) { vms_[vm].model.autostart = true; }
+  /// The VM gets another name, size or labels.
+  void remodel(std::size_t vm, VmModel model);
   void rename(std::size_t vm, std::string name) { vms_[vm].model.name = std::move(name); }
   actors::ports::VmSnapshots& snapshots(std::size_t vm) { return vms_[vm].snapshots; }
   void set_busy(std::size_t host, std::size_t vm, bool busy);

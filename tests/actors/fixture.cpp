@@ -110,7 +110,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   void build_models() {
     for (auto& host : scenario.hosts)
       host.capacity = {host.cores * 1'000};
-    models.emplace(loop, scenario, drivers::sim::kWallAtStart, this);
+    models.emplace(loop, scenario, scenario.wall, this);
     referee.emplace(loop, *models, scenario.settings);
     models->store().keep_stats(48h);
     models->store().tell(relay);

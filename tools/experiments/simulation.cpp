@@ -63,6 +63,7 @@ void Simulation::start_controller() {
 // If Redis has lost the record of a migration, a new controller asks the operator to repair it.
 void Simulation::read(const actors::Change& line) {
   referee_.read(line);
+  if (options_.changed) options_.changed(line);
   if (line.reason.code != actors::ReasonCode::broken_by_owner) return;
   const VmId vm = VmId::parse(line.id).value();
   if (!models_.store().moves().contains(vm)) models_.hands().repair(*models_.world().find(vm));

@@ -24,6 +24,7 @@ struct SimulationOptions {
   std::function<void(const std::string&)> tail{};  ///< each line of the tail, as JSON
   Audience* audience = nullptr;                    ///< must outlive the simulation
   actors::PolicyFactory policies = actors::make_policy;
+  std::function<void(const actors::Change&)> changed{};  ///< each line of the tail
 };
 
 class Simulation {
