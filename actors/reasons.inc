@@ -312,5 +312,4 @@ ROW(removed_in_use,
     "removed from conf.yaml, but still has {0n VM}, running or shut off; nemuri will forget "
     "them, and `nemuri start` could then start an old copy on another host; move them away, or "
     "add the host again"),
-ROW(dry_run_sleep, "dry run: nemuri would put it to sleep by {detail}: no VMs for {0d} (limit {1d})"),
-ROW(dry_run_only, "dry run: nemuri would migrate it to {about} by {detail}"),
+ROW(dry_run_only, "dry run: nemuri would {detail}"),

@@ -92,7 +92,6 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
   const auto later = [&](Instant when) { return when > turn.now ? when : kNever; };
   const PowerSettings& power = turn.settings.power;
   return std::min({power_.due(profile_, power).value_or(kNever),
-                   turn.settings.dry_run ? later(power_.idle_at(profile_, power)) : kNever,
                    later(rejections_.awake_until(since())), later(save_at_),
                    record_.maintenance_until().value_or(kNever),
                    profile_.next_cycle_at.value_or(kNever), quarantined_until_.value_or(kNever),
@@ -126,10 +125,7 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
 void HostActor::report_idle(const HostTurn& turn, bool may_act) {
   if (!may_act || !connected()) return reported_idle_.reset();
   auto why = left_awake(turn.now, turn.settings.power);
-  if (!why && turn.settings.dry_run && !in_maintenance())
-    why = power_.idle(turn.now, profile_, turn.settings.power);
   if (!why) return reported_idle_.reset();
-  if (!why->clears_at) why = {dry_run_sleep, why->values, {}, std::string{name_of(profile_.mode)}};
   if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
 }
 

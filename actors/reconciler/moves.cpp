@@ -49,7 +49,9 @@ void Moves::set_terms() {
   }
 }
 
+// In a dry run no VM would follow the plan. A simulated copy of the pool plans instead.
 void Moves::plan() {
+  if (pool_.settings.dry_run) return check_rules();
   const std::vector<Host*> touched = context_.queue.hosts();
   const std::vector<const Host*> hosts{touched.begin(), touched.end()};
   told_.clear();
@@ -170,7 +172,6 @@ void Moves::follow(const Move& move) {
   if (to->terms.spare && Pool::needed_by(*to) == 0)
     reserve_.demanded(context_.now, pool_.settings.power);
   vms_.tell_admission(move.to, Asked{move.vm, pool_.need_of(move.vm), move.motive, move.why});
-  if (pool_.settings.dry_run) only_say(move.vm);
 }
 
 // The policy repeats its messages in each turn, but the tail shows each only once. Only the first
@@ -266,19 +267,6 @@ void Moves::start(const VmId& id, ports::MigrationMode mode) {
   if (vm.state() != VmState::waiting) return;  // the ticket is gone
   budget_.begun(context_.now, pool_.settings.flapping);
   migrations_.begin(id, target, mode);
-}
-
-// A dry run ends here, before a host is woken.
-void Moves::only_say(const VmId& id) {
-  const VmActor& vm = pool_.vms.at(id).actor;
-  if (vm.state() != VmState::waiting) return;
-  const HostId target = vm.target();
-  const Host* to = pool_.find(target);
-  const auto move = to ? pool_.move_to(*to, id) : std::nullopt;
-  std::string method{
-      name_of(move && why_precopy(*move) ? ports::MigrationMode::precopy : pool_.mode_of(id))};
-  if (to && to->actor.state() == HostState::asleep) method += ", once it is awake";
-  vms_.tell(id, MoveFailed{{.code = dry_run_only, .about = target.text, .detail = method}});
 }
 
 }  // namespace actors

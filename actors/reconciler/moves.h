@@ -1,6 +1,5 @@
 // Starts migrations. The moves of a plan go to the actors, which may refuse them. An accepted
-// migration starts when it has a slot, and its target has passed a check. In a dry run, the tail
-// only shows it.
+// migration starts when it has a slot, and its target has passed a check.
 #pragma once
 
 #include <memory>
@@ -60,7 +59,6 @@ class Moves {
   bool take_slot(const VmId& id, const VmActor& vm, bool first_in_line);
   void start_or_refuse(const VmId& id);
   void start(const VmId& id, ports::MigrationMode mode);
-  void only_say(const VmId& id);
 
   TurnContext& context_;
   Pool& pool_;

@@ -66,7 +66,7 @@ struct CameTo {  ///< its migration is complete
   StayTerms terms;
   Reason why;
 };
-struct MoveFailed {  ///< the VM did not move as planned: a failure, a dry run, or it went elsewhere
+struct MoveFailed {  ///< the VM did not move as planned: a failure, or it went elsewhere
   Reason why;
 };
 struct Broke {  ///< its migration is stranded, or the VM is lost and will be started again

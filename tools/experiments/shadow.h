@@ -1,0 +1,79 @@
+// The shadow of a dry run: a simulated copy of the real pool, in which the real controller acts.
+//
+// It has the hosts, VMs and settings of the real pool, and gets the real loads each second. It only
+// reads the real pool, and has no port to a real host.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "actors/messages/change.h"
+#include "actors/pool/pool.h"
+
+namespace experiments {
+
+/// What acting would have meant since a dry run began.
+struct Savings {
+  /// A VM or a setting that keeps a host awake.
+  struct Limit {
+    std::string text;
+    reactor::Duration lasted{};
+    static void fields(auto& archive, auto& self) {
+      archive("text", self.text)("lasted_ms", self.lasted);
+    }
+  };
+
+  reactor::Duration since{};    ///< when the dry run began, since 1970
+  reactor::Duration covered{};  ///< how much of that time was simulated
+  std::int64_t all_awake_j = 0, used_j = 0;
+  std::int64_t migrations = 0, sleeps = 0;
+  std::map<actors::Id<Limit>, Limit> limits{};  ///< by a key that stays when the text changes
+  // With these two, the next shadow continues where this one was.
+  std::map<actors::VmId, actors::HostId> places{};
+  std::set<actors::HostId> asleep{};
+
+  std::int64_t saved_j() const { return all_awake_j - used_j; }
+  /// The few limits that are worth showing, the longest first.
+  std::vector<Limit> main_limits() const;
+
+  static void fields(auto& archive, auto& self) {
+    archive("since_ms", self.since)("covered_ms", self.covered);
+    archive("all_awake_j", self.all_awake_j)("used_j", self.used_j);
+    archive("migrations", self.migrations)("sleeps", self.sleeps)("limits", self.limits);
+    archive("places", self.places)("asleep", self.asleep);
+  }
+};
+
+class Shadow {
+ public:
+  /// Gets a line for the tail for each migration, sleep and wake.
+  using Tail = std::function<void(const actors::Change&)>;
+
+  Shadow(Savings earlier, Tail tail);
+  ~Shadow();
+
+  /// Simulates one second. `now` is on the clock of the real pool.
+  void second(reactor::Instant now, const actors::Pool& real);
+  const Savings& savings() const { return savings_; }
+
+ private:
+  struct Run;
+
+  void begin_run(reactor::Instant now, const actors::Pool& real);
+  bool is_outdated(const actors::Pool& real) const;
+  void follow_watts(const actors::Pool& real);
+  void follow_vm(reactor::Instant now, const actors::Pool& real, const actors::VmId& id);
+  void start_vm(std::size_t vm, const actors::HostId& real_host);
+  void end_vms(const actors::Pool& real);
+  void book();
+  void note_places();
+  void note_limits(reactor::Instant now, const actors::Pool& real);
+  void read(const actors::Change& line);
+
+  Savings savings_;
+  Tail tail_;
+  reactor::Duration waited_{};  ///< for the real hosts to report
+  std::unique_ptr<Run> run_;
+};
+
+}  // namespace experiments
