@@ -108,6 +108,7 @@ python_test(meters "meters;long" power/meters_test.py)
 
 # The live page in a browser.
 python_test(web_page sim web/page_test.py)
+python_test(web_dry_run "sim;long" web/dry_run_test.py)
 # /metrics, the alert rules and the dashboard, with a real Prometheus.
 python_test(web_prometheus "meters;long" web/prometheus_test.py)
 

@@ -55,8 +55,8 @@ Table basics(actors::Settings& s, DriverSettings& d) {
        "local disk and belong to the user that runs nemuri.",
        kRestart},
       {"dry_run", Flag{&s.dry_run},
-       "Show all decisions on the tail, but move no VM and put no host to sleep. `nemuri create`, "
-       "`start` and `stop` still act.",
+       "Move no VM and put no host to sleep. `nemuri energy` and the tail show what acting would "
+       "have meant. `nemuri create`, `start` and `stop` still act.",
        kRestart},
       {"policy", policy(s.policy),
        "`pack`: VMs share as few hosts as their load allows. `paper2011`: idle VMs share a "

@@ -172,9 +172,8 @@ class Operator(PoolTest):
         self.run_pool(options=["--dry-run"])
         at_rest = self.wait(actor="vm", name="vm0", to="resting")
         self.lab.load("vm0", BUSY)
-        waits = self.wait(actor="vm", name="vm0", to="waiting", after=at_rest)
-        self.wait(actor="vm", name="vm0", to="resting", after=waits,
-                  text=f"dry run: nemuri would migrate it to h2 by {'post' if USES_POSTCOPY else 'pre'}copy, once it is awake")
+        self.wait(actor="vm", name="vm0", text="dry run: nemuri would migrate it from h1 to h2", after=at_rest)
+        self.wait(actor="host", name="h2", text="dry run: nemuri would wake it", after=at_rest)
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.assertEqual(self.tail.find(actor="migration"), [])
         self.assertEqual(self.tail.find(actor="host", to="waking"), [])
@@ -186,7 +185,6 @@ class Operator(PoolTest):
     def h2_is_left_awake(self):
         self.lab("wake", "h2")
         awake = self.wait(actor="host", name="h2", to="awake")
-        self.wait(actor="host", name="h2", text="dry run: nemuri would put it to sleep", after=awake)
         time.sleep(WINDOW_S)
         self.assertEqual(self.tail.find(after=awake, to="suspending"), [])
         self.assertEqual(self.lab.state_of("h2"), "awake")

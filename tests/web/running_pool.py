@@ -26,6 +26,7 @@ def until(condition, what):
 class RunningPool(unittest.TestCase):
     """The tests of a class share one pool."""
     scenario = None  # path of a scenario
+    options = []  # of `nemuri run`
 
     @classmethod
     def setUpClass(cls):
@@ -33,7 +34,7 @@ class RunningPool(unittest.TestCase):
         cls.addClassCleanup(cls.folder.cleanup)
         cls.log = os.path.join(cls.folder.name, "log")
         with open(cls.log, "w", encoding="utf-8") as log:
-            cls.run_ = subprocess.Popen([NEMURI, "run", "--simulate", cls.scenario, "--state-dir",
+            cls.run_ = subprocess.Popen([NEMURI, "run", "--simulate", cls.scenario, *cls.options, "--state-dir",
                                          os.path.join(cls.folder.name, "state")], stderr=log)
         cls.addClassCleanup(cls.end)
         cls.address = until(cls.said_address, "nemuri says where the page is")
@@ -44,7 +45,8 @@ class RunningPool(unittest.TestCase):
         cls.run_.wait()
         # Redis outlives a killed controller. It writes into the folder until it has ended.
         pid = os.path.join(cls.folder.name, "state", "redis", "redis.pid")
-        subprocess.run(["pkill", "-F", pid], check=False)
+        if os.path.exists(pid):
+            subprocess.run(["pkill", "-F", pid], check=False)
         until(lambda: not os.path.exists(pid), "Redis ends")
 
     @classmethod

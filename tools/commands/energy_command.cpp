@@ -1,5 +1,6 @@
 // nemuri energy, report and calibrate: what the pool used and saved, and the power of one host.
 // They read the files that the controller writes.
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -14,6 +15,7 @@
 #include "actors/ports/text.h"
 #include "drivers/energy/minute_files.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/dry_run.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/pool_report.h"
@@ -57,30 +59,39 @@ std::string kwh(std::int64_t joules) {
   return std::abs(all) < 1 ? fmt::format("{:.1f} Wh", all * 1'000) : fmt::format("{:.2f} kWh", all);
 }
 
-// The price and the CO2 of this energy, if the settings give them: "  1.98 EUR  2.50 kg CO2".
-std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
-  std::string out;
-  const double used = static_cast<double>(joules) / kJoulesPerKwh;
-  if (!settings.price.empty()) {
-    char* currency = nullptr;
-    const double price = std::strtod(settings.price.c_str(), &currency);
-    out += fmt::format("  {:.2f}{}", used * price, currency);
-  }
-  if (settings.co2_g > 0)
-    out += fmt::format("  {:.2f} kg CO2", used * static_cast<double>(settings.co2_g) / 1'000);
-  return out;
+void print_row(const char* name, std::int64_t joules, const drivers::EnergySettings& settings,
+               const std::string& more = "") {
+  fmt::print("{:<20}{:>14}{}{}\n", name, kwh(joules), cost(joules, settings), more);
 }
 
 void print_pool(const Joules& all, const drivers::EnergySettings& settings) {
-  const auto line = [&](const char* name, std::int64_t joules, const std::string& more) {
-    fmt::print("{:<20}{:>14}{}{}\n", name, kwh(joules), cost(joules, settings), more);
-  };
   const std::int64_t saved = all.all_awake - all.total(), most = all.all_awake - all.ideal;
-  line("all hosts awake", all.all_awake, "");
-  line("used", all.total(), "");
-  line("saved", saved, fmt::format("  {} %", share(saved, all.all_awake)));
+  print_row("all hosts awake", all.all_awake, settings);
+  print_row("used", all.total(), settings);
+  print_row("saved", saved, settings, fmt::format("  {} %", share(saved, all.all_awake)));
   fmt::print("\nnemuri saved {} % of what could be saved under this load.\n",
              std::min(share(saved, most), kPercent));
+}
+
+void print_dry_run(const experiments::Savings& savings, const drivers::EnergySettings& settings) {
+  fmt::print(
+      "This is a dry run since {:%Y-%m-%d %H:%M}. If nemuri had acted for the {} that it "
+      "watched:\n",
+      fmt::localtime(savings.since.count() / 1'000), age_text(savings.covered.count()));
+  print_row("all hosts awake", savings.all_awake_j, settings);
+  print_row("would have used", savings.used_j, settings);
+  print_row("would have saved", savings.saved_j(), settings,
+            fmt::format("  {} %", share(savings.saved_j(), savings.all_awake_j)));
+  fmt::print("{:<20}{:>14}\n{:<20}{:>14}\n", "migrations", savings.migrations, "sleeps of hosts",
+             savings.sleeps);
+  const auto limits = savings.main_limits();
+  if (!limits.empty()) fmt::print("\nWhat prevents more, and for how much of the time:\n");
+  for (const auto& limit : limits)
+    fmt::print("{:>4} %  {}\n", share(limit.lasted.count(), savings.covered.count()),
+               actors::clean(limit.text));
+  fmt::print(
+      "\nThis is a simulation with your real loads. `nemuri energy --by host` shows what the hosts "
+      "really used.\n");
 }
 
 void print_causes(const Joules& all, const drivers::EnergySettings& settings) {
@@ -123,8 +134,9 @@ Json to_json(const Joules& joules) {
   return out;
 }
 
-void print_json(const Use& use, const Use& vms) {
+void print_json(const Use& use, const Use& vms, const Json& dry_run) {
   Json out = to_json(use.pool);
+  if (!dry_run.is_null()) out["dry_run"] = dry_run;
   for (const auto& [host, joules] : use.hosts)
     out["hosts"][host] = to_json(joules);
   for (const auto& [vm, joules] : vms.hosts)
@@ -172,13 +184,31 @@ int no_figures(const char* command, const std::string& folder) {
 
 }  // namespace
 
+std::string cost(std::int64_t joules, const drivers::EnergySettings& settings) {
+  std::string out;
+  const double used = static_cast<double>(joules) / kJoulesPerKwh;
+  if (!settings.price.empty()) {
+    char* currency = nullptr;
+    const double price = std::strtod(settings.price.c_str(), &currency);
+    out += fmt::format("  {:.2f}{}", used * price, currency);
+  }
+  if (settings.co2_g > 0)
+    out += fmt::format("  {:.2f} kg CO2", used * static_cast<double>(settings.co2_g) / 1'000);
+  return out;
+}
+
 int print_energy(const EnergyOptions& options) {
   const auto config = load_config(options.config, options.state_dir);
   if (!config) return kBadUsage;
   const std::string folder = config->drivers.state_dir + "/energy";
   const reactor::Duration since{options.since_ms};
+  const auto savings = read_savings(config->drivers.state_dir);
+  if (savings && options.by == "pool" && !options.json && !options.csv) {
+    print_dry_run(*savings, config->drivers.energy);
+    return 0;
+  }
   const Use use = read_use(folder, since);
-  if (use.pool.covered_ms == 0) return no_figures("energy", folder);
+  if (use.pool.covered_ms == 0 && !(savings && options.json)) return no_figures("energy", folder);
   if (use.damaged > 0)
     fmt::print(stderr, "nemuri energy: damaged lines skipped in {}: {}\n", folder, use.damaged);
   const bool by_vm = options.by == "vm";
@@ -188,7 +218,7 @@ int print_energy(const EnergyOptions& options) {
   if (by_vm && vms.hosts.empty())
     return fail("energy", "no figures of VMs yet; they are written at the end of each hour");
   if (options.json)
-    print_json(use, vms);
+    print_json(use, vms, savings ? savings_view(*savings, config->drivers.energy) : Json{});
   else if (options.csv)
     print_csv(by_vm ? vms.hosts : use.hosts);
   else

@@ -23,11 +23,12 @@ constexpr reactor::Duration kBetweenViews{1'000};
 
 LivePage::LivePage(reactor::Loop& loop, const std::string& listen,
                    const actors::Controller& controller, const EnergyRecorder& energy,
-                   bool simulated)
+                   const DryRun& dry_run, bool simulated)
     : loop_(loop),
       listen_(listen),
       controller_(controller),
       energy_(energy),
+      dry_run_(dry_run),
       simulated_(simulated),
       server_(loop, listen, "/events", [this](const std::string& path) { return answer(path); }),
       timer_(loop, [this] {
@@ -82,8 +83,10 @@ const std::string& LivePage::history() {
 }
 
 std::string LivePage::view() const {
-  return actors::print_json(
-      actors::live_view(loop_.now(), controller_.reconciler(), energy_.books(), energy_.today()));
+  Json out =
+      actors::live_view(loop_.now(), controller_.reconciler(), energy_.books(), energy_.today());
+  out["savings"] = dry_run_.view();
+  return actors::print_json(out);
 }
 
 }  // namespace commands

@@ -6,6 +6,7 @@
 
 #include "actors/views/metrics.h"
 #include "drivers/web/http_server.h"
+#include "tools/commands/dry_run.h"
 #include "tools/commands/energy_recorder.h"
 
 namespace commands {
@@ -13,7 +14,7 @@ namespace commands {
 class LivePage {
  public:
   LivePage(reactor::Loop& loop, const std::string& listen, const actors::Controller& controller,
-           const EnergyRecorder& energy, bool simulated);
+           const EnergyRecorder& energy, const DryRun& dry_run, bool simulated);
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
@@ -34,6 +35,7 @@ class LivePage {
   const std::string listen_;
   const actors::Controller& controller_;
   const EnergyRecorder& energy_;
+  const DryRun& dry_run_;
   const bool simulated_;
   actors::TurnTimes turns_;
   std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later

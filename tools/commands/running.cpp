@@ -85,7 +85,9 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
           loop, config_.drivers, hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
-      page_(loop, config_.drivers.web_listen, controller_, energy_, !options_.simulate.empty()),
+      dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
+      page_(loop, config_.drivers.web_listen, controller_, energy_, dry_run_,
+            !options_.simulate.empty()),
       requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
@@ -110,14 +112,15 @@ actors::ControllerSetup Running::setup() {
       .settings = config_.settings,
       .version = NEMURI_VERSION,
       .wall_clock = wall_clock,
-      .tail =
-          [this](const std::string& line) {
-            tail_.publish(line);
-            commands_.publish(line);
-            page_.publish(line);
-          },
+      .tail = [this](const std::string& line) { publish(line); },
       .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); },
       .utc_offset = utc_offset};
+}
+
+void Running::publish(const std::string& line) {
+  tail_.publish(line);
+  commands_.publish(line);
+  page_.publish(line);
 }
 
 // If the sockets are in the state folder, the groups in `socket` need the right to enter it. All

@@ -40,6 +40,7 @@ class Running {
 
  private:
   actors::ControllerSetup setup();
+  void publish(const std::string& line);
   void read_config_again();
   void take(drivers::config::Loaded config);
   void keep_settings(const std::string& why);
@@ -58,6 +59,7 @@ class Running {
   drivers::local::ExecAlert alert_;
   actors::Controller controller_;
   EnergyRecorder energy_;
+  DryRun dry_run_;
   LivePage page_;
   Requests requests_;
   std::optional<Enrolment> enrolment_;          ///< none: no host can join

@@ -58,6 +58,18 @@ function showFigures(pool) {
   find("state").className = pool.why ? "bad" : "";
 }
 
+// In a dry run, what acting would have saved takes the place of what was saved.
+function showSavings(savings) {
+  find("today").hidden = Boolean(savings);
+  find("would").hidden = !savings;
+  find("limits").hidden = !savings?.limits.length;
+  if (!savings) return;
+  say("would-save", kwh(Math.max(savings.saved_j, 0)));
+  say("would-share", [percent(Math.max(savings.saved_j, 0), savings.all_awake_j), savings.saved_cost].filter(Boolean).join(", "));
+  say("would-move", `with ${count(savings.migrations, "migration")} in ${age(savings.covered_s * 1000)}, simulated`);
+  say("limit-lines", savings.limits.map((limit) => `${percent(limit.lasted_s, savings.covered_s)} of the time: ${limit.text}`).join("\n"));
+}
+
 // ---- hosts and VMs
 
 function makeGauge(parent, name, kind, meaning) {
@@ -130,6 +142,7 @@ function show(pool) {
   find("hosts").classList.toggle("many", pool.hosts.length > MANY_HOSTS);
   for (const vm of vms.values()) vm.seen = false;
   showFigures(pool);
+  showSavings(pool.savings);
   pool.hosts.forEach(showHost);
   for (const [id, vm] of vms) if (!vm.seen) { vm.remove(); vms.delete(id); }
   const names = new Set(pool.hosts.map((host) => host.n));

@@ -1,0 +1,94 @@
+"""A dry run answers "what would I save?" on the page, in the tail and in `nemuri energy`."""
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.insert(0, os.path.join(HERE, "..", "report"))
+from browser import Browser  # noqa: E402
+from running_pool import LIMIT, NEMURI, RunningPool, until  # noqa: E402
+
+SCENARIO = """length: 1h
+conf: {exclude: [tied1, tied2], window: 2s, hold: {default: 2s}}
+link: {bandwidth_mb_s: 115}
+hosts: [{name: "h{n}", count: 3, cores: 4, memory: 9GiB}]
+vms:
+  - {name: free, on: h0, memory: 128MiB, load: [{at: 0s, cpu: 5%}]}
+  - {name: tied1, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 5%}]}
+  - {name: tied2, on: h2, memory: 1GiB, load: [{at: 0s, cpu: 5%}]}
+"""
+CONF = """state_dir: {state}
+dry_run: {dry_run}
+energy: {{price: "3000 EUR"}}
+redis: {{listen: ""}}
+web: {{listen: ""}}
+hosts: [{{name: h0, may_sleep: false}}, {{name: h1, may_sleep: false}}]
+"""
+
+
+class DryRun(RunningPool):
+    options = ["--dry-run"]
+
+    @classmethod
+    def setUpClass(cls):
+        file = tempfile.NamedTemporaryFile("w", suffix=".yaml")
+        cls.addClassCleanup(file.close)
+        file.write(SCENARIO)
+        file.flush()
+        cls.scenario = file.name
+        super().setUpClass()
+
+    def test_the_savings_are_shown_and_kept_until_nemuri_acts(self):
+        self.page_shows("nemuri would migrate it from h0 to h", "with 1 migration in",
+                        "VM tied1 keeps h1 awake", "nemuri would put it to sleep")
+        until(lambda: json.load(self.ask("/history"))["pool"]["savings"]["saved_j"] > 100, "a saving")
+        self.run_.send_signal(signal.SIGTERM)
+        self.assertEqual(self.run_.wait(LIMIT), 0)
+        self.configure(dry_run="true")
+        self.assertRegex(self.energy(), r"(?s)would have saved +[0-9.]+ Wh  [0-9.]+ EUR.*migrations +1\n.*VM tied2 keeps h2")
+        before = self.savings()
+        self.run_real()
+        self.assertEqual(self.savings(), before)
+        self.configure(dry_run="false")
+        self.run_real()
+        self.assertIsNone(self.savings())
+
+    def page_shows(self, *texts):
+        browser = Browser()
+        self.addCleanup(browser.close)
+        browser.open(f"http://{self.address}/")
+        for text in texts:
+            until(lambda: text in browser.run("return document.body.innerText"), text)
+        self.assertNotIn("saved today", browser.run("return document.body.innerText").lower())
+        self.assertEqual(browser.console(), [])
+
+    def configure(self, dry_run):
+        self.config = os.path.join(self.folder.name, "conf.yaml")
+        with open(self.config, "w", encoding="utf-8") as out:
+            out.write(CONF.format(state=os.path.join(self.folder.name, "state"), dry_run=dry_run))
+
+    def energy(self, *options):
+        return subprocess.run([NEMURI, "energy", "--config", self.config, *options], capture_output=True,
+                              text=True, timeout=LIMIT, check=True).stdout
+
+    def savings(self):
+        return json.loads(self.energy("--json")).get("dry_run")
+
+    def run_real(self):
+        """Runs a controller without hosts until it has written or removed the file."""
+        path = os.path.join(self.folder.name, "state", "energy", "dry-run.json")
+        written = os.stat(path).st_mtime_ns
+        with subprocess.Popen([NEMURI, "run", "--config", self.config], stderr=subprocess.DEVNULL) as run:
+            try:
+                until(lambda: not os.path.exists(path) or os.stat(path).st_mtime_ns != written,
+                      "the controller has handled the file")
+            finally:
+                run.terminate()
+
+
+if __name__ == "__main__":
+    unittest.main()
