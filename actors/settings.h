@@ -210,6 +210,7 @@ struct Settings {
   std::int64_t tickets = 1;
   std::int64_t admission_max_cpu_pct = 85;
   Kib memory_reserve{512LL * 1024};
+  Kib vm_overhead{};  ///< what QEMU needs beside the memory of a VM, unless the reserve covers it
   /// Limits the summed maximum memory of a host's VMs, in percent of the host's memory. Above 100,
   /// the memory that the VMs really use must also fit.
   std::int64_t memory_overcommit_pct = 100;
@@ -240,7 +241,7 @@ struct Settings {
     archive("hold_server_ms", self.hold_default)("hold_warehouse_ms", self.hold_warehouse);
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
-    archive("memory_reserve_kib", self.memory_reserve);
+    archive("memory_reserve_kib", self.memory_reserve)("vm_overhead_kib", self.vm_overhead);
     archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_expiry_ms",
                                                                  self.ticket_timeout);
     archive("start_patience_ms", self.startup_timeout)("libvirt_uri", self.libvirt_uri);

@@ -164,7 +164,8 @@ const Migration* Pool::migration_of(const VmId& vm) const {
 Kib Pool::memory_of(const VmId& id) const {
   constexpr std::int64_t kMarginPct = 110;
   const Vm& vm = vms.at(id);
-  if (settings.memory_overcommit_pct == 100 || fills_memory(vm)) return vm.max_memory;
+  if (settings.memory_overcommit_pct == 100 || fills_memory(vm))
+    return vm.max_memory + settings.vm_overhead;
   const auto host = hosts.find(vm.actor.host());
   const Kib used = host == hosts.end() ? Kib{} : host->second.load.memory(id);
   if (used.count == 0) return vm.max_memory;
@@ -207,10 +208,10 @@ Kib Pool::memory_of(const Host& host) const {
         host.use.residents.contains(vm) || host.to_start.contains(vm) || migration_of(vm);
     if (!counted && !is_gone(copy.state)) others = others + least_memory(copy.max_memory);
   }
-  const bool overcommits = settings.memory_overcommit_pct > 100;
-  Kib measured = overcommits ? host.load.memory_of_programs() : beyond_reserve(host);
-  if (overcommits || measured > Kib{}) measured = measured + host.load.memory(host.use.sorted);
-  if (!overcommits) return others + std::max(host.use.memory, measured);
+  if (settings.memory_overcommit_pct == 100)
+    return others + host.use.memory + beyond_reserve(host) +
+           Kib{settings.vm_overhead.count * std::ssize(host.use.residents)};
+  const Kib measured = host.load.memory_of_programs() + host.load.memory(host.use.sorted);
   for (const VmId& vm : host.use.sorted)
     running = running + memory_of(vm);
   return others + std::max(running, measured);

@@ -19,6 +19,7 @@ namespace drivers::config {
 namespace {
 
 constexpr std::size_t kMostBytes = 4 << 20;  // 5 000 hosts with a BMC and a meter each
+constexpr actors::Kib kVmOverhead{100 << 10};
 
 Faults whole_file(std::string message) {
   return {Fault{1, 1, "", std::move(message)}};
@@ -42,6 +43,7 @@ using StateReader = std::function<Members(Loaded&)>;
 
 void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
   read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
+  if (!reader.places().contains("admission.memory_reserve")) into.settings.vm_overhead = kVmOverhead;
   read_hosts(reader, root["hosts"], state(into), into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
   read_meters(reader, root["meters"], into);

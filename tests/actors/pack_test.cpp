@@ -378,9 +378,13 @@ TEST_CASE("pack: no VM moves to a host whose memory other programs have taken") 
   Bench bench = full_host();
   bench.add(kSecond);
   bench.vm("c", kSecond, 100);  // it has 2 GiB, like all VMs; the host has 16
-  bench.programs_use(kSecond, 14 * 1'024);
+  bench.programs_use(kSecond, 12 * 1'024);
   CHECK(only<Move>(bench.plan()).to == kSecond);
-  bench.programs_use(kSecond, 14 * 1'024 + 1);
+  bench.programs_use(kSecond, 12 * 1'024 + 1);
+  bench.tell("c", Movable{Reason{.code = ReasonCode::excluded}});
+  CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
+  bench.programs_use(kSecond, 12 * 1'024 - 199);
+  bench.pool.settings.vm_overhead = {100 << 10};
   CHECK(only<Note>(bench.plan()).why.code == ReasonCode::no_host_free);
 }
 
