@@ -3,7 +3,7 @@
 // Once a second, takes each host's power from its meter, or else estimates it from state and load.
 // For comparison, also computes two imagined pools under the same load: one with all hosts awake,
 // and one with as few hosts awake as the CPU load needs (the paper's ideal). Both use each host's
-// idle power, which is learned from its meter. No decision depends on these figures.
+// idle power, which is learned from its meter.
 #pragma once
 
 #include <map>

@@ -52,13 +52,12 @@ std::int64_t busiest_of_half_hour(std::string_view loads, std::int64_t last_slot
 
 void LoadHistory::add(std::int64_t slot, Mcores load) {
   load.count = std::clamp<std::int64_t>(load.count, 0, kMostMcores);
+  const bool follows = slot == slot_ + 1;
   if (!recent_.empty()) skip_to(slot);
   slot_ = slot;
   append(recent_, 1, code_of(load.count), kRecentSlots);
-  sum_ += load.count;
-  ++summed_;
   learn(load);
-  if (slot % (kSlotsOfHalfHour / 2) == 0 || summed_ == 1) rise_ = expected_rise();
+  if (slot % (kSlotsOfHalfHour / 2) == 0 || !follows) rise_ = expected_rise();
 }
 
 // The clock goes back at the end of summer time. That hour is then recorded again.
@@ -74,7 +73,6 @@ void LoadHistory::skip_to(std::int64_t slot) {
     half_hours_.erase(half_hours_.size() -
                       std::min(static_cast<std::size_t>(-passed), half_hours_.size()));
   }
-  sum_ = summed_ = 0;
 }
 
 // The variance comes from differences, so that a lasting change of the load hardly counts. Their
@@ -146,8 +144,7 @@ bool LoadHistory::is_valid() const {
     return value >= 0 && value <= most;
   };
   return recent_.size() <= kRecentSlots && half_hours_.size() <= kMostHalfHours &&
-         within(slot_, INT32_MAX) && within(summed_, INT32_MAX) &&
-         within(sum_, kMostMcores * summed_) &&
+         within(slot_, INT32_MAX) &&
          within(usual_ucores_, kMostMcores * kUcoresPerMcore) &&
          within(variance_, kMostMcores * kMostMcores) && within(rise_.count, kMostMcores);
 }

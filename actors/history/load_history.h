@@ -42,7 +42,8 @@ class LoadHistory {
   Mcores latest() const;
   /// Adds the recent loads in mcores to `series`, whose last element is the slot `last`.
   void add_to(std::span<std::int32_t> series, std::int64_t last) const;
-  /// The average load in the half hour that ended `ago` half hours before the current one began.
+  /// The load of the busiest five minutes, in the half hour that ended `ago` half hours before the
+  /// current one began.
   /// None: the history is shorter.
   std::optional<Mcores> half_hour(std::size_t ago) const;
 
@@ -50,7 +51,7 @@ class LoadHistory {
   bool is_valid() const;
   static void fields(auto& archive, auto& self) {
     archive("slot", self.slot_)("recent", self.recent_)("half_hours", self.half_hours_);
-    archive("sum", self.sum_)("summed", self.summed_)("usual_ucores", self.usual_ucores_);
+    archive("usual_ucores", self.usual_ucores_);
     archive("variance", self.variance_)("rise", self.rise_);
   }
 
@@ -63,7 +64,6 @@ class LoadHistory {
   std::int64_t slot_ = 0;
   std::string recent_;                 ///< up to kRecentSlots loads; the last is `slot_`
   std::string half_hours_;             ///< up to eight days; the last ended before that of `slot_`
-  std::int64_t sum_ = 0, summed_ = 0;  ///< the loads of the current half hour, and their number
   std::int64_t usual_ucores_ = 0;      ///< millionths of a core
   std::int64_t variance_ = 0;
   Mcores rise_;

@@ -309,7 +309,7 @@ struct Leading {
   }
 };
 
-/// The first input of a reconciler. It comes again when the wall clock or the time zone changes.
+/// Comes with the first tick, and again when the wall clock or the time zone changes.
 struct ClockSet {
   static constexpr auto kKind = "clock_set"sv;
   Duration local_time{};  ///< local time since 1970, minus the loop's clock
