@@ -144,8 +144,7 @@ bool LoadHistory::is_valid() const {
     return value >= 0 && value <= most;
   };
   return recent_.size() <= kRecentSlots && half_hours_.size() <= kMostHalfHours &&
-         within(slot_, INT32_MAX) &&
-         within(usual_ucores_, kMostMcores * kUcoresPerMcore) &&
+         within(slot_, INT32_MAX) && within(usual_ucores_, kMostMcores * kUcoresPerMcore) &&
          within(variance_, kMostMcores * kMostMcores) && within(rise_.count, kMostMcores);
 }
 

@@ -62,9 +62,9 @@ class LoadHistory {
   std::optional<Mcores> rise_on(std::size_t days_ago) const;
 
   std::int64_t slot_ = 0;
-  std::string recent_;                 ///< up to kRecentSlots loads; the last is `slot_`
-  std::string half_hours_;             ///< up to eight days; the last ended before that of `slot_`
-  std::int64_t usual_ucores_ = 0;      ///< millionths of a core
+  std::string recent_;             ///< up to kRecentSlots loads; the last is `slot_`
+  std::string half_hours_;         ///< up to eight days; the last ended before that of `slot_`
+  std::int64_t usual_ucores_ = 0;  ///< millionths of a core
   std::int64_t variance_ = 0;
   Mcores rise_;
 };

@@ -43,7 +43,8 @@ using StateReader = std::function<Members(Loaded&)>;
 
 void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
   read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
-  if (!reader.places().contains("admission.memory_reserve")) into.settings.vm_overhead = kVmOverhead;
+  if (!reader.places().contains("admission.memory_reserve"))
+    into.settings.vm_overhead = kVmOverhead;
   read_hosts(reader, root["hosts"], state(into), into);
   if (reader.places().contains("rules")) read_rules(reader, root["rules"], "rules", into.settings);
   read_meters(reader, root["meters"], into);

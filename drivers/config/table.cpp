@@ -116,7 +116,8 @@ Table admission(actors::Settings& s) {
        "A host accepts a VM only if its load then stays within this share."},
       {"admission.memory_reserve", Number{&s.memory_reserve, Measure::kibibytes, 0, kGibi},
        "Memory of each host that VMs cannot use. nemuri measures the other programs, and reserves "
-       "more if they need it, except on hosts with huge pages. Without this key, it also reserves 100MiB for each VM."},
+       "more if they need it, except on hosts with huge pages. Without this key, it also reserves "
+       "100MiB for each VM."},
       {"admission.ticket_timeout", time(s.ticket_timeout, kSecond, kDay),
        "A VM loses its ticket if its migration has not started after this time. For three quarters "
        "of it, the VM waits for the storage and networks of a host that has just woken."},
