@@ -6,10 +6,15 @@
 // 4. The host sets itself up, and deletes the invitation. Until then it can repeat all of this.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 
 namespace drivers {
+
+/// The name in the certificate that all QEMUs of a pool share. It has an authority of its own, so
+/// that a guest that breaks into its QEMU gets no access to libvirt.
+inline constexpr const char* kMigrationPeer = "migration.nemuri.invalid";
 
 /// What a host has reported when it joined. An empty text: the host has no such thing.
 struct Member {
@@ -38,12 +43,12 @@ struct Application {
 };
 
 struct Welcome {
-  std::string secret;                  ///< the password of the host's agent
-  std::string authority, certificate;  ///< PEM; empty: the pool has no authority of its own
-  std::string sleep;                   ///< how the host will sleep, for people
+  std::string secret;  ///< the password of the host's agent
+  /// For /etc/nemuri/pki, by name. Empty: the pool has no authority of its own.
+  std::map<std::string, std::string> files;
+  std::string sleep;  ///< how the host will sleep, for people
   static void fields(auto& archive, auto& self) {
-    archive("secret", self.secret)("authority", self.authority);
-    archive("certificate", self.certificate)("sleep", self.sleep);
+    archive("secret", self.secret)("files", self.files)("sleep", self.sleep);
   }
 };
 

@@ -118,7 +118,8 @@ set_tests_properties(libvirt PROPERTIES ENVIRONMENT
 
 python_test(cli cli cli/cli_test.py)
 python_test(cli_replay "cli;long" cli/replay_test.py)
-python_test(cli_setup cli cli/setup_test.py)
+python_test(cli_join cli cli/setup_test.py -k joins_with_one_line)
+python_test(cli_setup "cli;long" cli/setup_test.py)
 # Of the scripts in tools/, and of what tests/lab/ is made of: no lab is needed.
 file(GLOB tools_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
 foreach(tools_test ${tools_tests})

@@ -11,7 +11,8 @@ namespace drivers::agent {
 
 /// `word`: ADDRESS:PORT/POOL/TOKEN. Errors: malformed, refused, unreachable.
 reactor::Result<reactor::Unit> join_pool(const std::string& word);
-/// Fetches a new certificate if this one is older than two months. Errors: refused, unreachable.
+/// Fetches a new certificate if this one is older than two months, and the list of revoked ones.
+/// Errors: refused, unreachable.
 reactor::Result<reactor::Unit> renew_certificate(const AgentSettings& settings);
 /// Undoes a join. Errors: refused.
 reactor::Result<reactor::Unit> leave_pool();

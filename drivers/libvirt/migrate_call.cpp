@@ -4,6 +4,7 @@
 #include <libvirt/virterror.h>
 
 #include "drivers/libvirt/mapping.h"
+#include "drivers/member.h"
 
 namespace drivers::libvirt {
 
@@ -148,6 +149,7 @@ MigrateEnd migrate(const std::string& source_uri, Owner owner, const MigrateCall
       return {left_alone(tried, *why), {}};
   Params params;
   fill(params, call);
+  if (tls) params.text(VIR_MIGRATE_PARAM_TLS_DESTINATION, kMigrationPeer);
   const unsigned flags = flags_of(call, kind, domain.get()) | (tls ? unsigned{VIR_MIGRATE_TLS} : 0);
   job.may_run = true;
   const int code = virDomainMigrateToURI3(domain.get(), call.target_uri.c_str(), params.list(),

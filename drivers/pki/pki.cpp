@@ -1,9 +1,9 @@
 #include "drivers/pki/pki.h"
 
 #include <openssl/pem.h>
-#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include <array>
 #include <memory>
 
 #include "reactor/invariant.h"
@@ -16,8 +16,9 @@ struct Free {
   void operator()(BIO* bio) const { BIO_free(bio); }
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(X509* certificate) const { X509_free(certificate); }
+  void operator()(X509_CRL* list) const { X509_CRL_free(list); }
   void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
-  void operator()(ASN1_OCTET_STRING* bytes) const { ASN1_OCTET_STRING_free(bytes); }
+  void operator()(ASN1_STRING* value) const { ASN1_STRING_free(value); }
 };
 template <class T>
 using Owned = std::unique_ptr<T, Free>;
@@ -38,12 +39,21 @@ std::string printed(const auto& write) {
   return {data, static_cast<std::size_t>(size)};
 }
 
+// All certificates of one key have the same number, so that nobody has to list them.
+Owned<ASN1_INTEGER> serial_of(EVP_PKEY* key) {
+  const std::string text = printed([&](BIO* to) { return PEM_write_bio_PUBKEY(to, key); });
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  INVARIANT(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha256(), nullptr) == 1);
+  Owned<ASN1_INTEGER> out{ASN1_INTEGER_new()};
+  digest[0] = 1;  // positive, and without a leading zero
+  ASN1_STRING_set(out.get(), digest.data(), 20);
+  return out;
+}
+
 Owned<X509> unsigned_certificate(EVP_PKEY* key, const std::string& name, int days) {
   Owned<X509> out{X509_new()};
-  std::uint64_t serial = 0;
-  INVARIANT(RAND_bytes(reinterpret_cast<unsigned char*>(&serial), sizeof serial) == 1);
   X509_set_version(out.get(), X509_VERSION_3);
-  ASN1_INTEGER_set_uint64(X509_get_serialNumber(out.get()), serial | 1U);
+  X509_set_serialNumber(out.get(), serial_of(key).get());
   X509_time_adj_ex(X509_getm_notBefore(out.get()), -1, 0, nullptr);
   X509_time_adj_ex(X509_getm_notAfter(out.get()), days, 0, nullptr);
   X509_set_pubkey(out.get(), key);
@@ -101,7 +111,7 @@ std::string self_signed(const std::string& key, const std::string& name) {
   const auto certificate = unsigned_certificate(own.get(), name, kForEverDays);
   return sign(certificate.get(), certificate.get(), own.get(),
               {{NID_basic_constraints, "critical,CA:TRUE"},
-               {NID_key_usage, "critical,keyCertSign,digitalSignature"},
+               {NID_key_usage, "critical,keyCertSign,cRLSign,digitalSignature"},
                {NID_subject_key_identifier, "hash"}})
       .value();
 }
@@ -118,6 +128,28 @@ std::optional<std::string> Authority::issue(const Subject& subject, int days) co
     extensions.emplace_back(NID_subject_alt_name, alternative_names(subject.addresses));
   return sign(unsigned_certificate(their_key.get(), subject.name, days).get(), issuer.get(),
               own_key.get(), extensions);
+}
+
+std::optional<std::string> Authority::revoke(const std::vector<std::string>& public_keys) const {
+  const auto own_key = parse(PEM_read_bio_PrivateKey, key);
+  const auto issuer = parse(PEM_read_bio_X509, certificate);
+  if (!own_key || !issuer) return std::nullopt;
+  const Owned<X509_CRL> list{X509_CRL_new()};
+  ASN1_TIME* since = X509_getm_notBefore(issuer.get());
+  X509_CRL_set_version(list.get(), X509_CRL_VERSION_2);
+  X509_CRL_set_issuer_name(list.get(), X509_get_subject_name(issuer.get()));
+  X509_CRL_set1_lastUpdate(list.get(), since);
+  X509_CRL_set1_nextUpdate(list.get(), X509_get0_notAfter(issuer.get()));
+  for (const std::string& text : public_keys) {
+    const auto revoked = parse(PEM_read_bio_PUBKEY, text);
+    if (!revoked) continue;
+    X509_REVOKED* entry = X509_REVOKED_new();  // the list owns it
+    X509_REVOKED_set_serialNumber(entry, serial_of(revoked.get()).get());
+    X509_REVOKED_set_revocationDate(entry, since);
+    X509_CRL_add0_revoked(list.get(), entry);
+  }
+  if (X509_CRL_sign(list.get(), own_key.get(), EVP_sha256()) <= 0) return std::nullopt;
+  return printed([&](BIO* to) { return PEM_write_bio_X509_CRL(to, list.get()); });
 }
 
 std::optional<int> days_left(const std::string& certificate) {

@@ -29,6 +29,8 @@ struct Authority {
   /// A certificate for a client and a server. It is valid since yesterday, because clocks differ.
   /// None: the key or the certificate of either side is malformed.
   std::optional<std::string> issue(const Subject& subject, int days) const;
+  /// A list that revokes all certificates that issue() has made for these public keys.
+  std::optional<std::string> revoke(const std::vector<std::string>& public_keys) const;
 };
 
 /// Negative: it has expired. None: the text has no certificate.

@@ -69,7 +69,7 @@ User agent(const ServerSettings& settings, const HostId& host, const std::string
   return {agent_user(host),
           {"on", password_rule(secret), "-@all", "+auth", "+ping", "+time",
            "(+hset ~" + keys.host(host) + ")", "(+xread +xrevrange %R~" + keys.orders(host) + ")",
-           "(+get %R~" + keys.certificate(host) + ")",
+           "(+get %R~" + keys.certificate(host) + " %R~" + keys.revoked() + ")",
            "(+xadd %W~" + keys.stats(host) + " %W~" + keys.replies(host) + ")"}};
 }
 

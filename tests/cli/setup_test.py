@@ -17,11 +17,11 @@ NEMURI = os.environ["NEMURI"]
 SETUP_HOST = os.path.join(os.path.dirname(__file__), "../../tools/debian/setup-host")
 PROGRAMS = {
     "systemctl": 'echo "$*" >>$NEMURI_ROOT/calls; [ ! -e $NEMURI_ROOT/broken ] || { echo "no systemd" >&2; exit 1; }\n'
-                 'case $1 in is-*) exit 1; esac',
+                 'case "$*" in is-enabled*tls*) ;; is-*) exit 1; esac',
     "ethtool": 'echo "ethtool $*" >>$NEMURI_ROOT/calls; [ "$1" != eno1 ] || echo "Supports Wake-on: pumbg"',
     "ip": 'case "$*" in *route*) echo "x dev br0 src $ADDRESS uid 0";; *"to $ADDRESS") echo "3: br0 inet $ADDRESS/22 scope global";; esac',
     "ipmitool": 'echo "IP Address Source : DHCP"; echo "IP Address              : 127.0.9.9"',
-    "virsh": "echo ${LIBVIRT:-11.3.0}",
+    "virsh": '[ "$1" != --version ] || echo ${LIBVIRT:-11.3.0}',
     "uname": "echo $NAME.example.org",
     "sysctl": "",
 }
@@ -165,7 +165,20 @@ class Setup(unittest.TestCase):
         expire()
         self.succeeds(self.nemuri("host", "remove", "srv2"))
         self.fails(self.host.type(renew), "has expired, and cannot be renewed")
-        self.assertIn("disable -q --now libvirtd-tls.socket", read(f"{self.host.root}/calls"))
+        self.assertIn("disable -q libvirtd-tls.socket", read(f"{self.host.root}/calls"))
+
+    def test_a_removed_host_is_locked_out(self):
+        other = Host(self.folder, "srv3", "127.0.1.3")
+        for host, name in ((self.host, "srv2"), (other, "srv3")):
+            self.succeeds(host.type(self.line(name)))
+        self.assertEqual(json.loads(read(f"{self.state}/hosts/srv3.json"))["bmc"], "")  # srv2 has this address
+        self.succeeds(self.nemuri("host", "remove", "srv2"))
+        self.until(lambda: other.type("nemuri-agent --config $NEMURI_ROOT/etc/nemuri/agent.ini --renew").stdout)
+        verify = ("openssl", "verify", "-crl_check", "-CAfile", f"{self.state}/pki/cacert.pem", "-CRLfile",
+                  f"{other.root}/etc/pki/CA/cacrl.pem")
+        self.succeeds(run(*verify, f"{other.root}/etc/nemuri/pki/cert.pem"))
+        self.fails(run(*verify, f"{self.host.root}/etc/nemuri/pki/cert.pem"), "revoked")
+        self.fails(self.host.type(self.line("srv2")), "it was removed")
 
     def test_init_and_dry_run_keep_what_exists(self):
         authority = read(f"{self.state}/pki/cacert.pem")

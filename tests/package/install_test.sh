@@ -165,8 +165,7 @@ version() { on srv1 "dpkg-query -W -f '\${Version}' nemuri"; }
 adapt_agents() {
   on_all 'echo "boot-id-file = /run/machine
 cgroup = /var/cgroup
-suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini
-    systemctl restart nemuri-agent' &&
+suspend-command = /usr/local/bin/suspend" >>/etc/nemuri/agent.ini' &&
     # They have no clock that could wake them, and see the terminals of this machine.
     on srv1 'printf "power:\n  max_sleep: 0s\n  manual_grace: 0s\nhold:\n  manual: 0s\n" >>/etc/nemuri/conf.yaml'
 }
@@ -183,7 +182,9 @@ stranger_is_refused() {
     mkdir /tmp/pki; cd /tmp/pki; cp /etc/pki/CA/cacert.pem .
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=srv2 -keyout clientkey.pem -out clientcert.pem
     if virsh -c "qemu+tls://10.0.0.3/system?pkipath=/tmp/pki&no_sanity=1" list || virsh -c qemu+tcp://10.0.0.3/system list; then exit 1; fi
-    sleep 2 | openssl s_client -connect 10.0.0.3:16514 2>&1 | grep -E "alert|errno"'
+    greeting() { timeout 3 openssl s_client -quiet -connect 10.0.0.3:16514 "$@" </dev/null | od -An -tx1; }
+    test "$(greeting -cert /etc/pki/libvirt/clientcert.pem -key /etc/pki/libvirt/private/clientkey.pem)" = " 01"
+    test -z "$(greeting)"'
 }
 certificate_expires() {
   on srv2 'cd /etc/nemuri/pki; openssl x509 -in cert.pem -key key.pem -days 0 -out cert.pem; sleep 1
@@ -228,13 +229,13 @@ check "each machine has an identity of its own" be_different
 check "a VM starts on srv2" start_vm
 check "quick start: init and host add" add_hosts
 check "it does not run as root" on srv1 'test "$(stat -c %U "/proc/$(systemctl show -P MainPID nemuri)")" = nemuri'
+check "the agents know that they are in containers" adapt_agents
 check "a line on the wrong host is refused" refuses srv3 "$(line_of srv2)" "this machine is srv3"
 for host in "${MACHINES[@]}"; do check "quick start: $host joins" on "$host" "$(line_of "$host")"; done
 check "a line works once" refuses srv2 "$(line_of srv2)" "used before"
 check "the VM has survived the join" on srv2 'virsh domstate vm1 | grep running'
 check "libvirt refuses a client without the pool's certificate" stranger_is_refused
 check "run --check names a password that it cannot read" password_of_root
-check "the agents know that they are in containers" adapt_agents
 check "a second join keeps these settings" on srv1 'nemuri host add srv1 | sh; grep suspend-command /etc/nemuri/agent.ini'
 check "a certificate expires" certificate_expires
 check "the timer's service renews it" on srv2 'systemctl is-enabled nemuri-renew.timer; systemctl start nemuri-renew'
@@ -266,11 +267,16 @@ check "srv3 loses power" soon is_off srv3
 check "it boots, and libvirt starts no VM" eval 'power_on srv3 && on srv3 "virsh domstate vm2 | grep \"shut off\""'
 check "its agent starts" on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'
 check "nemuri starts the VM" soon shows '^vm2 +srv3 '
+check "a host with a VM is not removed" refuses srv1 'nemuri host remove srv3' "has VMs"
+check "srv3 is removed" eval "on srv3 'virsh destroy vm2; virsh undefine vm2' && on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml' && soon on srv1 'nemuri host remove srv3'"
+check "srv1 then refuses its certificate" soon eval "on srv1 'systemctl start nemuri-renew' && ! on srv3 'virsh -c qemu+tls://10.0.0.1/system list'"
+check "but not its own" on srv1 'virsh -c qemu+tls://10.0.0.1/system list'
+check "srv3 leaves" on srv3 'nemuri-agent --leave; virsh list; ! ss -ltn | grep :16514'
 check "no removal while a fault in conf.yaml keeps hosts asleep" on srv1 'echo "typo: 1" >>/etc/nemuri/conf.yaml
   dpkg -r nemuri 2>&1 | grep "cannot wake"; sed -i /^typo/d /etc/nemuri/conf.yaml'
 check "the controller still runs" soon shows "^srv2 .* asleep "
 check "remove" on srv1 'apt-get remove -y nemuri nemuri-agent'
-for host in 2 3; do check "srv$host was woken" on srv1 "ping -c 1 -w 20 10.0.0.$host"; done
+check "srv2 was woken" on srv1 "ping -c 1 -w 20 10.0.0.2"
 check "libvirt's port is closed, and its certificates are gone" on srv1 '! ss -ltn | grep :16514 && ! ls /etc/pki/libvirt/*.pem'
 check "the data stays" on srv1 'ls /var/lib/nemuri/secrets/agent-srv1 /etc/nemuri/conf.yaml'
 check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l /proc/[0-9]*/cwd | grep /var/lib/nemuri'

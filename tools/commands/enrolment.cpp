@@ -29,12 +29,19 @@ std::filesystem::file_time_type changed_at(const std::string& folder) {
 
 std::optional<std::string> certificate_for(const Authority& authority, const std::string& host,
                                            const Member& member) {
-  return authority.issue({host, {member.address, member.migration_address}, member.public_key},
+  return authority.issue({host, {member.address}, member.public_key},
                          kHostCertificateDays);
 }
 
 std::string secret_file(const std::string& state_dir, const std::string& host) {
   return state_dir + drivers::redis::kSecrets + "/" + drivers::redis::agent_user({host});
+}
+
+std::vector<std::string> revoked_keys(const std::string& state_dir) {
+  std::vector<std::string> out;
+  const auto text = reactor::read_file(state_dir + kPki + "/revoked.json");
+  if (!text.ok() || !actors::from_json_text(text.value(), out)) out.clear();
+  return out;
 }
 
 template <class T>
@@ -60,13 +67,26 @@ Result<Unit> create_authority(const std::string& state_dir, const std::string& p
   const std::string key = pki::new_key(), client = pki::new_key();
   const Authority authority{key, pki::self_signed(key, ("nemuri " + pool).substr(0, 64))};
   const pki::Subject controller{"nemuri controller", {}, pki::public_key_in(client).value()};
+  const std::string qemu = pki::new_key(), of_qemu = pki::new_key();
+  const Authority for_qemu{of_qemu, pki::self_signed(of_qemu, "nemuri migrations")};
+  const pki::Subject peer{"nemuri QEMU", {drivers::kMigrationPeer}, pki::public_key_in(qemu).value()};
   auto done = drivers::redis::make_private_folder(state_dir + kPki);
   for (const auto& [name, text] :
-       {std::pair{"/clientkey.pem", client},
+       {std::pair{"/qemu-key.pem", qemu}, std::pair{"/qemu-ca.pem", for_qemu.certificate},
+ std::pair{"/qemu-cert.pem", for_qemu.issue(peer, pki::kForEverDays).value()}, std::pair{"/clientkey.pem", client},
         std::pair{"/clientcert.pem", authority.issue(controller, pki::kForEverDays).value()},
         std::pair{"/cakey.pem", key}, std::pair{"/cacert.pem", authority.certificate}})
     if (done.ok()) done = drivers::redis::write_private_file(state_dir + kPki + name, text);
   return done;
+}
+
+Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
+  const auto members = drivers::config::read_members(state_dir);
+  std::remove(secret_file(state_dir, host).c_str());
+  if (!members.contains(host) || !authority_of(state_dir)) return Unit{};
+  std::vector<std::string> keys = revoked_keys(state_dir);
+  keys.push_back(members.at(host).public_key);
+  return drivers::redis::write_private_file(state_dir + kPki + "/revoked.json", actors::json_text(keys));
 }
 
 Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
@@ -111,6 +131,8 @@ void Enrolment::follow_members() {
 void Enrolment::publish_certificates() {
   const auto authority = authority_of(state_dir());
   if (!authority) return;
+  if (const auto keys = revoked_keys(state_dir()); !keys.empty())
+    redis_.command({"SET", keys_.revoked(), authority->revoke(keys).value_or("")});
   for (const auto& [host, member] : members_)
     if (const auto certificate = certificate_for(*authority, host, member))
       redis_.command({"SET", keys_.certificate({host}), *certificate});
@@ -120,6 +142,7 @@ void Enrolment::publish_certificates() {
 void Enrolment::answer(const Application& application, Invitation invitation) {
   const Member& member = application.member;
   if (!invitation.public_key.empty() && invitation.public_key != member.public_key) return;
+  if (!invitation.address.empty() && invitation.address != member.address) return;
   const auto admitted = admit(invitation.host, member);
   const auto host = std::ranges::find(config_.settings.hosts, actors::HostId{invitation.host},
                                       &actors::HostConfig::name);
@@ -131,23 +154,27 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
       {"SET", keys_.join(application.token), actors::json_text(invitation), "XX", "KEEPTTL"});
 }
 
-// Another machine with the same name gets another password, so that the old machine is locked out.
-Result<Unit> Enrolment::admit(const std::string& host, const Member& member) {
-  const auto refuse = [](std::string why) {
-    return reactor::Error{reactor::Errc::refused, std::move(why)};
-  };
+// If another machine gets the name of a member, the old machine is locked out. A BMC is not used if
+// its address belongs to something else.
+Result<Unit> Enrolment::admit(const std::string& host, Member member) {
+  const auto refuse = [](std::string why) { return reactor::Error{reactor::Errc::refused, std::move(why)}; };
   if (const auto fault = drivers::config::fault_of(member)) return refuse(*fault);
   if (drivers::pki::public_key_in(member.public_key) != member.public_key)
     return refuse("its key is malformed");
-  for (const auto& [name, other] : members_)
-    if (name != host && other.address == member.address)
-      return refuse(name + " has the address " + member.address +
-                    "; first type there: nemuri host remove " + name);
+  if (std::ranges::count(revoked_keys(state_dir()), member.public_key) > 0)
+    return refuse("it was removed from the pool; type `nemuri-agent --leave`, and use a new line");
+  if (member.bmc == member.address) member.bmc.clear();
+  for (const auto& [name, other] : members_) {
+    if (name == host) continue;
+    if (other.address == member.address || other.public_key == member.public_key)
+      return refuse(name + " has the address " + member.address + ", or the same key; first type there: nemuri host remove " + name);
+    if (member.bmc == other.bmc || member.bmc == other.address) member.bmc.clear();
+  }
   const auto known = members_.find(host);
   if (known != members_.end() && known->second == member) return Unit{};
-  if (known != members_.end() && known->second.public_key != member.public_key)
-    std::remove(secret_file(state_dir(), host).c_str());
   auto done = drivers::redis::make_private_folder(state_dir() + kMembers);
+  if (done.ok() && known != members_.end() && known->second.public_key != member.public_key)
+    done = lock_out(state_dir(), host);
   if (done.ok())
     done = drivers::redis::write_private_file(drivers::config::member_file(state_dir(), host),
                                               actors::json_text(member) + "\n");
@@ -161,14 +188,16 @@ std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& hos
                                                    const Member& member) const {
   const auto secret = drivers::redis::read_password(secret_file(state_dir(), host.name.text));
   if (!secret.ok()) return std::nullopt;
-  const auto authority = authority_of(state_dir());
-  return drivers::Welcome{
-      .secret = secret.value(),
-      .authority = authority ? authority->certificate : "",
-      .certificate =
-          authority ? certificate_for(*authority, host.name.text, member).value_or("") : "",
-      .sleep = how_it_sleeps(host, config_.settings.power,
+  drivers::Welcome out{secret.value(), {}, how_it_sleeps(host, config_.settings.power,
                              {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
+  const auto authority = authority_of(state_dir());
+  if (!authority) return out;
+  out.files["ca.pem"] = authority->certificate;
+  out.files["cert.pem"] = certificate_for(*authority, host.name.text, member).value_or("");
+  for (const char* name : {"qemu-ca.pem", "qemu-cert.pem", "qemu-key.pem"})
+    if (const auto text = reactor::read_file(state_dir() + kPki + "/" + name); text.ok())
+      out.files[name] = text.value();
+  return out;
 }
 
 }  // namespace commands

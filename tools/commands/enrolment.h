@@ -1,5 +1,5 @@
 // The controller's side of a join (drivers/member.h). It also keeps a fresh certificate for each
-// host in Redis, from where the host fetches it.
+// host in Redis, and the list of revoked ones. Hosts fetch both from there.
 #pragma once
 
 #include <filesystem>
@@ -18,6 +18,8 @@ std::optional<drivers::pki::Authority> authority_of(const std::string& state_dir
 /// Also makes the controller's own certificate. Errors: refused.
 reactor::Result<reactor::Unit> create_authority(const std::string& state_dir,
                                                 const std::string& pool);
+/// Takes the password and the certificates away from a member. Errors: refused.
+reactor::Result<reactor::Unit> lock_out(const std::string& state_dir, const std::string& host);
 
 class Enrolment {
  public:
@@ -31,7 +33,7 @@ class Enrolment {
   void follow_members();
   void publish_certificates();
   void answer(const drivers::Application& application, drivers::Invitation invitation);
-  reactor::Result<reactor::Unit> admit(const std::string& host, const drivers::Member& member);
+  reactor::Result<reactor::Unit> admit(const std::string& host, drivers::Member member);
   std::optional<drivers::Welcome> welcome(const actors::HostConfig& host,
                                           const drivers::Member& member) const;
   const std::string& state_dir() const { return config_.drivers.state_dir; }
