@@ -54,10 +54,12 @@ enum class DomainAct {
   pause_postcopy,  ///< stops the source's side of a broken postcopy, so that it can be resumed
   shut_down,       ///< asks the guest to shut down; refused if the VM migrates or has no definition
   switch_off,      ///< as shut_down, but without asking the guest
+  discard,         ///< destroys any copy of a VM, even a complete one
+  undefine,  ///< removes a definition and its saved memory; refused if it runs or has snapshots
 };
 constexpr auto names(DomainAct) {
-  return std::array{"suspend"sv,     "start"sv,          "destroy"sv,   "abort"sv,
-                    "switch_over"sv, "pause_postcopy"sv, "shut_down"sv, "switch_off"sv};
+  return std::array{"suspend"sv,        "start"sv,     "destroy"sv,    "abort"sv,   "switch_over"sv,
+                    "pause_postcopy"sv, "shut_down"sv, "switch_off"sv, "discard"sv, "undefine"sv};
 }
 constexpr bool stops(DomainAct act) {
   return act == DomainAct::shut_down || act == DomainAct::switch_off;
@@ -74,13 +76,15 @@ struct ActCall {
 /// Whether a start from XML also defines the domain on the host.
 enum class Definition {
   leave,  ///< does not define it
-  add     ///< defines it, if the VM starts
+  add,    ///< defines it, if the VM starts
+  only    ///< defines it, and starts nothing; refused if the host has a permanent definition
 };
 
 /// What nemuri saves before a migration. It includes secrets.
 struct Description {
   std::string xml;          ///< the domain's migratable XML
   VmSnapshots snapshots{};  ///< empty for an incomplete copy of a VM
+  bool persistent = true;   ///< false: libvirt forgets the domain when it ends
 };
 
 class HypervisorListener {

@@ -199,11 +199,13 @@ Result<Description> describe(const Conn& conn, const VmId& vm) {
   if (text && text->size() > xml::kLongestDefinition)
     return reactor::Error{Errc::refused,
                           tried + ": it is longer than 256 KiB; shorten its metadata"};
-  if (text && look.ok() && is_part(look.value().state)) return Description{*std::move(text)};
+  const bool persistent = text && virDomainIsPersistent(domain.get()) != 0;
+  if (text && look.ok() && is_part(look.value().state))
+    return Description{*std::move(text), {}, persistent};
   if (text) {
     const auto snapshots = read_snapshots(domain);
     if (!snapshots.ok()) return snapshots.error();
-    return Description{*std::move(text), snapshots.value()};
+    return Description{*std::move(text), snapshots.value(), persistent};
   }
   const Fault fault = last_fault();
   if (!alive(conn)) return failed(Errc::unreachable, tried, fault, kRelinks);
@@ -214,7 +216,9 @@ std::string_view doing(DomainAct act) {
   switch (act) {
     case DomainAct::suspend: return "suspending";
     case DomainAct::start: return "starting";
+    case DomainAct::discard:
     case DomainAct::destroy: return "destroying";
+    case DomainAct::undefine: return "removing the definition of";
     case DomainAct::abort: return "aborting the migration of";
     case DomainAct::switch_over: return "switching to postcopy";
     case DomainAct::shut_down:
@@ -227,13 +231,13 @@ std::string_view doing(DomainAct act) {
 namespace {
 
 /// Removes the definition of an inactive domain, but keeps its NVRAM and TPM state. libvirt refuses
-/// if the domain has saved memory or snapshots.
+/// if the domain has snapshots.
 int undefine(virDomainPtr domain) {
   if (virDomainIsActive(domain) != 0) return -1;
-  constexpr unsigned kNvram = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM, kTpm = VIR_DOMAIN_UNDEFINE_KEEP_TPM;
-  if (virDomainUndefineFlags(domain, kNvram | kTpm) == 0) return 0;
+  constexpr unsigned kFlags = VIR_DOMAIN_UNDEFINE_KEEP_NVRAM | VIR_DOMAIN_UNDEFINE_MANAGED_SAVE;
+  if (virDomainUndefineFlags(domain, kFlags | VIR_DOMAIN_UNDEFINE_KEEP_TPM) == 0) return 0;
   const bool before_8_9 = last_fault().code == VIR_ERR_INVALID_ARG;  // libvirt lacks KEEP_TPM
-  return before_8_9 ? virDomainUndefineFlags(domain, kNvram) : -1;
+  return before_8_9 ? virDomainUndefineFlags(domain, kFlags) : -1;
 }
 
 // A VM that migrates away leaves its managedsave image behind. If the VM comes back, libvirt does
@@ -283,6 +287,9 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
     return "the migration is about to end, and could not be resumed";
   if (act == DomainAct::start && virDomainHasManagedSaveImage(domain, 0) != 0)
     return "libvirt may have saved memory of the VM";
+  if (act == DomainAct::undefine && virDomainIsActive(domain) != 0) return "the VM runs there";
+  if (act == DomainAct::undefine && virDomainListAllCheckpoints(domain, nullptr, 0) > 0)
+    return "libvirt would delete its backup checkpoints";
   if (act != DomainAct::destroy && !stops(act)) return {};
   int reason = 0;
   if (act == DomainAct::destroy && is_paused(domain, &reason) &&
@@ -296,8 +303,8 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   if (act == DomainAct::shut_down && seen->state == DomainState::paused)
     return "the VM is paused, so its guest cannot react";
   if (virDomainIsPersistent(domain) != 0) return {};
-  return "libvirt has no permanent definition of it, and would forget it; save one on its host "
-         "with `virsh dumpxml`, and type `virsh define`";
+  return "libvirt has no permanent definition of it, and would forget it; see `nemuri recover " +
+         actors::vm_word(name, wanted.vm) + "`";
 }
 
 /// `paused`: somebody has paused the VM during its migration.
@@ -307,7 +314,9 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
     case DomainAct::start: return boot(domain);
     case DomainAct::shut_down: return virDomainShutdown(domain);
     case DomainAct::switch_off:
+    case DomainAct::discard:
     case DomainAct::destroy: return virDomainDestroy(domain);
+    case DomainAct::undefine: return undefine(domain);
     case DomainAct::abort: return abort_job(domain, paused);
     case DomainAct::pause_postcopy:
       return virDomainAbortJobFlags(domain, VIR_DOMAIN_ABORT_JOB_POSTCOPY);
@@ -366,6 +375,18 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
   if (domain.get() != nullptr) undefine(domain.get());
   return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "creating the VM", fault,
                 "check its definition and its disks");
+}
+
+Result<Unit> define(const Conn& conn, const std::string& xml) {
+  const auto facts = xml::read_domain(xml);
+  const Domain known{conn, facts ? facts->requirements.vm : VmId{}};
+  if (!facts || (known.get() != nullptr && virDomainIsPersistent(known.get()) != 0))
+    return Error{Errc::refused, "the host defines a VM with this UUID already"};
+  const Domain domain{virDomainDefineXML(conn.get(), xml.c_str())};
+  if (domain.get() != nullptr) return Unit{};
+  const Fault fault = last_fault();
+  return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "defining the VM", fault,
+                "check its definition");
 }
 
 // When QEMU stops the VM at the end of a precopy, its status is "finish-migrate", not "paused".

@@ -57,6 +57,8 @@ reactor::Result<reactor::Unit> act(const Conn& conn, const actors::ports::ActCal
 reactor::Result<reactor::Unit> start(const Conn& conn, const std::string& xml);
 /// Defines the VM and starts it. If it does not start, the definition is removed again.
 reactor::Result<reactor::Unit> create(const Conn& conn, const std::string& xml);
+/// See ports::Definition::only.
+reactor::Result<reactor::Unit> define(const Conn& conn, const std::string& xml);
 /// Returns the verb for messages: "suspending", "destroying" and so on.
 std::string_view doing(actors::ports::DomainAct act);
 

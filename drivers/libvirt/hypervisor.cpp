@@ -173,7 +173,8 @@ void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
   // poll can show who destroyed it, so wait for the answer.
-  const auto late = act == DomainAct::destroy ? std::nullopt : std::optional{Errc::outcome_unknown};
+  const bool destroys = act == DomainAct::destroy || act == DomainAct::discard;
+  const auto late = destroys ? std::nullopt : std::optional{Errc::outcome_unknown};
   call<Unit>(
       host, std::string{doing(act)} + " VM " + vm.text(), late,
       [wanted, job](const Conn& conn) { return libvirt::act(conn, wanted, job.get()); },
@@ -188,8 +189,11 @@ void Hypervisor::start(const HostId& host, const std::string& xml,
                        actors::ports::Definition definition, Done<Unit> done) {
   call<Unit>(
       host, "starting a VM", Errc::outcome_unknown,
-      [xml, adds = definition == actors::ports::Definition::add](const Conn& conn) {
-        return adds ? libvirt::create(conn, xml) : libvirt::start(conn, xml);
+      [xml, definition](const Conn& conn) {
+        using actors::ports::Definition;
+        if (definition == Definition::only) return libvirt::define(conn, xml);
+        return definition == Definition::add ? libvirt::create(conn, xml)
+                                             : libvirt::start(conn, xml);
       },
       std::move(done));
 }

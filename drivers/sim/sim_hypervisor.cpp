@@ -349,6 +349,8 @@ Result<Unit> SimHypervisor::do_act(std::size_t host, std::size_t vm, DomainAct a
     case DomainAct::switch_over: return migrator_.switch_over(vm);
     case DomainAct::pause_postcopy: return migrator_.pause(vm);
     case DomainAct::shut_down:
+    case DomainAct::discard:
+    case DomainAct::undefine:
     case DomainAct::switch_off: break;
   }
   return Error{Errc::refused, "simulated VMs cannot be stopped"};
