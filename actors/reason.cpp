@@ -41,6 +41,7 @@ std::string value_text(std::int64_t value, char unit) {
 std::string filled(const Reason& reason, std::string_view slot) {
   if (slot == "about") return reason.about;
   if (slot == "detail") return reason.detail;
+  if (slot == "vm") return reason.vm.value_or("VM");
   if (slot == "words") return reason.detail.empty() ? "" : in_quotes(reason.detail);
   const auto index = static_cast<std::size_t>(slot[0] - '0');
   const std::string_view noun = slot.substr(2);
@@ -63,6 +64,12 @@ std::span<const std::string_view> names(ReasonCode) {
     return out;
   }();
   return kNames;
+}
+
+Reason for_vm(Reason reason, std::string_view name, const VmId& vm) {
+  if (text_of(reason.code).text.find("{vm}") != std::string_view::npos)
+    reason.vm = vm_word(name, vm);
+  return reason;
 }
 
 std::string to_text(const Reason& reason) {

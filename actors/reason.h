@@ -41,7 +41,7 @@ enum class ReasonCode {
 /// The name and the text of a code. `{0m}` is values[0] as cores, `k` as memory, `d` as a duration,
 /// `n` as a plain number, `p` as per cent, `w` mW as watts, `j` mJ as kJ. `{about}` and `{detail}`
 /// insert these fields. `{words}` is the detail in quotes, so that a host's text cannot pass for
-/// nemuri's own.
+/// nemuri's own. `{vm}` names the VM in a command.
 struct ReasonText {
   std::string_view name, text;
 };
@@ -55,13 +55,16 @@ struct Reason {
   std::string about{};                 ///< another host that the reason names
   std::string detail{};                ///< text from libvirt, an agent or a BMC
   std::optional<reactor::Instant> clears_at{};  ///< none: only an event ends the reason
+  std::optional<std::string> vm{};              ///< see for_vm()
   static void fields(auto& archive, auto& self) {
     archive("code", self.code)("values", self.values)("about", self.about)("detail", self.detail);
-    archive("clears_at", self.clears_at);
+    archive("clears_at", self.clears_at)("vm", self.vm);
   }
   friend bool operator==(const Reason&, const Reason&) = default;
 };
 
+/// Adds the VM's name, if the text has a command for the operator.
+Reason for_vm(Reason reason, std::string_view name, const VmId& vm);
 /// Returns the reason as a sentence for people, to be printed after the name of the VM or host.
 std::string to_text(const Reason& reason);
 

@@ -183,7 +183,8 @@ ROW(broken_in_postcopy,
     "the migration from {about} broke during or after its switch; both hosts may have memory "
     "of the VM, so do not touch it on either host; nemuri tries to repair it, which can take "
     "some minutes; {detail}"),
-ROW(lost, "no host has a complete copy of it; {detail}"),
+ROW(lost,
+    "no host has a complete copy of it; type `nemuri recover {vm}`; {detail}"),
 ROW(may_run_elsewhere,
     "neither host of its migration has a complete copy, but {about} does not answer and may "
     "run it: nemuri waits for {about}"),
@@ -192,8 +193,12 @@ ROW(ended_moving,
 ROW(paused_by_owner, "left alone while it is paused"),
 ROW(foreign_job_running, "left alone while you or another program saves, copies or backs it up"),
 ROW(broken_by_owner,
-    "a migration that nemuri did not start broke, so the VM does not run; nemuri does not "
-    "repair it; see \"My postcopy migration breaks\" in docs/by-hand.md"),
+    "a migration that nemuri did not start broke, so the VM does not run; to repair it, type "
+    "`nemuri recover {vm}`"),
+ROW(in_recovery, "left alone while `nemuri recover` works on it"),
+ROW(declared_dead,
+    "counts as dead, so its VMs may start elsewhere; it stays in maintenance; if it returns, type "
+    "`nemuri recover {about}`"),
 ROW(not_started, "was not started on {about}: {detail}"),
 ROW(start_asked, "will be started on {about}, as you asked"),
 ROW(autostart_waits,
@@ -213,23 +218,21 @@ ROW(stop_asked, "was told to stop, and is not moved meanwhile"),
 ROW(not_stopped, "may still run on {about}: {detail}"),
 ROW(runs_on_both,
     "runs on {about} and on {detail}, which can destroy its disk; nemuri touches neither copy; "
-    "decide which copy is wrong, and destroy it as in docs/by-hand.md, \"A VM runs on two hosts\""),
+    "type `nemuri recover {vm}`"),
 ROW(other_end_missing,
     "{about} has an incomplete copy of it ({detail}), and no host has shown the rest for {0d}; "
     "nemuri does not touch this copy and keeps {about} awake; ask whoever moved the VM; NEEDS "
-    "OPERATOR"),
+    "OPERATOR: nemuri recover {vm}"),
 ROW(incomplete_copy_left,
-    "{about} still has an incomplete copy of this VM from a broken migration. The VM runs on "
-    "another host. Stop only the incomplete copy, so that {about} can sleep; NEEDS OPERATOR: "
-    "{detail}"),
+    "{about} still has an incomplete copy of this VM from a broken migration, and cannot sleep. "
+    "The VM runs on another host; NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(parts_and_copy,
     "{about} and another host have the two parts of a migration of this VM, and {detail} has a "
-    "second copy. nemuri touches neither copy; decide which one is wrong, and type `virsh "
-    "destroy` with the VM's UUID where it is; NEEDS OPERATOR"),
+    "second copy. nemuri touches neither copy; NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(hosts_not_configured,
-    "an earlier controller was migrating it from {about} to {detail}, but conf.yaml does not "
-    "name both; add the missing host, unless it is broken for good; see docs/failures.md; NEEDS "
-    "OPERATOR"),
+    "an earlier controller was migrating it from {about} to {detail}, but conf.yaml does not name"
+    " both; add the missing host, unless it is broken for good; NEEDS OPERATOR: nemuri recover "
+    "{vm}"),
 ROW(not_ready,
     "cannot be migrated in its present state; if it has just started, try again in a few "
     "seconds"),
@@ -261,30 +264,30 @@ ROW(adopted_arrived, "arrived on {about}; an earlier controller began its migrat
 ROW(resuming, "the migration is interrupted; nemuri resumes it, attempt {0n} of {1n}"),
 ROW(resume_failed, "attempt {0n} of {1n} to resume the migration failed: {detail}"),
 ROW(resume_stuck,
-    "the migration could not be resumed within {0d}: QEMU hangs, or a host does not answer; "
-    "see docs/failures.md; NEEDS OPERATOR: {detail}"),
+    "the migration could not be resumed within {0d}: QEMU hangs, or a host does not answer; NEEDS"
+    " OPERATOR: nemuri recover {vm}"),
 ROW(resume_slow,
     "resuming the migration takes longer than {0d}, but it continues; consider a higher "
     "migration.resume_timeout"),
 ROW(half_open,
     "{about} has waited {0d} for data, but its connection to the source is broken; NEEDS "
-    "OPERATOR: {detail}"),
+    "OPERATOR: nemuri recover {vm}"),
 ROW(half_open_ended,
     "{about} has waited {0d} for data, but its connection to the source is broken; its agent "
     "closes it"),
 ROW(not_ended, "the agent of {about} did not close the connection: {words}"),
 ROW(needs_operator,
-    "the migration could not be resumed in {0n attempt}; NEEDS OPERATOR: {detail}"),
+    "the migration could not be resumed in {0n attempt}; check the network between its hosts; "
+    "NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(migration_hangs,
     "no progress for {0d}: a host or its QEMU does not answer, or only one host reports a "
-    "failure; see docs/failures.md; NEEDS OPERATOR: {detail}"),
+    "failure; NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(runs_twice,
-    "ran on two hosts, because libvirt lost the target's last message; nemuri paused the copy "
-    "on the target; if the copy on {about} is the right one, destroy the paused copy; NEEDS "
-    "OPERATOR: {detail}"),
+    "ran on two hosts, because libvirt lost the target's last message; it still runs on {about}, "
+    "and nemuri paused the copy on the target; NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(ran_meanwhile,
     "{about} has run this VM during the migration and may have changed its disks, so nemuri does "
-    "not resume the migration; see docs/failures.md; NEEDS OPERATOR"),
+    "not resume the migration; NEEDS OPERATOR: nemuri recover {vm}"),
 ROW(lost_restarting,
     "neither host has a complete copy: nemuri destroys the remains and starts the VM again; "
     "{detail}"),

@@ -71,11 +71,13 @@ void HostActor::take(const HostTurn& turn, const ports::HostInfo& info) {
   if (connected() && is_other_machine(info, record_.machine())) disconnect(turn);
   info_wanted_ = false;
   read_info_at_ = turn.now + pause_after(info);
+  if (record_.is_dead() && record_.boot() != info.boot) edit_record().set_dead(false);
   if (record_.boot() != info.boot) edit_record().booted(info.boot);
   const bool was_down = state() == HostState::asleep || state() == HostState::waking;
   if (was_down && info_ && info_->boot != info.boot && !profile_.powers_off())
     report(turn, {ReasonCode::booted_instead});
   const bool first = !std::exchange(info_, info);
+  if (record_.is_dead()) info_->vms.clear();  // Redis still has its last report
   const bool could_sleep = may_sleep();
   const ports::SleepMode mode = profile_.mode;
   update_profile(turn);
@@ -106,6 +108,9 @@ void HostActor::connect(const HostTurn& turn) {
 void HostActor::accept_connection(const HostTurn& turn, const std::string& machine) {
   connection_ = {Connection::State::connected, connection_.uri, turn.now, connection_.uri, {}};
   if (record_.machine() != machine) edit_record().set_machine(machine);
+  if (!record_.is_dead()) return;
+  edit_record().set_dead(false);
+  read_info_at(turn.now);
 }
 
 // The driver connects again by itself.

@@ -253,6 +253,13 @@ void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> u
   use(turn, {"its maintenance has just ended"});
 }
 
+void HostActor::declare_dead(const HostTurn& turn) {
+  maintain(turn, true, {});
+  edit_record().set_dead(true);
+  if (info_) info_->vms.clear();
+  report(turn, {declared_dead, {}, config_.name.text});
+}
+
 // These lines begin and end the alert `not_ready`.
 void HostActor::set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready) {
   const bool was_ready = !std::exchange(rejections_, std::move(next)).why_not_ready();

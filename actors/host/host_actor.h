@@ -144,6 +144,8 @@ class HostActor {
   void use(const HostTurn& turn, ManualUse how);
   void release(const HostTurn& turn);
   void maintain(const HostTurn& turn, bool on, std::optional<reactor::Instant> until);
+  /// Begins a maintenance without an end, so that nemuri does not wake the host.
+  void declare_dead(const HostTurn& turn);
   void ask_wake_test();
   void cancel_wake_test(const HostTurn& turn, std::string why);
 

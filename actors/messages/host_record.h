@@ -76,6 +76,10 @@ class HostRecord {
   bool switched_off() const { return switched_off_.value_or(false); }
   void switched_off(bool off) { switched_off_ = off; }
 
+  /// True from `nemuri recover HOST` until the host answers again. It counts as empty meanwhile.
+  bool is_dead() const { return dead_.value_or(false); }
+  void set_dead(bool dead) { dead_ = dead; }
+
   /// An operator works on the host: no VM moves there, and nemuri neither wakes nor suspends it.
   void maintain(bool on, std::optional<reactor::Instant> until) {
     maintenance_ = on;
@@ -123,7 +127,7 @@ class HostRecord {
     archive("may_be_on", self.may_be_on_)("duties", self.duties_);
     archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
     archive("alarm_works", self.alarm_works_)("switched_off", self.switched_off_);
-    archive("witnesses", self.witnesses_);
+    archive("witnesses", self.witnesses_)("dead", self.dead_);
   }
 
  private:
@@ -137,7 +141,7 @@ class HostRecord {
   RecentTimes took_;
   std::vector<WakeMethodRecord> methods_;
   // These fields are none if they are not set, or if an older version saved the record.
-  std::optional<bool> maintenance_, may_be_on_, switched_off_, alarm_works_;
+  std::optional<bool> maintenance_, may_be_on_, switched_off_, alarm_works_, dead_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;

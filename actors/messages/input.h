@@ -274,6 +274,30 @@ struct MoveAsked {
   static void fields(auto& archive, auto& self) { archive("vm", self.vm)("to", self.to); }
 };
 
+/// `nemuri recover` works on these VMs, and needs these hosts awake. Empty lists: it has ended.
+struct RecoveryAsked {
+  static constexpr auto kKind = "recovery_asked"sv;
+  std::set<VmId> vms{};
+  std::set<HostId> hosts{};
+  static void fields(auto& archive, auto& self) { archive("vms", self.vms)("hosts", self.hosts); }
+};
+
+/// An operator has confirmed that this host gets or has the current definition of a VM that runs
+/// nowhere.
+struct DefinitionChosen {
+  static constexpr auto kKind = "definition_chosen"sv;
+  VmId vm;
+  HostId host;
+  static void fields(auto& archive, auto& self) { archive("vm", self.vm)("host", self.host); }
+};
+
+/// An operator has confirmed that this host is off, and that its VMs may start elsewhere.
+struct HostDead {
+  static constexpr auto kKind = "host_dead"sv;
+  HostId host;
+  static void fields(auto& archive, auto& self) { archive("host", self.host); }
+};
+
 struct AlertDone {
   static constexpr auto kKind = "alert_told"sv;
   std::optional<Failure> failure;
@@ -366,6 +390,7 @@ using Input =
                  input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
                  input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
-                 input::SnapshotsRestored, input::ClockSet, input::Calibrated>;
+                 input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RecoveryAsked,
+                 input::DefinitionChosen, input::HostDead>;
 
 }  // namespace actors

@@ -169,6 +169,12 @@ bool Migration::broken() const {
   return !is<phase::Preparing>() && !is<phase::Copying>() && !is<phase::Postcopy>() && !over();
 }
 
+bool Migration::repairs_itself() const {
+  const auto* recovery = std::get_if<phase::Recovering>(&phase_);
+  if (!recovery) return is<phase::Restarting>();
+  return recovery->progresses() || (recovery->at_work() && !recovery->operator_told());
+}
+
 // libvirt reports a VM as migrating while it starts, and after a paused VM was saved and restored.
 DomainState Migration::target() const {
   const HostEvidence& there = evidence_.target;

@@ -90,6 +90,8 @@ class Migration {
   bool over() const { return is<phase::Finished>(); }
   /// True if the VM, or its remains, may stay on two hosts until somebody repairs this.
   bool broken() const;
+  /// True while nemuri resumes the migration or restarts the VM, and has not asked for help.
+  bool repairs_itself() const;
   /// For a VM that runs nowhere: true if it had arrived on the target before it ended.
   bool ended_on_target() const;
   /// The host on which somebody else started the VM, or to or from which they migrated it.

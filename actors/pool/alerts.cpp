@@ -100,7 +100,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
   if (is_gone || code == ping_pong_over) clear(AlertKind::ping_pong, change.id, change.reason);
 }
 
-// If the reason contains commands for an operator, repeats the `stranded` alert at once.
+// If the reason contains a command for an operator, repeats the `stranded` alert at once.
 void Alerts::take_migration(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
   constexpr std::array kForPeople{needs_operator, ran_meanwhile,   resume_stuck,

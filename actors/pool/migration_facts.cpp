@@ -1,39 +1,13 @@
 #include "actors/pool/migration_facts.h"
 
-#include "actors/migration/operator_commands.h"
-
 namespace actors {
 
 namespace {
-
-/// The source address of the host's migrations. Empty: not known.
-std::string address_of(const Host& host) {
-  if (!host.actor.info()) return {};
-  const ports::HostInfo& info = *host.actor.info();
-  return ports::in_uri(info.migration_address.empty() ? info.address : info.migration_address);
-}
 
 /// The last URI that led to this host, if there is one. An agent may report another host's address.
 std::string checked_uri(const Pool& pool, const Host& host) {
   const std::string& verified = host.actor.connection().verified_uri;
   return verified.empty() ? pool.libvirt_uri(host) : verified;
-}
-
-/// Collects the URIs, addresses and ports that an operator needs for virsh and ss commands.
-Trouble trouble_of(const Pool& pool, const Migration& migration) {
-  const MigrationPlan& plan = migration.plan();
-  const Host &source = pool.hosts.at(plan.source), &target = pool.hosts.at(plan.target);
-  const auto& info = target.actor.info();
-  const auto facts = info && info->facts ? *info->facts : ports::HostFacts{};
-  return {plan.vm,
-          checked_uri(pool, source),
-          checked_uri(pool, target),
-          migration.evidence().source.domain_id,
-          migration.evidence().target.domain_id,
-          address_of(source),
-          info ? info->migration_address : "",
-          facts.first_port,
-          facts.last_port};
 }
 
 /// Only the agent knows the boot. After a reboot, it reports a little later than libvirt answers.
@@ -72,6 +46,17 @@ ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan) {
           .migration_address = info ? info->migration_address : std::string{}};
 }
 
+ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,
+                                    std::int64_t epoch) {
+  const HostActor& target = pool.hosts.at(plan.target).actor;
+  return {.kind = ports::CommandKind::end_incoming,
+          .boot = target.boot(),
+          .epoch = target.epoch_for(epoch),
+          .ttl = Recovery::command_ttl(pool.settings.migration),
+          .of = {},
+          .vm = plan.vm};
+}
+
 Polled event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& plan, End end,
                 const ports::DomainStatus& status) {
   const Rebooted rebooted = end == End::source
@@ -82,20 +67,18 @@ Polled event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& pla
   return {end, status.state, job, likely_shutoff(status), status.domain_id, rebooted, third};
 }
 
-Reason with_commands(const Pool& pool, const Migration& migration, Reason reason) {
-  std::string commands = commands_for(reason.code, trouble_of(pool, migration));
-  if (commands.empty()) return reason;
-  for (const End end : {End::source, End::target})
-    if (const auto third = completed_by(pool, migration.plan(), end))
-      commands =
-          third->text + " has a part of this VM, too; find out which two parts belong together";
-  reason.detail += (reason.detail.empty() ? "" : "; ") + commands;
-  return reason;
+Reason for_vm(const Pool& pool, const Migration& migration, Reason reason) {
+  const VmId& vm = migration.plan().vm;
+  return for_vm(std::move(reason), pool.name_of_vm(vm), vm);
+}
+
+bool only_watches(const Pool& pool, const VmId& vm) {
+  return pool.settings.dry_run || pool.in_recovery.contains(vm);
 }
 
 std::optional<ActFailed> why_not_destroy(const Pool& pool, const MigrationPlan& plan, End end) {
   ActFailed no{ports::DomainAct::destroy, "nemuri may not destroy its incomplete copy"};
-  if (pool.settings.dry_run) return no;
+  if (only_watches(pool, plan.vm)) return no;
   const auto third = completed_by(pool, plan, end);
   if (!third) return std::nullopt;
   const Host& host = pool.hosts.at(*third);

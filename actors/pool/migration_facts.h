@@ -2,16 +2,22 @@
 #pragma once
 
 #include "actors/pool/pool.h"
+#include "actors/ports/agent_commands.h"
 
 namespace actors {
 
 ports::MigrateCall call_of(const Pool& pool, const MigrationPlan& plan);
+/// Tells the target's agent to close the migration's connection. The command expires before the
+/// next step of the recovery. Otherwise it could close the new connection of a resumed migration.
+ports::AgentCommand closing_command(const Pool& pool, const MigrationPlan& plan,
+                                    std::int64_t epoch);
 /// The event for an answer of the source or the target.
 Polled event_of(reactor::Instant now, const Pool& pool, const MigrationPlan& plan, End end,
                 const ports::DomainStatus& status);
-/// Adds the commands with which an operator can continue, if the reason has any.
-Reason with_commands(const Pool& pool, const Migration& migration, Reason reason);
-/// Why nemuri may not destroy the incomplete copy: this is a dry run, or a third host may have the
+Reason for_vm(const Pool& pool, const Migration& migration, Reason reason);
+/// True if nemuri does not repair the VM's migration: in a dry run, and during `nemuri recover`.
+bool only_watches(const Pool& pool, const VmId& vm);
+/// Why nemuri may not destroy the incomplete copy: it only watches, or a third host may have the
 /// other part. The migration retries later.
 std::optional<ActFailed> why_not_destroy(const Pool& pool, const MigrationPlan& plan, End end);
 

@@ -144,7 +144,7 @@ std::int64_t Pool::needed_by(const Host& host) {
   const std::int64_t autostarts =
       host.actor.in_maintenance() ? 0 : std::ranges::count_if(host.autostart.pending, waits);
   return std::ssize(host.use.residents) + std::ssize(host.watched()) + std::ssize(host.to_start) +
-         autostarts + std::ssize(host.use.coming) + host.use.moves;
+         autostarts + std::ssize(host.use.coming) + host.use.moves + (host.in_recovery ? 1 : 0);
 }
 
 std::int64_t Pool::needed_by(const HostId& host) const {

@@ -158,6 +158,7 @@ struct Host {
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
   bool reserve = false;            ///< stays awake for the next busy VM
+  bool in_recovery = false;        ///< `nemuri recover` needs it awake
   std::optional<Reason> said;      ///< the policy's last message about this host; only for people
   reactor::Instant poll_at{};      ///< when to ask for the watched VMs again
   RateLimiter searches, new_cpus;  ///< limit the work that a lying host causes on other hosts
@@ -179,7 +180,7 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
-    archive("metered", self.metered);
+    archive("metered", self.metered)("in_recovery", self.in_recovery);
   }
 };
 
@@ -284,6 +285,7 @@ struct Pool {
   std::map<CpuId, ports::GuestCpu> cpus;        ///< CPU models of the VMs
   std::map<MigrationId, Migration> migrations;  ///< not ended yet; change with add() and end()
   std::map<VmId, PendingRestore> restores;
+  std::set<VmId> in_recovery;  ///< `nemuri recover` works on them, so nemuri only watches
   Inventory inventory;
   RuleGroups rules;  ///< see use() and regroup()
   History history;
@@ -293,7 +295,7 @@ struct Pool {
   static void fields(auto& archive, auto& self) {
     archive("settings", self.settings)("hosts", self.hosts.tree())("vms", self.vms.tree());
     archive("cpus", self.cpus)("migrations", self.migrations);
-    archive("restores", self.restores)("rules", self.rules);
+    archive("restores", self.restores)("rules", self.rules)("in_recovery", self.in_recovery);
     archive("history", self.history)("speed", self.speed)("deferred", self.deferred);
     Inventory::fields(archive, self.inventory);
   }

@@ -1,5 +1,5 @@
 // The operator's rules, each with the VMs that it is about. A rule comes from conf.yaml, or from a
-// label in a VM's definition, such as `apart=db` (docs/by-hand.md).
+// label in a VM's definition, such as `apart=db`.
 //
 // Matching names is slow. So it is done when a VM or a rule changes, and not for each plan.
 #pragma once

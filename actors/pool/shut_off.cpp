@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "actors/migration/operator_commands.h"
 #include "actors/pool/doubt.h"
 #include "actors/ports/text.h"
 
@@ -66,23 +65,6 @@ std::optional<HostId> find_host(const Pool& pool, const VmId& id, StartKind kind
   return std::nullopt;
 }
 
-// True if this incomplete copy is from an old migration, or if no host can have the rest of it.
-bool is_useless(const Pool& pool, const VmId& id, const Copy& copy) {
-  const VmEntry& vm = pool.inventory.at(id);
-  const auto may_have_rest = [&](const Host* host) {
-    return may_run_unseen(*host, id) && !is_skipped(*host, id);
-  };
-  const bool alone = copy.mark == CopyMark::orphan && !ends_of(vm) &&
-                     std::ranges::none_of(unseen_hosts(pool), may_have_rest);
-  return (copy.is_superseded() || alone) && !has_both_parts(vm);
-}
-
-std::string how_to_destroy(const Pool& pool, const Host& host, const VmId& vm) {
-  const std::int64_t id = pool.inventory.at(vm).on(host.name()).domain_id;
-  return commands_for(ReasonCode::incomplete_copy_left,
-                      {.vm = vm, .source_uri = pool.libvirt_uri(host), .source_domain_id = id});
-}
-
 // True if saved memory on `host` forbids the start. On other hosts, `in_file` does not: somebody
 // may have removed the memory, as nemuri advised. `outdated` does not on an unreachable host in
 // maintenance, because nobody can remove the memory there.
@@ -93,47 +75,26 @@ bool keeps_from_starting(const Host& host, SavedMemory saved, bool starts_there)
          (saved == outdated && (host.actor.connected() || !host.actor.in_maintenance()));
 }
 
-struct Outdated {
-  std::string why, advice;
-};
-
-// Hosts can have different names for a VM. So a command for an unknown host uses the UUID. The
-// start comes last: a running VM may migrate to the other host, and would lose its only definition
-// there. Without --force-boot, libvirt would load an old managedsave image that it does not list.
-Outdated also_defined_on(const std::vector<std::string>& others, const VmId& vm) {
-  return {
-      fmt::format("it is also defined on {}, and nemuri cannot tell which definition is current",
-                  fmt::join(others, " and ")),
-      fmt::format(
-          "wake these hosts, and check that the VM runs nowhere; keep the definition that "
-          "names the current disks; type `virsh undefine --keep-nvram --keep-tpm {0}` on each "
-          "other host (this deletes the VM's backup checkpoints there), then `virsh start "
-          "--force-boot {0}` on the host that still defines it",
-          vm.text())};
-}
-
-// Says why the definition on `host` may be old. nemuri never chooses between two definitions: it
-// may have missed a run, so it cannot know which one names the current disks.
-std::optional<Outdated> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm,
-                                            StartKind kind = StartKind::start) {
+// Says why the definition on `host` may be old. nemuri never chooses between two definitions by
+// itself: it may have missed a run, so it cannot know which one names the current disks.
+std::optional<std::string> doubt_of_definition(const Pool& pool, const Host& host, const VmId& vm,
+                                               StartKind kind = StartKind::start) {
   const VmEntry& entry = pool.inventory.at(vm);
   const Copy& copy = entry.on(host.name());
   if (!copy.is_shut_off()) return std::nullopt;
   if (copy.is_old() && entry.operation)
-    return Outdated{"it may have run elsewhere since, so this definition may name old disks",
-                    "Redis has the definition from its last migration; to compare them, see \"A VM "
-                    "is lost\" in docs/failures.md"};
+    return "it may have run elsewhere since, so this definition may name old disks";
   std::vector<std::string> others;
   for (const auto& [id, other] : entry.copies)
     if (id != host.name() && other.is_shut_off() &&
         !(kind == StartKind::autostart && other.is_old()))
       others.push_back(id.text);
-  if (!others.empty()) return also_defined_on(others, vm);
+  if (!others.empty())
+    return fmt::format(
+        "it is also defined on {}, and nemuri cannot tell which definition is current",
+        fmt::join(others, " and "));
   if (!copy.is_old()) return std::nullopt;
-  return Outdated{"it has probably run on another host since, and may still run there",
-                  fmt::format("if it runs nowhere and still uses the same disks, type `nemuri wake "
-                              "{0}`, then `virsh start --force-boot {1}` on {0}",
-                              host.name().text, vm_word(copy.name, vm))};
+  return "it has probably run on another host since, and may still run there";
 }
 
 // nemuri may have missed a run or a save. So it never loads saved memory, and never boots a VM
@@ -207,38 +168,43 @@ bool may_try_start(const Pool& pool, const Host& host, const VmId& vm) {
 }
 
 // If saved memory also forbids the start, the text names both reasons, but gives only the advice
-// about saved memory. The advice about definitions says `virsh start --force-boot`, which would
-// delete that memory.
+// about saved memory. `nemuri recover` may delete that memory with its definition.
 std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm, StartKind kind) {
   std::string memory = why_not_without_memory(pool, host, vm);
   const auto doubt = doubt_of_definition(pool, host, vm, kind);
   if (!doubt) return memory;
-  return memory.empty() ? doubt->why + "; " + doubt->advice : memory + "; besides, " + doubt->why;
+  if (!memory.empty()) return memory + "; besides, " + *doubt;
+  return *doubt + type_recover(pool.name_of_vm(vm), vm);
 }
 
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm, StartKind kind) {
   return find_host(pool, vm, kind, unseen_hosts(pool));
 }
 
+bool may_hide(const Pool& pool, const Host& host, const VmId& vm) {
+  if (host.actor.connected()) return false;
+  const bool has_copy = !is_gone(pool.inventory.at(vm).on(host.name()).state);
+  return has_copy || (may_run_unseen(host, vm) && !is_skipped(host, vm));
+}
+
+std::string type_recover(const std::string& name, const VmId& vm) {
+  return "; type `nemuri recover " + vm_word(name, vm) + "`";
+}
+
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on) {
   const std::string& name = on.text;
   if (!pool.hosts.contains(on))
-    return "it may run on " + name + ", which conf.yaml no longer names; if " + name +
-           " is off, start the VM with virsh, as in \"A host is broken for good\" in "
-           "docs/failures.md";
+    return "it may run on " + name + ", which conf.yaml no longer names" +
+           type_recover(pool.name_of_vm(vm), vm);
   const Host& host = pool.hosts.at(on);
   const Copy& copy = pool.inventory.at(vm).on(on);
-  if (host.actor.connected() && is_useless(pool, vm, copy))
-    return "an incomplete copy of it is left on " + name + "; to remove it, type " +
-           how_to_destroy(pool, host, vm);
   if (is_part(copy.state))
-    return name +
-           " has a copy of it that is starting, migrating or incomplete; type `virsh domstate "
-           "--reason " +
-           vm.text() + "` there";
+    return name + " has a copy of it that is starting, migrating or incomplete" +
+           type_recover(copy.name, vm);
   if (host.actor.in_maintenance() && lists(host, vm))
-    return "it ran on " + name + " when that host last reported; if " + name +
-           " is off, type `virsh start` on another host";
+    return fmt::format(
+        "it ran on {0} when that host last reported; if {0} is off, type `nemuri recover {0}`",
+        name);
   if (host.actor.connection().rejected)
     return "it may run on " + name + ", whose name leads to the wrong machine; see nemuri tail";
   if (host.actor.connected()) return "it may run on " + name;
@@ -264,7 +230,7 @@ std::string why_not_stop(const Pool& pool, const VmId& vm) {
   const HostId& here = pool.vms.at(vm).actor.host();
   if (const auto other = duplicate_on(pool.inventory.at(vm)))
     return "it runs on " + here.text + " and on " + other->text +
-           "; decide which copy is wrong, and type `virsh destroy` on its host";
+           type_recover(pool.name_of_vm(vm), vm);
   if (pool.migration_of(vm) || ends_of(pool.inventory.at(vm)))
     return "the VM migrates, or its migration broke; see nemuri explain " +
            vm_word(pool.name_of_vm(vm), vm);
@@ -296,8 +262,6 @@ std::string why_not_create(const Pool& pool, const VmId& vm, const std::string& 
   return {};
 }
 
-// Any host can falsely claim to run the VM. So the advice never destroys a part if another host
-// has the matching part.
 Reason why_alone(const Pool& pool, const Host& host, const VmId& id) {
   using enum ReasonCode;
   const VmEntry& vm = pool.inventory.at(id);
@@ -308,7 +272,7 @@ Reason why_alone(const Pool& pool, const Host& host, const VmId& id) {
   if (!vm.runs() || vm.home == here)
     return {other_end_missing, {}, here.text, std::string{name_of(vm.on(here).state)}};
   if (has_both_parts(vm)) return {parts_and_copy, {}, here.text, vm.home.text};
-  return {incomplete_copy_left, {}, here.text, how_to_destroy(pool, host, id)};
+  return {incomplete_copy_left, {}, here.text};
 }
 
 }  // namespace actors

@@ -31,6 +31,10 @@ std::string why_not_boot(const Pool& pool, const Host& host, const VmId& vm,
 /// before, and for `autostart` to every host.
 std::optional<HostId> may_run_on(const Pool& pool, const VmId& vm,
                                  StartKind kind = StartKind::start);
+/// True if the host does not answer, and the VM may run there.
+bool may_hide(const Pool& pool, const Host& host, const VmId& vm);
+/// The end of a message: "; type `nemuri recover VM`".
+std::string type_recover(const std::string& name, const VmId& vm);
 /// Returns the message that the VM cannot be started, because it may run on the host `on`.
 std::string why_it_may_run(const Pool& pool, const VmId& vm, const HostId& on);
 /// True if we do not know yet whether the VM is on this host, but will soon know.

@@ -20,22 +20,9 @@ std::optional<reactor::Error> error_of(const std::optional<input::Failure>& fail
   return reactor::Error{failure->code, failure->detail};
 }
 
-/// This command expires before the next step of the recovery. Otherwise it could close the new
-/// connection of a resumed migration.
-ports::AgentCommand closing_command(const TurnContext& context, const MigrationPlan& plan) {
-  const HostActor& target = context.pool.hosts.at(plan.target).actor;
-  return {.kind = ports::CommandKind::end_incoming,
-          .boot = target.boot(),
-          .epoch = target.epoch_for(context.epoch),
-          .ttl = Recovery::command_ttl(context.pool.settings.migration),
-          .of = {},
-          .vm = plan.vm};
-}
-
-/// A dry run repairs nothing: it reports the problem and the commands to fix it.
-MigrationSettings settings_for(const Settings& settings) {
-  MigrationSettings out = settings.migration;
-  if (!settings.dry_run) return out;
+MigrationSettings settings_for(const Pool& pool, const VmId& vm) {
+  MigrationSettings out = pool.settings.migration;
+  if (!only_watches(pool, vm)) return out;
   out.resume_tries = 0;
   out.on_lost = OnLost::leave;
   return out;
@@ -151,18 +138,18 @@ void Migrations::tell(const MigrationId& id, const MigrationEvent& event) {
   if (found == pool_.migrations.end()) return;
   Migration& migration = found->second;
   const MigrationPlan& plan = migration.plan();
-  const MigrationOutcome outcome = migration.on(context_.now, settings_for(pool_.settings), event);
+  const MigrationOutcome outcome = migration.on(context_.now, settings_for(pool_, plan.vm), event);
   for (const auto& [from, to, why] : outcome.changes)
     context_.out.changes.push_back({ActorKind::migration, plan.id.text, pool_.name_of_vm(plan.vm),
                                     std::string{name_of(from)}, std::string{name_of(to)},
-                                    with_commands(pool_, migration, why), plan.vm.text(),
+                                    for_vm(pool_, migration, why), plan.vm.text(),
                                     plan.source.text});
   for (const MigrationEffect effect : outcome.effects)
     act(migration, effect);
   if (migration.over())
-    return finish(Migration{migration}, with_commands(pool_, migration, migration.reason()));
+    return finish(Migration{migration}, for_vm(pool_, migration, migration.reason()));
   if (migration.broken() && !pool_.in_state(VmState::stranded).contains(plan.vm))
-    vms_.tell(plan.vm, Broke{with_commands(pool_, migration, migration.reason())});
+    vms_.tell(plan.vm, Broke{for_vm(pool_, migration, migration.reason())});
 }
 
 void Migrations::act(const Migration& migration, MigrationEffect what) {
@@ -172,7 +159,7 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     if (const auto no =
             why_not_destroy(pool_, plan, what == destroy_at_source ? End::source : End::target))
       return migration.over() ? void() : tell(plan.id, *no);
-  if (pool_.settings.dry_run && what != poll_source && what != poll_target && what != search)
+  if (only_watches(pool_, plan.vm) && what != poll_source && what != poll_target && what != search)
     return;
   ports::SavedMigration saved = pool_.inventory.at(plan.vm).operation->saved;
   saved.ran_on = migration.evidence().ran_on;
@@ -189,7 +176,8 @@ void Migrations::act(const Migration& migration, MigrationEffect what) {
     case poll_target: return context_.ask(effect::ReadStatus{plan.target, plan.vm});
     case search: return context_.ask(effect::Search{plan.id, plan.vm, others(plan)});
     case end_incoming:
-      return context_.ask(effect::SendCommand{plan.target, closing_command(context_, plan)});
+      return context_.ask(
+          effect::SendCommand{plan.target, closing_command(pool_, plan, context_.epoch)});
     case start_at_source: return context_.ask(effect::RestartVm{plan.source, plan.vm});
     case pause_source: return on(plan.source, DomainAct::pause_postcopy);
     case destroy_at_source: return on(plan.source, DomainAct::destroy);
@@ -214,7 +202,8 @@ std::vector<HostId> Migrations::others(const MigrationPlan& plan) const {
   for (const auto& [id, host] : pool_.hosts) {
     const HostState state = host.actor.state();
     const bool sleeps = sure && (state == HostState::asleep || state == HostState::waking);
-    if (id != plan.source && id != plan.target && !sleeps) out.push_back(id);
+    if (id != plan.source && id != plan.target && !sleeps && !host.actor.record().is_dead())
+      out.push_back(id);
   }
   return out;
 }

@@ -26,6 +26,7 @@ class Reconciler {
   Turn turn(reactor::Instant now, const std::vector<Input>& inputs);
 
   const Pool& pool() const { return context_.pool; }
+  std::int64_t epoch() const { return context_.epoch; }
   const Policy& policy() const { return moves_.policy(); }
   bool blind() const { return guard_.why_blind().has_value(); }
   const std::optional<std::string>& why_blind() const { return guard_.why_blind(); }

@@ -30,6 +30,7 @@ Change& TurnContext::report(const VmId& vm, const HostId& host, Reason reason, s
   const std::string state{
       name_of(known == pool.vms.end() ? VmState::gone : known->second.actor.state())};
   if (name.empty()) name = pool.name_of_vm(vm);
+  reason = for_vm(std::move(reason), name, vm);
   return out.changes.emplace_back(Change{
       ActorKind::vm, vm.text(), std::move(name), state, state, std::move(reason), {}, host.text});
 }

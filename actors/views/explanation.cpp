@@ -51,7 +51,7 @@ class Explanation {
   Json of(const VmId& id, const Vm& vm) {
     const VmActor& actor = vm.actor;
     if (actor.state() == VmState::stranded) {
-      say("now", to_text(pool_.migration_of(id)->reason()));
+      say("now", to_text(for_vm(pool_.migration_of(id)->reason(), vm.name, id)));
       return whole(vm.name, name_of(actor.state()), actor.since());
     }
     if (const auto ends = ends_of(pool_.inventory.at(id)))

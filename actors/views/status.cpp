@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "actors/pool/doubt.h"
+#include "actors/pool/migration_facts.h"
 #include "actors/ports/json.h"
 #include "actors/ports/text.h"
 #include "actors/views/power_status.h"
@@ -138,7 +139,7 @@ Json migration_status(Instant now, const Pool& pool, const Migration& migration)
   out["mode"] = found ? "unknown" : name_of(plan.mode);
   out["phase"] = name_of(migration.phase());
   out["for_ms"] = age(now, migration.began_at());
-  out["last"] = to_text(migration.reason());
+  out["last"] = to_text(for_vm(pool, migration, migration.reason()));
   return out;
 }
 
@@ -171,9 +172,10 @@ void add_manual_migrations(const Pool& pool, Json& out) {
       const auto ends = entry.runs() ? std::nullopt : ends_of(entry);
       if (!ends || ends->target != id || is_ours(entry, *ends, true)) continue;
       const bool works = !host_where(entry, ports::is_failed);
-      out.push_back(other_migration("manual", entry.on(id).name, *ends,
-                                    works ? "you or another program began it"
-                                          : to_text({.code = ReasonCode::broken_by_owner})));
+      const std::string& name = entry.on(id).name;
+      const Reason broke = for_vm({ReasonCode::broken_by_owner}, name, vm);
+      out.push_back(other_migration("manual", name, *ends,
+                                    works ? "you or another program began it" : to_text(broke)));
     }
 }
 
@@ -213,15 +215,13 @@ std::vector<InactiveVm> inactive_vms(const Pool& pool) {
   return out;
 }
 
-// Gives no command to destroy an incomplete copy: a host that does not answer may have the rest.
 std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
   if (vm.defined) return why_not_start(pool, vm.id, *vm.defined);
   const char* what =
       has_both_parts(pool.inventory.at(vm.id))
-          ? " has a part of its migration, and another host may have the rest; see docs/by-hand.md"
-          : " has a copy of it that is starting or incomplete, and no other host shows the rest; "
-            "see docs/failures.md";
-  return vm.host.text + what;
+          ? " has a part of its migration, and another host may have the rest"
+          : " has a copy of it that is starting or incomplete, and no other host shows the rest";
+  return vm.host.text + what + type_recover(vm.name, vm.id);
 }
 
 Json wait_of(Instant now, const Reason& reason) {

@@ -24,7 +24,7 @@ std::vector<std::string> slots(ReasonCode code) {
 }
 
 bool is_text(const std::string& slot) {
-  return slot == "about" || slot == "detail" || slot == "words";
+  return slot == "about" || slot == "detail" || slot == "words" || slot == "vm";
 }
 
 std::set<int> numbers(ReasonCode code) {

@@ -215,15 +215,12 @@ std::vector<std::string> alerts_of_broken(ports::DomainState at_target, Settings
 
 }  // namespace
 
-TEST_CASE("reconciler: a VM that is lost: the alert has the command for what is left of it") {
+TEST_CASE("reconciler: a VM that is lost: the alert has the command that recovers it") {
   const auto said = alerts_of_broken(ports::DomainState::absent, pool_of(1, 1));
   const auto lost =
       std::ranges::find_if(said, [](const auto& it) { return it.starts_with("lost: "); });
   REQUIRE(lost != said.end());
-  const std::string destroy = " destroy ";
-  const std::size_t first = lost->find(destroy);
-  REQUIRE(first != std::string::npos);
-  CHECK(lost->find(destroy, first + 1) == std::string::npos);  // nothing is left on its target
+  CHECK(lost->find("type `nemuri recover a`") != std::string::npos);
 }
 
 TEST_CASE("reconciler: dry run: one found broken, or lost, is left as it is") {

@@ -26,8 +26,6 @@ struct HalfOpen {
       info.host.text = host;
       info.boot.text = std::string{"boot of "} + host;
       info.address = info.host.text + ".example";
-      info.facts.emplace().first_port = 50'000;
-      info.facts->last_port = 50'099;
       info.epoch = host == std::string_view{"s1"} ? 9 : kMostAmount;  // that of wh1 is false
       turn({input::InfoRead{{host}, info}});
       turn({input::Connected{{host}, {here(host)}}});
@@ -93,12 +91,7 @@ TEST_CASE("reconciler: half open: refused or lost: why, and then the command wit
     CHECK(to_text(said.front()) == "the agent of s1 did not close the connection: \"it says no\"");
     const auto told = life.look();
     REQUIRE(told.size() == 1);
-    CHECK(to_text(told.front())
-              .find("connection to the source is broken; NEEDS OPERATOR: on the target as root: ss "
-                    "-K state "
-                    "established dst "
-                    "IP_OF_THE_SOURCE sport ge :50000 sport le :50099  # if the VM stays stranded: "
-                    "virsh") != std::string::npos);
+    CHECK(to_text(told.front()).ends_with("is broken; NEEDS OPERATOR: nemuri recover a"));
   }
 }
 

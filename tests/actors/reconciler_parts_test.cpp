@@ -1,6 +1,7 @@
 // Incomplete copies of a VM that belong to no migration of nemuri.
 #include <doctest/doctest.h>
 
+#include "actors/pool/migration_facts.h"
 #include "actors/pool/shut_off.h"
 #include "tests/actors/restarted.h"
 
@@ -24,8 +25,7 @@ TEST_CASE("reconciler: half of somebody's migration, whose other end does not sh
   }
 }
 
-TEST_CASE(
-    "reconciler: a target reports the address of another host: no printed command goes there") {
+TEST_CASE("reconciler: a target reports the address of another host: no resume goes there") {
   Settings settings = pool();
   settings.migration.on_lost = OnLost::leave;
   Life life{settings};
@@ -36,11 +36,7 @@ TEST_CASE(
   ports::HostInfo info = *life.seen().hosts.at(kTarget).actor.info();
   info.address = kOther.text;
   life.turn({input::InfoRead{kTarget, info}});
-  life.there.erase(kSource);
-  life.run(1min);
-  CAPTURE(life.tail());
-  CHECK(life.tail().find("//s1/system destroy") != std::string::npos);
-  CHECK(life.tail().find("//s2/") == std::string::npos);
+  CHECK(call_of(life.seen(), life.record()->plan()).target_uri == "qemu+tls://s1/system");
 }
 
 TEST_CASE("reconciler: a second copy that was seen while it started is not called incomplete") {
@@ -76,8 +72,7 @@ TEST_CASE("reconciler: half of a VM that runs elsewhere again: told once, and ho
   CHECK(superseded_on(life.seen().inventory.at(kVm)) == part);
   CHECK(life.seen().obstacle(life.seen().hosts.at(part), kVm).has_value());
   CHECK_FALSE(life.seen().obstacle(life.seen().hosts.at(kOther), kVm));
-  CHECK(why_it_may_run(life.seen(), kVm, part).find("to remove it, type virsh") !=
-        std::string::npos);
+  CHECK(why_it_may_run(life.seen(), kVm, part).find("type `nemuri recover ") != std::string::npos);
   CHECK(life.said(ReasonCode::other_end_missing) == 0);
   CHECK(life.destroyed + life.starts == 0);
   life.check_replays();
@@ -160,15 +155,13 @@ TEST_CASE("reconciler: a VM that somebody migrates at a start needs memory on bo
     CHECK(life.seen().memory_of(life.seen().hosts.at(host)) == Kib{1 << 20});
 }
 
-TEST_CASE(
-    "reconciler: somebody's migration broke in the switch: an alert until it ends, no command") {
+TEST_CASE("reconciler: somebody's migration broke in the switch: an alert until it ends") {
   Life life;
   life.there = {{kSource, paused_postcopy_failed}, {kTarget, paused_migrating}};
   life.recall_old_definition();
   life.meet_all();
   life.run(1min);
   CHECK(life.alerts[AlertKind::stranded] == 1);
-  CHECK(why_it_may_run(life.seen(), kVm, kSource).find(" destroy ") == std::string::npos);
   life.there = {};
   life.run(1min);
   CHECK(life.status()["alerts"].dump().find("stranded") == std::string::npos);
@@ -248,7 +241,6 @@ TEST_CASE("reconciler: somebody else's migration seems broken at a start: report
     life.there.erase(source == paused_postcopy ? kTarget : kSource);
     life.run(10min);
     CHECK(life.said(ReasonCode::other_end_missing) == 1);
-    CHECK(life.tail().find("virsh -c") == std::string::npos);
     CHECK(life.destroyed + life.starts == 0);
     life.check_replays();
   }
@@ -261,7 +253,6 @@ TEST_CASE("reconciler: a saved migration between other hosts does not make this 
   life.meet_all();
   life.run(10min);
   CHECK(life.paused + life.destroyed + life.starts == 0);
-  CHECK(life.tail().find("virsh -c") == std::string::npos);
 }
 
 TEST_CASE(
@@ -284,7 +275,7 @@ TEST_CASE(
     life.turn({input::DomainEvent{{kOther, kVm, ports::DomainEvent::arriving}},
                input::DomainEvent{{end, kVm, domain_event}}});
     life.run(pool().migration.resume_timeout + 10s);
-    CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
+    CHECK(life.tail().find("nemuri recover") != std::string::npos);
     CHECK(life.destroyed + life.starts == 0);
   }
 }
@@ -391,9 +382,8 @@ TEST_CASE(
     life.turn({input::DomainEvent{{kOther, kVm, ports::DomainEvent::started}}});
   }
   life.run(10min);
-  CHECK(
-      life.tail().ends_with("nemuri does not resume the migration; see docs/failures.md; "
-                            "NEEDS OPERATOR\n"));
+  CHECK(life.tail().find("not resume the migration; NEEDS OPERATOR: nemuri recover") !=
+        std::string::npos);
   CHECK(life.record()->phase() == Phase::stranded);
   CHECK(life.resumes + life.paused + life.destroyed + life.drops == 0);
 
@@ -532,20 +522,44 @@ TEST_CASE("reconciler: our source lies that it has all of the VM, and ends: noth
   life.turn({});
   life.turn({input::DomainEvent{{kSource, kVm, ports::DomainEvent::saved}}});
   life.run(pool().migration.resume_timeout + 10s);
-  CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
+  CHECK(life.tail().find("nemuri recover") != std::string::npos);
   CHECK(life.destroyed == 0);
 }
 
-TEST_CASE("reconciler: our migration hangs, while a third host feeds the target: no commands") {
+TEST_CASE("reconciler: while `nemuri recover` works on a VM, nemuri does not repair it") {
   Life life;
-  life.there = {
-      {kSource, paused_postcopy_failed}, {kTarget, running_postcopy}, {kOther, paused_postcopy}};
+  life.there = {{kSource, paused_postcopy}, {kTarget, running_postcopy}};
   life.read(SavedStage::moving);
   life.meet_all();
-  life.run(10min);
-  CHECK(life.tail().find("s2 has a part of this VM, too") != std::string::npos);
-  CHECK(life.tail().find("ss -K") == std::string::npos);
-  CHECK(life.tail().find("destroy ") == std::string::npos);
+  life.run(1s);
+  bool held = false;
+  SUBCASE("without it") {}
+  SUBCASE("with it") {
+    life.turn({input::RecoveryAsked{{kVm}}});
+    held = true;
+  }
+  life.there = {{kSource, paused_postcopy_failed}, {kTarget, running_postcopy_failed}};
+  life.run(2min);
+  CHECK((life.resumes == 0) == held);
+  life.check_replays();
+}
+
+TEST_CASE("reconciler: a migration ends once its silent source is declared dead") {
+  Life life;
+  life.there = {{kTarget, running_postcopy_failed}};
+  life.read(SavedStage::moving);
+  life.meet(kTarget);
+  life.meet(kOther);
+  life.run(2min);
+  REQUIRE(life.record() != nullptr);
+  life.turn({input::RecoveryAsked{{kVm}}, input::HostDead{kSource}});
+  life.run(1min);
+  CHECK(life.record() == nullptr);
+  CHECK(life.destroyed + life.starts == 0);
+  life.there = {};
+  life.run(5s);
+  CHECK_FALSE(may_run_on(life.seen(), kVm));
+  life.check_replays();
 }
 
 }  // namespace restarted

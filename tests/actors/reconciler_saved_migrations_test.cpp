@@ -331,22 +331,22 @@ TEST_CASE("reconciler: killed during a restart, and the VM ended on its target: 
   }
 }
 
-TEST_CASE("reconciler: no advice to destroy an incomplete copy while a host may have the rest") {
+TEST_CASE("reconciler: a host that does not answer may hide the rest of an incomplete copy") {
   Life life;
   life.there = {{kSource, paused_postcopy_failed}};
   life.meet(kSource);
   life.meet(kOther);
   life.run(10min);
   REQUIRE(life.said(ReasonCode::other_end_missing) == 1);
-  const auto advice = [&] { return why_it_may_run(life.seen(), kVm, kSource); };
-  CHECK(advice().find("destroy") == std::string::npos);
+  const auto hides = [&] { return may_hide(life.seen(), life.seen().hosts.at(kTarget), kVm); };
+  CHECK(hides());
   SUBCASE("that host answers") {
     life.meet(kTarget);
   }
   SUBCASE("its operator says that it is off") {
     life.turn({input::MaintenanceAsked{kTarget, true}});
   }
-  CHECK(advice().find("destroy") != std::string::npos);
+  CHECK_FALSE(hides());
 }
 
 TEST_CASE("reconciler: its owner ran it on a third host, which kept no trace: not restarted") {

@@ -48,9 +48,7 @@ TEST_CASE("manual: two hosts define a VM: status names the last one, and the ope
   REQUIRE(off.size() == 1);
   CHECK(off[0]["host"] == "wh1");
   CHECK(off[0].value("why_not", "").starts_with("it is also defined on s1"));
-  // On s1, the name from wh1 may belong to another VM.
-  CHECK(off[0].value("why_not", "").find("`virsh start --force-boot " + vm_id("a").text() + "`") !=
-        std::string::npos);
+  CHECK(off[0].value("why_not", "").ends_with("type `nemuri recover a`"));
   world.give(
       input::StatusRead{{"s1"}, vm_id("a"), ports::DomainStatus{.vm = vm_id("a")}});  // undefined
   CHECK(status(world)["shut_off"][0]["start"] == "nemuri start a");
@@ -386,7 +384,7 @@ TEST_CASE("manual: another host has saved memory of a VM: it is not booted witho
   const Json off = status(world)["shut_off"][0];
   CHECK(off["host"] == "s1");
   CHECK(off.value("why_not", std::string{}).starts_with("wh1 has saved memory of it"));
-  // No second advice follows, because its `virsh start` would delete that memory.
+  // No second advice follows, because `nemuri recover` may delete that memory.
   CHECK(off.value("why_not", "").ends_with("which definition is current"));
   unseen_save.status->has_memory = false;  // `virsh managedsave-remove`
   world.give(unseen_save);

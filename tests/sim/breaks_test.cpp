@@ -218,9 +218,7 @@ TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back,
                                    "  - {kind: postcopy_broken, host: srv, at: 15s, until: 16s}",
                                    "200s");
   INFO(tail);
-  CHECK(tail.find("connection to the source is broken; NEEDS OPERATOR: on the target as root: ss "
-                  "-K state established "
-                  "dst IP_OF_THE_SOURCE sport ge :49152 sport le :49215") != std::string::npos);
+  CHECK(tail.find("source is broken; NEEDS OPERATOR: nemuri recover it") != std::string::npos);
   CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
 }
 

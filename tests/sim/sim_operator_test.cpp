@@ -1,7 +1,6 @@
 // People and tools that work on VMs with virsh: nemuri leaves them alone, and goes on afterwards.
 #include <doctest/doctest.h>
 
-#include "actors/migration/operator_commands.h"
 #include "tests/sim/plain_text.h"
 #include "tools/experiments/settled.h"
 #include "tools/experiments/simulation.h"
@@ -56,23 +55,6 @@ class Run {
  private:
   Simulation run_;
 };
-
-TEST_CASE("manual: the referee notices a printed command that destroys the only copy of a VM") {
-  const auto scenario =
-      std::get<Scenario>(read_scenario(kWorld + std::string{"{kind: pause, vm: it, at: 5s}"}));
-  reactor::VirtualLoop loop;
-  Models models{loop, scenario};
-  Referee referee{loop, models, scenario.settings};
-  actors::Change line;
-  line.reason.detail = commands_for(
-      actors::ReasonCode::lost,
-      actors::Trouble{.vm = vm_id(0), .source_domain_id = models.world().look(1, 0).domain_id});
-  referee.read(line);
-  CHECK(referee.broken().size() == 1);
-  models.world().lose(0);
-  referee.read(line);
-  CHECK(referee.broken().size() == 1);
-}
 
 TEST_CASE("manual: a VM that its owner paused stays paused where it is, and moves once it runs") {
   for (const char* at : {"5s", "9500ms"}) {  // also as its migration begins

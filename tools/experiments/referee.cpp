@@ -20,17 +20,6 @@ namespace {
 
 constexpr Duration kEventTakes{20};
 
-/// True if the other hosts have a complete copy of the VM, or both parts of a migration.
-bool lives_without(const World& world, std::size_t vm, std::size_t host) {
-  int parts = 0;
-  for (const std::size_t other : world.vms()[vm].on) {
-    if (other == host) continue;
-    if (runs_here(world.domain(other, vm)->state)) return true;
-    ++parts;
-  }
-  return parts >= 2;
-}
-
 /// The host whose ticket the VM needs now. Migrations that this controller did not begin need none.
 std::optional<HostId> ticket_of(const actors::Pool& pool, const VmId& vm) {
   if (!pool.in_state(VmState::waiting).contains(vm) && !pool.in_state(VmState::moving).contains(vm))
@@ -155,27 +144,9 @@ void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
 
 // The tail has a line for each change of a VM's state.
 void Referee::read(const actors::Change& line) {
-  check_advice(line);
   if (line.kind == actors::ActorKind::vm &&
       (line.to == name_of(VmState::waiting) || line.to == name_of(VmState::moving)))
     leaving_.push_back(VmId::parse(line.id).value());
-}
-
-// Rule 9 of design.md §8. It ignores the tests that a command makes before it destroys a domain.
-void Referee::check_advice(const actors::Change& line) {
-  if (line.reason.detail.find(" destroy ") == std::string::npos) return;
-  const std::string commands = line.reason.detail + ";";
-  const World& world = models_.world();
-  for (std::size_t host = 0; host < world.hosts().size(); ++host)
-    for (const Domain& domain : world.hosts()[host].domains) {
-      const Vm& vm = world.vms()[domain.vm];
-      const auto named = [&](char end) {
-        return commands.find(fmt::format(" destroy {}{}", domain.domain_id, end)) != commands.npos;
-      };
-      if ((named(';') || named(' ')) && !vm.runs_nowhere() &&
-          !lives_without(world, domain.vm, host))
-        broke("a printed command destroys its last copy", vm.model.name);
-    }
 }
 
 // Reports an abort after the switch to postcopy. The abort is no error if nemuri cannot know of the

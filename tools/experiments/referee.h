@@ -52,7 +52,6 @@ class Referee final : private sim::WorldListener {
   bool just_begun(std::size_t host) const;
   void check_host(std::size_t host);
   void check_vm(std::size_t vm);
-  void check_advice(const actors::Change& line);
   void check_ticket(const actors::Pool& pool, const actors::VmId& vm);
 
   const reactor::Scheduler& loop_;
