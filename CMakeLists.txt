@@ -103,7 +103,7 @@ endfunction()
 
 # Common headers are compiled once. Even then, the JSON library costs each file half a second.
 # So only the targets that use it get it.
-set(WITH_JSON views commands journal report sim_tool drivers_local drivers_power actors_tests)
+set(WITH_JSON views recover commands journal report sim_tool drivers_local drivers_power actors_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(headers headers headers_json)
@@ -170,7 +170,8 @@ nemuri_library(experiments tools/experiments drivers_sim)
 nemuri_library(planners tools/planners actors)
 nemuri_library(sim_tool tools/sim experiments planners journal report Threads::Threads)
 nemuri_library(doctor tools/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
-nemuri_library(commands tools/commands views doctor drivers_config drivers_redis drivers_libvirt drivers_local
+nemuri_library(recover tools/recover drivers_redis drivers_xml)
+nemuri_library(commands tools/commands views doctor recover drivers_config drivers_redis drivers_libvirt drivers_local
                drivers_power drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
 nemuri_library(command_line tools/command_line commands CLI11::CLI11)
 

@@ -4,6 +4,7 @@
 #include "tools/command_line/options.h"
 #include "tools/command_line/pool_options.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/recover_command.h"
 
 namespace command_line {
 
@@ -183,6 +184,28 @@ void add_resume(CLI::App& app, int& exit_code) {
           commands::resume_pool);
 }
 
+void add_recover(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<commands::RecoverOptions>();
+  CLI::App& command = add_command(app, kVms, "recover", "Repairs a VM, or starts the VMs of a dead host elsewhere",
+      "Examples: nemuri recover web1\n"
+      "          nemuri recover srv2\n"
+      "The command lists all copies, says what it would do, and asks you. If it is not sure, it "
+      "changes nothing.\n"
+      "For a host in maintenance, it moves the VMs that are shut off to other hosts.");
+  command.add_option("name", options->name, "A host, or the name or UUID of a VM")->required();
+  command.add_option("--keep", options->keep, "The host that has the right copy or definition")
+      ->type_name("HOST");
+  command.add_option("--on", options->on, "The host that gets a VM which runs nowhere")
+      ->type_name("HOST");
+  command.add_flag("--give-up", options->give_up, "Drop the VM's memory, and boot it again");
+  command.add_flag("--host-is-off", options->host_is_off,
+                    "You have cut the host's power. If it still runs, its VMs will run twice");
+  auto* yes = command.add_flag("--yes", options->yes, "Do not ask");
+  command.add_flag("--dry-run", options->dry_run, "Only show the plan")->excludes(yes);
+  command.add_flag("--json", options->json, "Only show the plan, as JSON")->excludes(yes);
+  on_pool(command, exit_code, Needs::controller, options, commands::run_recover);
+}
+
 }  // namespace
 
 void add_operator_commands(CLI::App& app, int& exit_code) {
@@ -191,6 +214,7 @@ void add_operator_commands(CLI::App& app, int& exit_code) {
   add_start(app, exit_code);
   add_stop(app, exit_code);
   add_migrate(app, exit_code);
+  add_recover(app, exit_code);
   add_maintenance(app, exit_code);
   add_sleep(app, exit_code);
   add_wake(app, exit_code);

@@ -75,12 +75,17 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
       tail_(loop, tail_options(config_.drivers),
             [this](const auto& request) { return requests_.answer(request, false); }),
       commands_(loop, command_options(config_.drivers),
-                [this](const auto& request) { return requests_.answer(request, true); }),
+                [this](const auto& request) {
+                  const auto answer = recover_.answer(request);
+                  return answer ? *answer : requests_.answer(request, true);
+                }),
       hosts_(hosts),
       relay_(relay),
       stream_(loop, store_settings(config_, holder, redis), relay_),
       alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
+      recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
+               config_.drivers.state_dir + "/definitions"),
       energy_(
           loop, config_.drivers, hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
@@ -93,6 +98,7 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(loop, redis, config_, [this] { read_config_again(); });
   loop_.on_tick([this] { controller_.tick(); });
+  loop_.on_tick([this] { recover_.tick(wall_clock()); });
   loop_.on_tick([this] { leave_when_done(); });
   loop_.on_turn_end([this] {
     const std::uint64_t began = uv_hrtime();
@@ -114,6 +120,7 @@ actors::ControllerSetup Running::setup() {
       .wall_clock = wall_clock,
       .tail = [this](const std::string& line) { publish(line); },
       .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); },
+      .changed = [this](const actors::Change& change) { recover_.note(change); },
       .utc_offset = utc_offset};
 }
 

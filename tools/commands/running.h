@@ -18,6 +18,7 @@
 #include "tools/commands/live_page.h"
 #include "tools/commands/pool_hosts.h"
 #include "tools/commands/requests.h"
+#include "tools/recover/service.h"
 
 namespace commands {
 
@@ -58,6 +59,7 @@ class Running {
   drivers::redis::RedisStore stream_;
   drivers::local::ExecAlert alert_;
   actors::Controller controller_;
+  recover::Service recover_;
   EnergyRecorder energy_;
   DryRun dry_run_;
   LivePage page_;

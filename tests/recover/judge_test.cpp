@@ -1,0 +1,265 @@
+// Each row is a situation, the operator's options, and what `nemuri recover` does.
+#include "tools/recover/judge.h"
+
+#include <doctest/doctest.h>
+
+using namespace recover;
+using enum DomainState;
+
+namespace {
+
+using Change = std::function<void(Picture&)>;
+
+Seen on(const char* host, DomainState state, const char* disks = "a") {
+  const bool migrates = is_part(state);
+  Seen out{
+      .host = {host}, .state = state, .domain_id = is_gone(state) ? 0 : 7, .migrates = migrates};
+  if (!migrates || actors::has_switched(state)) out.definition = Summary{disks};
+  return out;
+}
+
+Seen with(bool Seen::* flag, Seen copy) {
+  copy.*flag = !(copy.*flag);
+  return copy;
+}
+
+Wishes keep(const char* host) {
+  return {.keep = HostId{host}};
+}
+const Wishes kGiveUp{.give_up = true}, kOnH3{.on = HostId{"h3"}};
+
+const Change kLost = [](Picture& vm) { vm.interrupted = true; };
+const Change kThirdRan = [](Picture& vm) { vm.ran_elsewhere = true; };
+const Change kLeavesH1 = [](Picture& vm) { vm.leaving = HostId{"h1"}; };
+Change of_dead_host(bool ran, const char* tie = "") {
+  return [=](Picture& vm) {
+    vm.kept = Summary{"a", tie};
+    vm.kept_from = {"dead"};
+    vm.kept_from_dead = true;
+    vm.interrupted = ran;
+  };
+}
+
+struct Row {
+  const char* situation;
+  std::vector<Seen> copies;
+  /// The steps; or "no: " and words of the refusal; or "ok: " and words of the answer.
+  std::string expected;
+  Wishes wishes{};
+  Change change{};
+};
+
+std::string steps_of(const Verdict& verdict) {
+  constexpr std::array kNames{"resume",  "destroy", "discard", "undefine",
+                              "persist", "define",  "create",  "start"};
+  std::string out;
+  for (const Step& step : verdict.steps)
+    out += (out.empty() ? "" : ", ") + std::string{kNames.at(std::size_t(step.action))} + " " +
+           step.host.text + (step.from.text.empty() ? "" : "<" + step.from.text);
+  return out;
+}
+
+void check(const std::vector<Row>& rows) {
+  for (const Row& row : rows) {
+    Picture vm{.name = "web", .copies = row.copies, .kept = Summary{"a"}, .kept_from = {"h1"}};
+    vm.room = HostId{"free"};
+    if (row.change) row.change(vm);
+    const Verdict verdict = judge(vm, row.wishes);
+    INFO(std::string{row.situation}, ": ", verdict.why);
+    const bool refuses = row.expected.starts_with("no: ");
+    const bool only_words = refuses || row.expected.starts_with("ok: ");
+    CHECK(verdict.refused == refuses);
+    CHECK(steps_of(verdict) == (only_words ? "" : row.expected));
+    if (only_words) CHECK(verdict.why.find(row.expected.substr(4)) != std::string::npos);
+  }
+}
+
+const Seen kRuns = on("h1", running), kSource = on("h1", paused_postcopy_failed),
+           kTarget = on("h2", running_postcopy_failed), kOff = on("h1", shut_off);
+
+}  // namespace
+
+TEST_CASE("recover: it changes nothing while it cannot see all, or somebody else is at work") {
+  const auto works = [](Work work) { return [=](Picture& vm) { vm.work = work; }; };
+  const Change unlisted = [](Picture& vm) { vm.unlisted = HostId{"h9"}; };
+  check({
+      {"healthy", {kRuns}, "ok: web runs on h1, and needs no recovery."},
+      {"paused", {on("h1", paused)}, "ok: is paused on h1"},
+      {"silent host",
+       {kSource},
+       "no: nemuri recover h9",
+       kGiveUp,
+       [](Picture& vm) { vm.silent = HostId{"h9"}; }},
+      {"removed host", {kSource}, "no: --host-is-off", {}, unlisted},
+      {"removed and off", {kSource}, "destroy h1, start h1", {.host_is_off = true}, unlisted},
+      {"nemuri migrates", {kSource, kTarget}, "no: is migrating", kGiveUp, works(Work::migrates)},
+      {"nemuri repairs", {kSource}, "no: being repaired", {}, works(Work::repairs)},
+      {"nemuri starts", {kOff, on("h2", shut_off)}, "no: being started", {}, works(Work::starts)},
+      {"precopy",
+       {with(&Seen::migrates, kRuns), on("h2", paused_migrating)},
+       "no: Wait",
+       keep("h1")},
+      {"it ends", {on("h1", shutting_down), on("h2", running)}, "no: shutting down"},
+      {"typo", {kRuns, on("h2", running)}, "no: no copy on h7", keep("h7")},
+  });
+}
+
+TEST_CASE("recover: a broken postcopy") {
+  const Seen sends = on("h1", paused_postcopy), receives = on("h2", running_postcopy);
+  const Seen waits = on("h2", paused_migrating);
+  const std::string boots = "destroy h2, destroy h1, undefine h2, start h1";
+  check({
+      {"both failed", {kSource, kTarget}, "resume h2<h1"},
+      {"half open", {kSource, receives}, "resume h2<h1"},
+      {"only the target failed", {sends, kTarget}, "resume h2<h1"},
+      {"it works", {sends, receives}, "no: still works", kGiveUp},
+      {"it stands still",
+       {sends, receives},
+       "resume h2<h1",
+       {},
+       [](Picture& vm) { vm.stranded = true; }},
+      {"given up", {kSource, kTarget}, boots, kGiveUp},
+      {"a third host ran it", {kSource, kTarget}, "no: older than its disks", {}, kThirdRan},
+      {"that host lies", {kSource, kTarget}, "resume h2<h1", keep("h2"), kThirdRan},
+      {"hangs in the switch", {sends, waits}, "no: postcopy failed to start"},
+      {"hangs, given up", {sends, waits}, boots, kGiveUp},
+      {"I/O error on the target", {kSource, on("h2", paused)}, "no: check the storage"},
+      {"three parts", {kSource, kTarget, on("h3", running_postcopy)}, "no: belong together"},
+      {"both wait", {on("h1", paused_migrating), waits}, "no: --give-up"},
+  });
+}
+
+TEST_CASE("recover: a VM that runs twice, or beside incomplete copies") {
+  const Seen second = on("h2", running), third = on("h3", running);
+  check({
+      {"both run", {kRuns, second}, "no: --keep HOST"},
+      {"both run, given up", {kRuns, second}, "no: --keep HOST", kGiveUp},
+      {"chosen", {kRuns, second}, "discard h1, undefine h1", keep("h2")},
+      {"the transient one stays",
+       {kRuns, with(&Seen::persistent, second)},
+       "discard h1, persist h2<h2, undefine h1",
+       keep("h2")},
+      {"snapshots stay", {with(&Seen::has_snapshots, kRuns), second}, "discard h1", keep("h2")},
+      {"one is paused", {kRuns, on("h2", paused)}, "discard h2, undefine h2"},
+      {"old memory is chosen", {kRuns, on("h2", paused)}, "no: old memory", keep("h2")},
+      {"both are paused", {on("h1", paused), on("h2", paused)}, "no: --give-up"},
+      {"stray part", {kSource, third}, "destroy h1, undefine h1"},
+      {"a part that may work", {on("h2", running_postcopy), third}, "no: --keep h3"},
+      {"a third host runs it", {kSource, kTarget, third}, "no: --keep h3. If not, add --keep h1"},
+      {"the third is right",
+       {kSource, kTarget, third},
+       "destroy h2, destroy h1, undefine h1, undefine h2",
+       keep("h3")},
+      {"the third is wrong", {kSource, kTarget, third}, "discard h3", keep("h1")},
+  });
+}
+
+TEST_CASE("recover: a lost VM") {
+  check({
+      {"remains on the source", {kSource}, "destroy h1, start h1"},
+      {"the target defines it",
+       {kSource, on("h2", shut_off, "b")},
+       "destroy h1, undefine h2, start h1"},
+      {"remains on the target", {kOff, kTarget}, "destroy h2, undefine h2, start h1"},
+      {"transient", {with(&Seen::persistent, kSource)}, "destroy h1, create h1<h1"},
+      {"source in maintenance",
+       {with(&Seen::in_maintenance, kSource)},
+       "destroy h1, undefine h1, create free<h1"},
+      {"no remains", {kOff}, "start h1", {}, kLost},
+      {"no definition", {}, "create free", {}, kLost},
+      {"only an old definition", {with(&Seen::old, kOff)}, "undefine h1, create free", {}, kLost},
+      {"nothing to boot from",
+       {kTarget},
+       "no: keeps none",
+       {},
+       [](Picture& vm) { vm.kept.reset(); }},
+      {"the rest may be outside", {on("h2", running_postcopy)}, "no: outside the pool"},
+      {"saved", {with(&Seen::saved, kOff)}, "ok: saved memory", {}, kLost},
+  });
+}
+
+TEST_CASE("recover: definitions") {
+  const Seen other = on("h2", shut_off, "b"), old = with(&Seen::old, other);
+  check({
+      {"one", {kOff}, "ok: web runs nowhere. h1 has its definition; `nemuri start web`"},
+      {"outdated", {kOff, old}, "undefine h2"},
+      {"beside a running VM", {kRuns, other}, "undefine h2"},
+      {"the only permanent one",
+       {with(&Seen::persistent, kRuns), old},
+       "persist h1<h1, undefine h2"},
+      {"transient", {with(&Seen::persistent, kRuns)}, "ok: needs no recovery"},
+      {"same disks", {on("h0", shut_off), kOff}, "undefine h0"},
+      {"other disks", {kOff, other}, "no: --keep HOST"},
+      {"chosen", {kOff, other}, "undefine h1", keep("h2")},
+      {"an old one is chosen", {old}, "undefine h2, define h2<h2", keep("h2")},
+      {"saved memory", {kOff, with(&Seen::saved, on("h2", shut_off))}, "no: --keep HOST"},
+      {"snapshots", {kOff, with(&Seen::has_snapshots, old)}, "no: snapshots or checkpoints on h2"},
+      {"moved", {kOff}, "define h3<h1, undefine h1", kOnH3},
+      {"maintenance", {kOff}, "define free<h1, undefine h1", {}, kLeavesH1},
+      {"maintenance, saved", {with(&Seen::saved, kOff)}, "no: saved memory", {}, kLeavesH1},
+      {"maintenance, snapshots",
+       {with(&Seen::has_snapshots, kOff)},
+       "no: snapshots",
+       {},
+       kLeavesH1},
+  });
+}
+
+TEST_CASE("recover: the VMs of a dead host") {
+  const Change full = [](Picture& vm) {
+    of_dead_host(true)(vm);
+    vm.room.reset();
+  };
+  check({
+      {"it ran", {}, "create free", {}, of_dead_host(true)},
+      {"it was shut off", {}, "define free", {}, of_dead_host(false)},
+      {"it had left", {on("h2", running)}, "ok: needs no recovery", {}, of_dead_host(true)},
+      {"it was leaving",
+       {on("h2", running_postcopy)},
+       "destroy h2, undefine h2, create free",
+       {},
+       of_dead_host(true)},
+      {"an old definition",
+       {with(&Seen::old, kOff)},
+       "undefine h1, create free",
+       {},
+       of_dead_host(true)},
+      {"a rival definition",
+       {on("h1", shut_off, "b")},
+       "no: several definitions",
+       {},
+       of_dead_host(false)},
+      {"UEFI", {}, "no: because it has UEFI", {}, of_dead_host(true, "has UEFI")},
+      {"UEFI, restored", {}, "create h3", kOnH3, of_dead_host(true, "has UEFI")},
+      {"no room", {}, "no: fits on no host", {}, full},
+  });
+}
+
+TEST_CASE("recover: a host is dead only by its BMC, or by the operator's word") {
+  using actors::ports::Power;
+  using enum Life;
+  struct HostRow {
+    HostPicture host;
+    Life by_itself, if_told;
+  };
+  const std::vector<HostRow> rows{
+      {{.name = "answers", .connected = true}, answers, unclear},
+      {{.name = "no BMC"}, unclear, Life::dead},
+      {{.name = "off", .powers_off = true, .power = Power::off}, Life::dead, Life::dead},
+      {{.name = "off, or in S3", .power = Power::off}, unclear, Life::dead},
+      {{.name = "on", .known_dead = true, .power = Power::on}, unclear, unclear},
+      {{.name = "suspended with VMs", .power = Power::asleep}, unclear, unclear},
+      {{.name = "wrong BMC", .agent_reports = true, .powers_off = true, .power = Power::off},
+       unclear,
+       unclear},
+      {{.name = "wakes", .wakes = true, .powers_off = true, .power = Power::off}, unclear, unclear},
+      {{.name = "sleeps", .sleeps = true, .powers_off = true, .power = Power::off},
+       sleeps,
+       Life::dead},
+      {{.name = "known", .known_dead = true}, Life::dead, Life::dead}};
+  for (const HostRow& row : rows) {
+    INFO(row.host.name);
+    CHECK(judge(row.host, {}).life == row.by_itself);
+    CHECK(judge(row.host, {.host_is_off = true}).life == row.if_told);
+  }
+}

@@ -1,0 +1,113 @@
+// What `nemuri recover` does about a VM or a host, and why. Pure: facts in, a verdict out.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/inventory/vm_entry.h"
+#include "actors/ports/host_wake.h"
+
+namespace recover {
+
+using actors::HostId;
+using actors::VmId;
+using actors::ports::DomainState;
+
+/// What matters about a definition.
+struct Summary {
+  std::string disks{};
+  std::string tie{};  ///< why the VM may not work on another host: "has UEFI variables"
+};
+
+/// The VM's domain on one host.
+struct Seen {
+  HostId host;
+  DomainState state = DomainState::shut_off;
+  std::int64_t domain_id = 0;
+  bool migrates = false;  ///< libvirt has a migration job for it
+  bool persistent = true;
+  bool old = false;    ///< the VM has run on another host since
+  bool saved = false;  ///< somebody has saved the VM's memory there
+  bool has_snapshots = false;
+  bool in_maintenance = false;
+  std::optional<Summary> definition{};  ///< none: it could not be read
+};
+
+/// What the controller itself does with the VM now.
+enum class Work { none, migrates, repairs, starts };
+
+struct Picture {
+  std::string name;  ///< as a word of a command
+  std::vector<Seen> copies{};
+  std::optional<HostId> silent{};    ///< does not answer, and may have the VM
+  std::optional<HostId> unlisted{};  ///< may have the VM, and conf.yaml no longer names it
+  Work work = Work::none;
+  bool stranded = false;          ///< nemuri's own migration of it is broken
+  bool interrupted = false;       ///< it was lost in a migration, or it ran on a dead host
+  bool ran_elsewhere = false;     ///< a third host has run the VM during its migration
+  std::optional<Summary> kept{};  ///< the definition that nemuri keeps
+  HostId kept_from{};
+  bool kept_from_dead = false;
+  std::optional<HostId> leaving{};  ///< this host must give up its definitions
+  std::optional<HostId> room{};     ///< a host that can take the VM
+};
+
+/// The operator's options.
+struct Wishes {
+  std::optional<HostId> keep{}, on{};
+  bool give_up = false, host_is_off = false;
+  static void fields(auto& archive, auto& self) {
+    archive("keep", self.keep)("on", self.on)("give_up", self.give_up);
+    archive("host_is_off", self.host_is_off);
+  }
+};
+
+enum class Action {
+  resume,    ///< the postcopy from `from` to `host`
+  destroy,   ///< an incomplete copy
+  discard,   ///< a complete copy
+  undefine,  ///< does nothing if the host has no definition
+  persist,   ///< gives a running VM a permanent definition
+  define,
+  create,  ///< defines and starts
+  start
+};
+
+struct Step {
+  Action action = Action::start;
+  HostId host;
+  HostId from{};  ///< the host whose definition is used; empty: the one that nemuri keeps
+};
+
+struct Verdict {
+  std::string why;
+  std::vector<Step> steps{};
+  bool refused = false;  ///< something is wrong, and `why` says what is missing to repair it
+};
+
+Verdict judge(const Picture& vm, const Wishes& wishes);
+
+struct HostPicture {
+  std::string name;
+  bool connected = false;
+  bool agent_reports = false;
+  bool sleeps = false, wakes = false;
+  bool known_dead = false;
+  bool powers_off = false;  ///< false: it sleeps in S3, which most BMCs report as off
+  std::optional<actors::ports::Power> power{};  ///< none: nemuri cannot read it
+};
+
+enum class Life { answers, sleeps, dead, unclear };
+struct HostVerdict {
+  Life life = Life::unclear;
+  std::string why;
+};
+
+HostVerdict judge(const HostPicture& host, const Wishes& wishes);
+
+// These are in words.cpp.
+std::string to_text(const Seen& copy);
+std::string to_text(const Step& step, const Picture& vm);
+
+}  // namespace recover
