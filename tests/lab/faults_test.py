@@ -87,10 +87,10 @@ class Crashed(Broken):
 
     def is_lost(self, resumed):
         lost = self.wait(actor="migration", name="vm0", to="lost", after=resumed)
-        self.assertRegex(lost["text"], r"virsh -c \S+10\.77\.0\.1/system destroy ")
+        self.assertIn("nemuri recover vm0", lost["text"])
         self.wait(actor="vm", name="vm0", to="gone", after=resumed)
         self.assertEqual(self.lab("in", "h1", "virsh", "-q", "domstate", "--reason", "vm0"),
-                         "paused (post-copy failed)")  # the printed command needs this state
+                         "paused (post-copy failed)")  # `nemuri recover` needs this state
 
 
 class BadTarget(PoolTest):

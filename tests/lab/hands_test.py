@@ -1,9 +1,5 @@
 #!/usr/bin/python3
-"""What people and other tools do to a VM or a host by hand. nemuri must neither undo it nor take it for a loss.
-
-docs/by-hand.md tells operators what happens in each of these cases.
-"""
-import re
+"""What people and other tools do to a VM or a host by hand. nemuri must neither undo it nor take it for a loss."""
 import shutil
 import signal
 import subprocess
@@ -15,7 +11,7 @@ from pool import PoolTest, needs_postcopy
 
 OWN = {"migration": {"on_lost": "restart", "cool_down": "2s"}}  # the setting that started VMs a second time
 A_WHILE_S = 15
-HARM = ("virsh", "lost", "anew")  # in a message: nemuri takes it for a failure of its own
+HARM = ("virsh", "nemuri recover", "lost", "anew")  # in a message: nemuri takes it for a failure of its own
 
 
 class ByHand(PoolTest):
@@ -125,9 +121,8 @@ class Places(ByHand):
         said = until(lambda: [line for line in self.tail.find(name="vm0", after=mark)
                               if "h1" in line["text"] and "h2" in line["text"]], 30, "both hosts are named")
         self.report(said[0]["text"])
-        self.refuses("decide which copy is wrong", "stop", "--now", "vm0")
+        self.refuses("nemuri recover vm0", "stop", "--now", "vm0")
         self.stays("vm0", {"h1": "running", "h2": "running"})
-        self.assertEqual(self.tail.find(text="virsh -c"), [])  # no command to paste: its owner decides
         self.virsh("h2", "destroy", "vm0")
         self.wait(name="vm1", to="resting", after=self.vm1_is_busy())  # all others go on
 
@@ -152,11 +147,10 @@ class Places(ByHand):
         self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.virsh("h1", "destroy", "vm0")
         self.wait(actor="vm", name="vm0", to="gone")
-        said = self.refuses("also defined on h2", "start", "vm0")
-        self.assertEqual(self.states("vm0"), {"h1": "shut off", "h2": "shut off"})
-        undefine, start = (command.split() for command in re.findall("`virsh (.*?)`", said))
-        self.virsh("h2", *undefine)
-        self.virsh("h1", *start)
+        self.refuses("also defined on h2", "start", "vm0")
+        self.controller.command("recover", "--yes", "vm0")
+        self.assertEqual(self.states("vm0"), {"h1": "shut off"})
+        self.controller.command("start", "vm0")
         until(lambda: (self.seen() or {}).get("state") == "resting", 60, "nemuri manages vm0 again")
 
     def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
@@ -452,7 +446,7 @@ class AtWork(ByHand):
         self.lab.load("vm0", BUSY, 0)
         until(self.is_copied, 60, "it is copied")
 
-    # A pause at the moment of the switch is lost (docs/by-hand.md). So the next two tests hold up the migration.
+    # A pause at the moment of the switch is lost. So the next two tests hold up the migration.
     def test_paused_while_its_source_connects(self):
         rule = ("to", "10.77.0.1", "ipproto", "tcp", "sport", "16509", "blackhole")  # libvirtd's answers to h1
         self.lab("in", "h2", "ip", "rule", "add", *rule)

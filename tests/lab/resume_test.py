@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from lab import BUSY, IDLE, fault, mentions, until
+from lab import IDLE, fault, mentions, until
 from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
@@ -39,24 +39,6 @@ class HalfWay(PoolTest):
 
     def on_source(self, command, *options):
         return self.lab("in", "h1", "virsh", "-q", command, *options, "vm0")
-
-
-class LeftToTheOperator(HalfWay):
-    settings = {"migration": {**SETTINGS["migration"], "resume_tries": 0}}
-
-    def setUp(self):
-        self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        super().setUp()
-
-    def test_the_printed_command_resumes_it_and_moves_its_definition(self):
-        with fault(self.lab, "connection-broken", "h1"):
-            asked = self.wait(actor="migration", name="vm0", text="--postcopy-resume", after=self.resumed)
-        self.heal()
-        subprocess.run(["sh", "-c", asked["text"].split("NEEDS OPERATOR: ")[1]], check=True, timeout=60)
-        self.wait(actor="migration", name="vm0", to="complete", after=asked)
-        self.assertEqual(self.states("vm0"), {"h2": "running"})
-        self.assertEqual(self.virsh("h2", "list", "--name", "--persistent").split(), ["vm0"])
-        self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
 
 class Broken(HalfWay):

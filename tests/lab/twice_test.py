@@ -3,7 +3,7 @@
 import pathlib
 import unittest
 
-from lab import BUSY, IDLE, run, until
+from lab import BUSY, IDLE, until
 from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
@@ -22,7 +22,7 @@ class Twice(PoolTest):
         self.assertEqual(twice["reason"]["code"], "runs_twice")
         until(lambda: self.states("vm0") == {"h1": "running", "h2": "paused"}, 10, "its second is suspended")
         self.assertEqual(self.controller.status()["hosts"][1]["state"], "awake")
-        run("sh", "-c", twice["text"].split("NEEDS OPERATOR: ")[-1], env=self.lab.environment)
+        self.controller.command("recover", "--yes", "vm0")
         self.assertEqual(self.states("vm0"), {"h1": "running"})
         self.wait(actor="migration", name="vm0", to="failed", after=twice)
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))

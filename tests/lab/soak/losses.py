@@ -1,14 +1,12 @@
 """Guests that are lost, and the fault that took each: one of those of which docs/failures.md says that
 nobody can save the guest. Times are seconds of the machine's monotonic clock, as the tail's are."""
 import dataclasses
-import re
 
 KEEPALIVES_S = 6.0  # who hangs for less than its peer waits takes nothing
 # The peer asks after 2 s of silence, and gives up 6 s later. TCP sends what it asks with again after 0.2,
 # 0.6, 1.4, 3.0 and 6.2 s: if the link is down for the first four, the answer comes 0.2 s too late.
 LINK_S = 5.0
 NOTICED_S = 2.0     # from what happens to a line that says it
-ADDRESS = re.compile(r"://10\.77\.0\.(\d+)/")  # in a URI, of the host of that number
 
 
 @dataclasses.dataclass
@@ -115,8 +113,8 @@ def target_of(said, loss):
 
 
 def hosts_in(line):
-    """What a migration's line is about is one of its ends; so is a host in a command that it prints."""
-    found = {line["reason"].get("about"), *(f"h{n}" for n in ADDRESS.findall(line["text"]))}
+    """What a migration's line is about is one of its ends."""
+    found = {line["reason"].get("about")}
     return found | ({line["reason"]["detail"]} if is_adopted(line) else set())
 
 

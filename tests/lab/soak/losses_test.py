@@ -27,9 +27,8 @@ def complete(t):
 
 
 def lost(t):
-    both = "virsh -c qemu+tcp://10.77.0.2/system destroy; virsh -c qemu+tcp://10.77.0.1/system destroy"
-    return [line(t, "migration", "vm0", "switched", "lost", "lost", text=both),
-            line(t, "vm", "vm0", "moving", "gone", "lost", text=both)]
+    return [line(t, "migration", "vm0", "switched", "lost", "lost"),
+            {**line(t, "vm", "vm0", "moving", "gone", "lost"), "target": "h2"}]
 
 
 class Losses(unittest.TestCase):
@@ -118,7 +117,7 @@ class Losses(unittest.TestCase):
     def test_only_the_next_controller_names_its_target(self):
         found = line(125, "vm", "vm0", "unknown", "moving", "adopted_saved", "h1")
         found["reason"]["detail"] = "h2"
-        gone = line(130, "vm", "vm0", "moving", "gone", "lost", text="virsh -c qemu+tcp://10.77.0.1/system")
+        gone = line(130, "vm", "vm0", "moving", "gone", "lost")
         fault = "libvirtd-killed", "h2", 110, 122
         self.assertEqual(self.explained(fault, said=[copying(109), switched(110), found], loss=gone),
                          "libvirtd-killed h2")

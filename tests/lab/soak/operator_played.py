@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from losses import explanation, seconds
-from soaked_pool import fault, say
+from soaked_pool import NEMURI, fault, say
 
 NEEDS_OPERATOR = "NEEDS OPERATOR: "
 MAY_HANG = ("half_open", "needs_operator", "resume_stuck")  # reasons
@@ -60,16 +60,16 @@ class Operator:
         """Types what the line says."""
         self.asked_for[line["reason"]["code"]] += 1
         say(f"  {line['name']}: {line['text']}")
-        commands = line["text"].split(NEEDS_OPERATOR)[1]
-        self.type_all(commands, line)
+        words = line["text"].split(NEEDS_OPERATOR)[1].removeprefix("nemuri")
+        self.type_in(None, f"{NEMURI} {words} --yes --socket {self.pool.controller.socket}")
         if line["reason"]["code"] == "incomplete_copy_left":
-            self.destroy_if_it_stays(line["reason"]["about"], line["name"], re.search(r" destroy (\d+)", commands)[1])
+            self.destroy_if_it_stays(line["reason"]["about"], line["name"])
         if line["reason"]["code"] in MAY_HANG and (hangs := self.pool.hangs(line["name"])):
             self.lose(line, hangs)
 
-    def destroy_if_it_stays(self, host, vm, domain):
-        """As docs/failures.md says in "A copy stays". Nobody migrates a VM from outside of the lab."""
-        command = f"virsh domstate --reason {domain} | grep -E 'post-copy|migrating|starting up' && virsh destroy {domain}"
+    def destroy_if_it_stays(self, host, vm):
+        """`nemuri recover` leaves a copy that may still work. But nobody migrates a VM from outside of the lab."""
+        command = f"virsh domstate --reason {vm} | grep -E 'post-copy|migrating|starting up' && virsh destroy {vm}"
         if "cannot acquire state change lock" in self.type_in(host, command):
             self.remove_if_without_process(host, vm)
 
@@ -80,11 +80,6 @@ class Operator:
             say(f"  {vm} on {host} has no process: removed while libvirtd is down")
             for words in ("kill-libvirtd", host), ("in", host, "rm", path), ("start-libvirtd", host):
                 self.pool.lab_does(*words)
-
-    def type_all(self, commands, line):
-        for command in filter(None, commands.split("; ")):
-            as_root = command.partition("as root: ")[2]
-            self.type_in(line["reason"]["about"] if as_root else None, as_root or command)
 
     def type_in(self, host, command):
         """In the shell of a host, or outside."""
@@ -110,6 +105,7 @@ class Operator:
                     say(f"  CRASHED {path}:\n{text}")
 
     def lose(self, line, hung_on=None):
+        line.setdefault("target", self.targets.get(line["name"]))
         why = explanation(line, self.pool.lines, self.faults, hung_on)
         self.lost.append((line, why))
         self.to_start.append(line["name"])

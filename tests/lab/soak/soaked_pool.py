@@ -5,7 +5,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from lab import IDLE, Lab  # noqa: E402
+from lab import IDLE, NEMURI, Lab  # noqa: E402, F401
 from pool import Controller  # noqa: E402
 import fault  # noqa: E402
 
