@@ -114,7 +114,10 @@ struct Join {
       if (!answer.ok()) return answer.error();
       const Invitation& it = answer.value();
       if (!it.public_key.empty() && it.public_key != member.public_key)
-        return Error{Errc::refused, "another machine has used this line, and has access to all hosts; if that was not intended, type on the controller: nemuri host remove " + it.host};
+        return Error{Errc::refused,
+                     "another machine has used this line, and has access to all hosts; if that was "
+                     "not intended, type on the controller: nemuri host remove " +
+                         it.host};
       if (it.objection)
         return Error{Errc::refused, "the controller refuses this host: " + *it.objection};
       if (it.welcome) return *it.welcome;
@@ -128,7 +131,8 @@ struct Join {
     const std::string& host = invited.host;
     Result<Unit> done = Unit{};
     for (const auto& [name, text] : welcome.files)
-      if (done.ok() && name.find('/') == name.npos) done = redis::write_private_file(pki_file(name), text);
+      if (done.ok() && name.find('/') == name.npos)
+        done = redis::write_private_file(pki_file(name), text);
     if (done.ok() && !welcome.files.empty()) done = change_host({"tls"});
     if (done.ok())
       done = change_host({"agent", host, pool, url, member.address, member.migration_address},
@@ -155,7 +159,8 @@ std::optional<Join> parse_word(const std::string& word) {
 }
 
 Result<std::string> fetch(const AgentSettings& settings, const std::string& key) {
-  const auto controller = redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
+  const auto controller =
+      redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
   if (!controller.ok()) return controller.error();
   const auto value = redis::ask_once(controller.value(), {"GET", key});
   return value.ok() ? Result<std::string>{value.value().text} : value.error();
@@ -167,15 +172,19 @@ Result<Unit> install(const std::string& name, const std::string& text) {
   if (text.empty() || (old.ok() && old.value() == text)) return Unit{};
   auto done = redis::write_private_file(pki_file(name), text);
   if (done.ok()) done = change_host({"tls"});
-  if (!done.ok()) static_cast<void>(redis::write_private_file(pki_file(name), old.ok() ? old.value() : ""));
+  if (!done.ok())
+    static_cast<void>(redis::write_private_file(pki_file(name), old.ok() ? old.value() : ""));
   return done;
 }
 
 Result<Unit> renew(const AgentSettings& settings, const std::string& old) {
   const auto fresh = fetch(settings, redis::Keys{settings.pool}.certificate(settings.host));
   if (!fresh.ok()) return fresh.error();
-  if (pki::public_key_in(fresh.value()) == pki::public_key_in(old)) return install("cert.pem", fresh.value());
-  return Error{Errc::refused, "the controller has no certificate for this machine; type there: nemuri host add " + settings.host.text};
+  if (pki::public_key_in(fresh.value()) == pki::public_key_in(old))
+    return install("cert.pem", fresh.value());
+  return Error{Errc::refused,
+               "the controller has no certificate for this machine; type there: nemuri host add " +
+                   settings.host.text};
 }
 
 }  // namespace
@@ -203,10 +212,13 @@ Result<Unit> renew_certificate(const AgentSettings& settings) {
   const auto old = reactor::read_file(pki_file("cert.pem"));
   if (!old.ok()) return Unit{};
   const int days = pki::days_left(old.value()).value_or(-1);
-  if (const auto done = days < kRenewsAtDays ? renew(settings, old.value()) : Result<Unit>{Unit{}}; !done.ok()) {
+  if (const auto done = days < kRenewsAtDays ? renew(settings, old.value()) : Result<Unit>{Unit{}};
+      !done.ok()) {
     if (days < 0) static_cast<void>(change_host({"no-tls"}));
-    const std::string state = days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days";
-    return Error{Errc::refused, "libvirt's certificate " + state + ", and cannot be renewed: " + done.error().detail};
+    const std::string state =
+        days < 0 ? "has expired" : "expires in " + std::to_string(days) + " days";
+    return Error{Errc::refused, "libvirt's certificate " + state +
+                                    ", and cannot be renewed: " + done.error().detail};
   }
   const auto revoked = fetch(settings, redis::Keys{settings.pool}.revoked());
   return revoked.ok() ? install("crl.pem", revoked.value()) : Unit{};  // the controller may be off

@@ -43,7 +43,8 @@ std::string printed(const auto& write) {
 Owned<ASN1_INTEGER> serial_of(EVP_PKEY* key) {
   const std::string text = printed([&](BIO* to) { return PEM_write_bio_PUBKEY(to, key); });
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-  INVARIANT(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha256(), nullptr) == 1);
+  INVARIANT(EVP_Digest(text.data(), text.size(), digest.data(), nullptr, EVP_sha256(), nullptr) ==
+            1);
   Owned<ASN1_INTEGER> out{ASN1_INTEGER_new()};
   digest[0] = 1;  // positive, and without a leading zero
   ASN1_STRING_set(out.get(), digest.data(), 20);

@@ -186,7 +186,8 @@ void add_resume(CLI::App& app, int& exit_code) {
 
 void add_recover(CLI::App& app, int& exit_code) {
   auto options = std::make_shared<commands::RecoverOptions>();
-  CLI::App& command = add_command(app, kVms, "recover", "Repairs a VM, or starts the VMs of a dead host elsewhere",
+  CLI::App& command = add_command(
+      app, kVms, "recover", "Repairs a VM, or starts the VMs of a dead host elsewhere",
       "Examples: nemuri recover web1\n"
       "          nemuri recover srv2\n"
       "The command lists all copies, says what it would do, and asks you. If it is not sure, it "
@@ -199,7 +200,7 @@ void add_recover(CLI::App& app, int& exit_code) {
       ->type_name("HOST");
   command.add_flag("--give-up", options->give_up, "Drop the VM's memory, and boot it again");
   command.add_flag("--host-is-off", options->host_is_off,
-                    "You have cut the host's power. If it still runs, its VMs will run twice");
+                   "You have cut the host's power. If it still runs, its VMs will run twice");
   auto* yes = command.add_flag("--yes", options->yes, "Do not ask");
   command.add_flag("--dry-run", options->dry_run, "Only show the plan")->excludes(yes);
   command.add_flag("--json", options->json, "Only show the plan, as JSON")->excludes(yes);

@@ -29,8 +29,7 @@ std::filesystem::file_time_type changed_at(const std::string& folder) {
 
 std::optional<std::string> certificate_for(const Authority& authority, const std::string& host,
                                            const Member& member) {
-  return authority.issue({host, {member.address}, member.public_key},
-                         kHostCertificateDays);
+  return authority.issue({host, {member.address}, member.public_key}, kHostCertificateDays);
 }
 
 std::string secret_file(const std::string& state_dir, const std::string& host) {
@@ -69,11 +68,13 @@ Result<Unit> create_authority(const std::string& state_dir, const std::string& p
   const pki::Subject controller{"nemuri controller", {}, pki::public_key_in(client).value()};
   const std::string qemu = pki::new_key(), of_qemu = pki::new_key();
   const Authority for_qemu{of_qemu, pki::self_signed(of_qemu, "nemuri migrations")};
-  const pki::Subject peer{"nemuri QEMU", {drivers::kMigrationPeer}, pki::public_key_in(qemu).value()};
+  const pki::Subject peer{
+      "nemuri QEMU", {drivers::kMigrationPeer}, pki::public_key_in(qemu).value()};
   auto done = drivers::redis::make_private_folder(state_dir + kPki);
   for (const auto& [name, text] :
        {std::pair{"/qemu-key.pem", qemu}, std::pair{"/qemu-ca.pem", for_qemu.certificate},
- std::pair{"/qemu-cert.pem", for_qemu.issue(peer, pki::kForEverDays).value()}, std::pair{"/clientkey.pem", client},
+        std::pair{"/qemu-cert.pem", for_qemu.issue(peer, pki::kForEverDays).value()},
+        std::pair{"/clientkey.pem", client},
         std::pair{"/clientcert.pem", authority.issue(controller, pki::kForEverDays).value()},
         std::pair{"/cakey.pem", key}, std::pair{"/cacert.pem", authority.certificate}})
     if (done.ok()) done = drivers::redis::write_private_file(state_dir + kPki + name, text);
@@ -86,7 +87,8 @@ Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
   if (!members.contains(host) || !authority_of(state_dir)) return Unit{};
   std::vector<std::string> keys = revoked_keys(state_dir);
   keys.push_back(members.at(host).public_key);
-  return drivers::redis::write_private_file(state_dir + kPki + "/revoked.json", actors::json_text(keys));
+  return drivers::redis::write_private_file(state_dir + kPki + "/revoked.json",
+                                            actors::json_text(keys));
 }
 
 Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
@@ -157,7 +159,9 @@ void Enrolment::answer(const Application& application, Invitation invitation) {
 // If another machine gets the name of a member, the old machine is locked out. A BMC is not used if
 // its address belongs to something else.
 Result<Unit> Enrolment::admit(const std::string& host, Member member) {
-  const auto refuse = [](std::string why) { return reactor::Error{reactor::Errc::refused, std::move(why)}; };
+  const auto refuse = [](std::string why) {
+    return reactor::Error{reactor::Errc::refused, std::move(why)};
+  };
   if (const auto fault = drivers::config::fault_of(member)) return refuse(*fault);
   if (drivers::pki::public_key_in(member.public_key) != member.public_key)
     return refuse("its key is malformed");
@@ -167,7 +171,8 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
   for (const auto& [name, other] : members_) {
     if (name == host) continue;
     if (other.address == member.address || other.public_key == member.public_key)
-      return refuse(name + " has the address " + member.address + ", or the same key; first type there: nemuri host remove " + name);
+      return refuse(name + " has the address " + member.address +
+                    ", or the same key; first type there: nemuri host remove " + name);
     if (member.bmc == other.bmc || member.bmc == other.address) member.bmc.clear();
   }
   const auto known = members_.find(host);
@@ -188,8 +193,11 @@ std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& hos
                                                    const Member& member) const {
   const auto secret = drivers::redis::read_password(secret_file(state_dir(), host.name.text));
   if (!secret.ok()) return std::nullopt;
-  drivers::Welcome out{secret.value(), {}, how_it_sleeps(host, config_.settings.power,
-                             {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
+  drivers::Welcome out{
+      secret.value(),
+      {},
+      how_it_sleeps(host, config_.settings.power,
+                    {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
   const auto authority = authority_of(state_dir());
   if (!authority) return out;
   out.files["ca.pem"] = authority->certificate;

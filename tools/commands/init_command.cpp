@@ -192,7 +192,8 @@ int init(const InitOptions& options) {
     return kFailed;
   if (const int code = restart_controller("init", options.config); code != 0) return code;
   if (!config->settings.libvirt_uri.starts_with("qemu+tls:"))
-    std::puts("conf.yaml has a libvirt.uri without TLS. Delete it when all hosts have joined again.");
+    std::puts(
+        "conf.yaml has a libvirt.uri without TLS. Delete it when all hosts have joined again.");
   if (config->settings.dry_run)
     std::puts("This is a dry run: nemuri moves no VM, and puts no host to sleep.");
   return std::puts("Next, with the host names of all your hosts: nemuri host add NAME...") < 0

@@ -120,11 +120,15 @@ int remove_host(const MemberOptions& options) {
   auto why = why_host_must_stay(*config, name);
   if (!why) why = why_settings_need(options.config, name);
   if (why) return fail("host remove", *why);
-  if (const auto done = lock_out(state_dir, name); !done.ok()) return fail("host remove", done.error().detail);
+  if (const auto done = lock_out(state_dir, name); !done.ok())
+    return fail("host remove", done.error().detail);
   if (std::remove(drivers::config::member_file(state_dir, name).c_str()) != 0)
     return fail("host remove", "cannot delete the file of " + name + ": " + std::strerror(errno));
   forget_in_redis(*config, {name});
-  fmt::print(stderr, "{} has left the pool. Within an hour, the other hosts refuse its certificate. To undo its set-up, type there as root:\n", name);
+  fmt::print(stderr,
+             "{} has left the pool. Within an hour, the other hosts refuse its certificate. To "
+             "undo its set-up, type there as root:\n",
+             name);
   std::puts("nemuri-agent --leave");
   return 0;
 }
