@@ -29,7 +29,7 @@ groups:
       - alert: NemuriVmLost
         expr: nemuri_alert{alert="lost"}
         annotations:
-          summary: VM {{ $labels.name }} was lost during a migration. docs/failures.md says how to start it again.
+          summary: VM {{ $labels.name }} was lost during a migration. `nemuri recover` starts it again (docs/failures.md).
 
       - alert: NemuriVmRunsTwice
         expr: nemuri_alert{alert="twice"}

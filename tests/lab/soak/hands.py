@@ -78,7 +78,7 @@ class Hands:
         host = self.typed_on.get(vm) if state == OFF else next(
             (host for host, seen in self.pool.states()[vm].items() if seen == state), None)
         if host and state == PAUSED and self.has_only_remains(vm, host):
-            self.type(vm, host, "destroy", OFF)  # as docs/failures.md says in "A copy stays"
+            self.type(vm, host, "destroy", OFF)  # a stray copy
         elif host:
             self.type(vm, host, *self.random.choice([(what, to) for what, of, to in ACTS if of == state]))
 

@@ -45,7 +45,7 @@ class Migration:
 
 @dataclasses.dataclass
 class Deadly:
-    """A row of docs/failures.md that ends in `lost`."""
+    """A case of docs/failures.md, "A migration breaks", that loses the VM."""
     kind: str
     end: str
     phase: str
