@@ -1,0 +1,52 @@
+#!/usr/bin/python3
+"""README.md and docs/ stay short, and their links lead somewhere."""
+import pathlib
+import re
+import unittest
+
+REPO = pathlib.Path(__file__).resolve().parents[2]
+README = REPO / "README.md"
+DOCS = sorted((REPO / "docs").rglob("*.md"))
+GENERATED = REPO / "docs" / "settings.md"
+
+
+def words(page):
+    return len(page.read_text(encoding="utf-8").split())
+
+
+def prose(page):
+    return re.sub(r"^```.*?^```", "", page.read_text(encoding="utf-8"), flags=re.S | re.M)
+
+
+def anchors(page):
+    """The anchors that GitHub makes of the headings."""
+    headings = re.findall(r"^#+ (.*)", prose(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def relative_links(page):
+    links = re.findall(r'(?:\]\(|src=")([^)"\s]+)', prose(page))
+    return [link for link in links if not re.match(r"[a-z]+:", link)]
+
+
+def resolves(page, link):
+    path, _, anchor = link.partition("#")
+    target = page.parent / path if path else page
+    return target.exists() and (not anchor or anchor in anchors(target))
+
+
+class Docs(unittest.TestCase):
+    def test_the_readme_is_short(self):
+        self.assertLessEqual(words(README), 1000)
+
+    def test_the_docs_are_short(self):
+        self.assertLessEqual(sum(words(page) for page in DOCS if page != GENERATED), 16000)
+
+    def test_links_and_anchors_resolve(self):
+        broken = [f"{page.name}: {link}" for page in [README, *DOCS] for link in relative_links(page)
+                  if not resolves(page, link)]
+        self.assertEqual(broken, [])
+
+
+if __name__ == "__main__":
+    unittest.main()
