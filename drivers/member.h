@@ -6,9 +6,9 @@
 // 4. The host sets itself up, and deletes the invitation. Until then it can repeat all of this.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace drivers {
 
@@ -43,9 +43,14 @@ struct Application {
 };
 
 struct Welcome {
+  struct File {
+    std::string name, text;
+    static void fields(auto& archive, auto& self) { archive("name", self.name)("text", self.text); }
+  };
+
   std::string secret;  ///< the password of the host's agent
-  /// For /etc/nemuri/pki, by name. Empty: the pool has no authority of its own.
-  std::map<std::string, std::string> files;
+  /// For /etc/nemuri/pki. Empty: the pool has no authority of its own.
+  std::vector<File> files;
   std::string sleep;  ///< how the host will sleep, for people
   static void fields(auto& archive, auto& self) {
     archive("secret", self.secret)("files", self.files)("sleep", self.sleep);

@@ -14,7 +14,7 @@ constexpr std::string_view kPage = R"(# Which settings are there?
 
 `nemuri settings` prints this page. [conf.yaml](../conf.yaml) is an example to begin with.
 
-Write only the settings that you change, and your `hosts`. A dot means nesting: `hold.default` is
+Write only the settings that you change. A dot means nesting: `hold.default` is
 `default:` below `hold:`. Values are whole numbers with a unit, such as 500ms, 10s, 5m, 1h, 1d, 90%,
 64MiB, 100MiB/s or 90W. The brackets give the default and the allowed values.
 
@@ -23,7 +23,7 @@ nemuri if the setting needs that.
 
 {}
 ## hosts
-A list of all hosts. nemuri prefers the first ones.
+Hosts that joined by `nemuri host add` need no entry. An entry overrides what the host reported. nemuri prefers the first hosts.
 
 {}
 ## Wake methods
@@ -40,7 +40,7 @@ while the host runs VMs.
 {}
 ## rules
 A list of rules for VMs. If a rule is broken, nemuri moves a VM, or says why it cannot. A VM can
-also bring its own rules as [labels](by-hand.md#i-want-vms-apart-together-or-on-certain-hosts).
+also bring its own rules as [labels](operation.md#rules-and-labels).
 
 {}
 ## meters

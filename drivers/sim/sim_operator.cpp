@@ -96,7 +96,7 @@ bool SimOperator::act_back(const ManualAction& deed) {
   return true;
 }
 
-// Types the commands of docs/by-hand.md. libvirt refuses those that are not needed.
+// Resumes a broken postcopy with virsh, as an operator would. libvirt refuses needless commands.
 void SimOperator::repair(std::size_t vm) {
   const std::vector<std::size_t> on = world_.vms()[vm].on;
   if (!migrator_.migrating(vm) || on.size() < 2) return;

@@ -200,11 +200,12 @@ std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& hos
                     {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
   const auto authority = authority_of(state_dir());
   if (!authority) return out;
-  out.files["ca.pem"] = authority->certificate;
-  out.files["cert.pem"] = certificate_for(*authority, host.name.text, member).value_or("");
+  out.files.push_back({"ca.pem", authority->certificate});
+  out.files.push_back(
+      {"cert.pem", certificate_for(*authority, host.name.text, member).value_or("")});
   for (const char* name : {"qemu-ca.pem", "qemu-cert.pem", "qemu-key.pem"})
     if (const auto text = reactor::read_file(state_dir() + kPki + "/" + name); text.ok())
-      out.files[name] = text.value();
+      out.files.push_back({name, text.value()});
   return out;
 }
 
