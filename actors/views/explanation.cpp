@@ -72,7 +72,8 @@ class Explanation {
     const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
     if (reconciler_.pool_state() == PoolState::paused)
       return no("the pool is paused: " + to_text(*reconciler_.why_held()));
-    if (reconciler_.pool_state() != PoolState::leading || pool_.settings.dry_run)
+    if (pool_.settings.dry_run) return no("this is a dry run; nemuri pool dry-run off ends it");
+    if (reconciler_.pool_state() != PoolState::leading)
       return no("nemuri moves no VM now; nemuri status says why");
     const VmActor& actor = pool_.vms.at(id).actor;
     if (actor.state() != VmState::resting) {

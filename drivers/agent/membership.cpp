@@ -151,7 +151,9 @@ std::optional<Join> parse_word(const std::string& word) {
   const std::size_t pool =
       token == std::string::npos || token == 0 ? std::string::npos : word.rfind('/', token - 1);
   auto controller = redis::parse_url(word.substr(0, pool), redis::kNewcomer);
-  if (pool == std::string::npos || !controller.ok()) return std::nullopt;
+  constexpr std::size_t kTokenLength = 96;
+  if (pool == std::string::npos || !controller.ok() || word.size() - token - 1 != kTokenLength)
+    return std::nullopt;
   Join out{std::move(controller).value(), word.substr(0, pool),
            word.substr(pool + 1, token - pool - 1)};
   out.controller.password = word.substr(token + 1);

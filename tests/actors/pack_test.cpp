@@ -506,7 +506,7 @@ TEST_CASE("pack: a forecast does not make an overload wait for a boot") {
   world.add("b", "h1", 300);
   world.add("c", "h2", 800);
   world.run(5min);
-  world.give(input::WakeTestAsked{{"h3"}});  // so that nemuri knows how slow it is
+  world.give(input::WakeTestAsked{{HostId{"h3"}}});  // so that nemuri knows how slow it is
   world.run(1h);
   world.vm("c").unmovable = "stays";
   world.load("c", 10);  // its history still says 0.8 cores

@@ -435,7 +435,7 @@ class Controller(WithController):
 
     def test_an_outdated_join_command_says_how_to_get_a_new_one(self):
         self.start()
-        joined = nemuri("agent", "--join", input=f"unix:{self.state}/redis/redis.sock/cli/outdated")
+        joined = nemuri("agent", "--join", input=f"unix:{self.state}/redis/redis.sock/cli/{96 * '0'}")
         self.assertEqual(joined.returncode, 1)
         self.assertIn("does not know this line", joined.stderr)
 

@@ -104,7 +104,11 @@ class Setup(unittest.TestCase):
         return self.succeeds(self.nemuri("host", "add", *words))
 
     def test_a_host_joins_with_one_line_and_leaves(self):
+        cancelled = self.line("srv2")
+        self.succeeds(self.nemuri("host", "remove", "srv2"))
+        self.fails(self.host.type(cancelled), "was used before")
         line = self.line("srv2")
+        self.fails(self.host.type(line.replace(line.split()[1], line.split()[1][:-3])), "type the whole line")
         stranger = Host(self.folder, "srv3", "127.0.1.3")
         self.fails(stranger.type(line), "this line is for srv2, but this machine is srv3")
         self.assertFalse(stranger.has("/etc/nemuri"))

@@ -116,6 +116,8 @@ int run_doctor(const DoctorOptions& options) {
   if (!subjects.ok()) return fail("doctor", subjects.error().detail, kBadUsage);
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
+  if (config->settings.hosts.empty())
+    return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");
   const PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
   std::vector<Row> rows = judge(pool, config->settings);
   if (const auto name = unknown(rows, subjects.value()))

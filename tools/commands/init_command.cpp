@@ -94,9 +94,16 @@ std::string without_key(const std::string& text, const std::string& key) {
 }
 
 // Only the controller of the package is ours to restart.
+bool is_service(const std::string& config) {
+  return config == kConfigFile && access("/run/systemd/system", F_OK) == 0;
+}
+
 int restart_controller(const char* command, const std::string& config) {
-  if (config != kConfigFile || access("/run/systemd/system", F_OK) != 0)
-    return std::puts("Now start the controller, or restart it: nemuri run") < 0 ? kFailed : 0;
+  if (!is_service(config))
+    return std::puts("This is not yet in effect. Start the controller, or restart it: nemuri run") <
+                   0
+               ? kFailed
+               : 0;
   reactor::Loop loop;
   drivers::process::Children children{loop};
   bool good = false;
@@ -194,8 +201,9 @@ int init(const InitOptions& options) {
   if (!config->settings.libvirt_uri.starts_with("qemu+tls:"))
     std::puts(
         "conf.yaml has a libvirt.uri without TLS. Delete it when all hosts have joined again.");
-  if (config->settings.dry_run)
-    std::puts("This is a dry run: nemuri moves no VM, and puts no host to sleep.");
+  std::puts(config->settings.dry_run
+                ? "This is a dry run: nemuri moves no VM, and puts no host to sleep."
+                : "This is no dry run: nemuri moves VMs as soon as hosts have joined.");
   return std::puts("Next, with the host names of all your hosts: nemuri host add NAME...") < 0
              ? kFailed
              : 0;
@@ -209,7 +217,8 @@ int set_dry_run(const std::string& config, bool on) {
   const auto written = write_settings(
       config, without_key(text.value(), "dry_run") + (on ? "dry_run: true\n" : "dry_run: false\n"));
   if (!written.ok()) return fail("pool dry-run", written.error().detail);
-  if (const int code = restart_controller("pool dry-run", config); code != 0) return code;
+  if (const int code = restart_controller("pool dry-run", config); code != 0 || !is_service(config))
+    return code;
   std::puts(
       on ? "nemuri only shows what it would do. `nemuri wake --all` wakes the hosts that sleep."
          : "nemuri moves VMs and puts empty hosts to sleep. `nemuri tail` shows each decision.");

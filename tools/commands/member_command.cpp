@@ -3,6 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/ports/json.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/certificate.h"
@@ -68,6 +69,14 @@ std::optional<std::string> why_host_must_stay(const Loaded& config, const std::s
     if (vm.value("host", "") == name || vm.value("target", "") == name)
       return name + " has VMs; first type: nemuri " +
              (state == "awake" ? "maintenance " : "recover ") + name;
+  if (state != "awake")
+    fmt::print(stderr, "{} does not answer, so nemuri cannot check that it has no VMs.\n", name);
+  for (const actors::Json& vm : status.value().value("shut_off", actors::Json::array()))
+    if (state == "awake" && vm.value("host", "") == name)
+      return fmt::format(
+          "{0} defines VMs that are shut off; to move them, type: nemuri maintenance {0} && nemuri "
+          "recover {0}",
+          name);
   return std::nullopt;
 }
 
@@ -80,6 +89,24 @@ std::optional<std::string> why_settings_need(const std::string& path, const std:
   if (std::get<Loaded>(read).drivers.wake.hosts.contains({name}))
     return "first delete the entry of " + name + " under `hosts` in " + path;
   return std::nullopt;
+}
+
+/// Returns whether the host had a line that was still valid.
+bool cancel_invitations(const Loaded& config, const std::string& host) {
+  const auto redis =
+      drivers::redis::endpoint_of_own(config.drivers.state_dir, config.drivers.redis.user);
+  const auto keys = drivers::redis::ask_once(
+      redis, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
+  if (!keys.ok()) return false;
+  bool found = false;
+  for (const drivers::redis::Value& key : keys.value().items) {
+    const auto saved = drivers::redis::ask_once(redis, {"GET", key.text});
+    drivers::Invitation invitation;
+    if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
+        invitation.host == host)
+      found = drivers::redis::ask_once(redis, {"DEL", key.text}).ok();
+  }
+  return found;
 }
 
 void forget_in_redis(const Loaded& config, const actors::HostId& host) {
@@ -115,8 +142,10 @@ int remove_host(const MemberOptions& options) {
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   const std::string &name = options.hosts.front(), &state_dir = config->drivers.state_dir;
+  const bool was_invited = cancel_invitations(*config, name);
+  if (was_invited) fmt::print(stderr, "The line for {} no longer works.\n", name);
   if (!config->drivers.wake.hosts.contains({name}))
-    return fail("host remove", "there is no host '" + name + "' in the pool");
+    return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
   auto why = why_host_must_stay(*config, name);
   if (!why) why = why_settings_need(options.config, name);
   if (why) return fail("host remove", *why);

@@ -129,6 +129,8 @@ int wait_until_done(const char* command, const HostOptions& options, LeftIn left
     const Left left = left_in(status.value(), options.hosts);
     if (!left.ok()) return fail(command, left.error().detail);
     if (left.value().empty()) return 0;
+    if (status.value().value("dry_run", false))
+      return fail(command, "this waits until the dry run ends: nemuri pool dry-run off");
     std::string text = fmt::format("{}", fmt::join(left.value(), "\n  "));
     if (const std::string why = status.value().value("why", ""); !why.empty())
       text += fmt::format("\n  the pool is {}: {}", status.value().value("state", ""), why);

@@ -90,7 +90,18 @@ bool Shadow::is_outdated(const actors::Pool& real) const {
          (run_->age >= kLongestRun || run_->copy.is_outdated(real));
 }
 
+// If a host has joined with its VMs, all VMs begin where they really are.
 void Shadow::begin_run(reactor::Instant now, const actors::Pool& real) {
+  std::set<actors::HostId> known = savings_.asleep;
+  for (const auto& [vm, host] : savings_.places)
+    known.insert(host);
+  const auto has_joined = [&](const auto& vm) {
+    return !savings_.places.contains(vm.first) && !known.contains(vm.second.actor.host());
+  };
+  if (std::ranges::any_of(real.vms, has_joined)) {
+    savings_.places.clear();
+    savings_.asleep.clear();
+  }
   run_.reset(new Run{PoolCopy{real}});
   const sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
   run_->simulation.emplace(

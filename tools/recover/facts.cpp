@@ -43,7 +43,7 @@ class Facts {
     std::ranges::sort(vm.copies, {}, &Seen::host);
     vm.name = actors::vm_word(name_of(one), one.vm);
     vm.work = work_on(pool_, one.vm, dead_);
-    vm.leaving = leaving_;
+    vm.leaving = was_left_behind(one.vm) ? std::nullopt : leaving_;
     vm.room = room_for(one);
     one.verdict = recover::judge(vm, question_.wishes);
     reserve(one);
@@ -54,6 +54,12 @@ class Facts {
     if (!one.definitions.empty()) return one.definitions.begin()->second.name;
     const auto& copies = pool_.inventory.at(one.vm).copies;
     return copies.empty() ? "" : copies.begin()->second.name;
+  }
+
+  // The VM stayed on a dead host, which has returned. That host is not being emptied.
+  bool was_left_behind(const VmId& vm) const {
+    const Definition* kept = definitions_.find(vm);
+    return !dead_ && kept && kept->outdated_on == kept->host;
   }
 
   void add_kept(Case& one, const Definition& kept) const {

@@ -45,8 +45,9 @@ class Judge {
     if (vm_.silent)
       return plan_.refuse(
           "may be on {0}, which does not answer. Repair or wake {0}. If it is off for "
-          "good, type `nemuri recover {0}`. If it is off and has no VMs, type `nemuri "
-          "maintenance --no-wait {0}`.",
+          "good, type `nemuri recover {0}`. If it is off, and you recover another host first, type "
+          "`nemuri "
+          "maintenance --no-wait {0}`, and try again.",
           vm_.silent->text);
     if (vm_.unlisted && complete_.empty() && !wishes_.host_is_off)
       return plan_.refuse(

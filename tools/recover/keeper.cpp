@@ -1,5 +1,6 @@
 #include "tools/recover/keeper.h"
 
+#include "actors/ports/text.h"
 #include "drivers/log.h"
 
 namespace recover {
@@ -14,6 +15,14 @@ bool is_out_of_reach(const Definition* kept, const actors::Pool& pool) {
   const actors::HostActor& host = pool.hosts.at(kept->host).actor;
   return host.record().is_dead() ||
          (!host.connected() && host.state() != actors::HostState::asleep);
+}
+
+std::optional<std::string> tie_of(const actors::Vm& vm) {
+  using enum actors::ports::Condition;
+  for (const actors::ports::ResourceStatus& one : vm.attachments.blockers)
+    if (one.condition == local_file || one.condition == local_device)
+      return "it has the local disk " + actors::in_quotes(one.resource.id);
+  return vm.unmovable;
 }
 
 }  // namespace
@@ -59,7 +68,7 @@ void Keeper::find_due(reactor::Instant now, const actors::Pool& pool) {
       continue;
     const auto known = pool.vms.find(id);
     due_[*host][id] = {id, vm.runs(),
-                       known == pool.vms.end() ? std::nullopt : known->second.unmovable};
+                       known == pool.vms.end() ? std::nullopt : tie_of(known->second)};
   }
 }
 
@@ -71,12 +80,14 @@ void Keeper::read(const HostId& host, const Wanted& wanted) {
     const Definition* kept = definitions_.find(wanted.vm);
     next->runs = wanted.runs;
     next->unmovable = kept && !wanted.runs ? kept->unmovable : wanted.unmovable;
-    if (kept && kept->outdated_on != host) next->outdated_on = kept->outdated_on;
+    if (kept && (kept->outdated_on != host || (kept->host == host && !wanted.runs)))
+      next->outdated_on = kept->outdated_on;
     put(wanted.vm, *std::move(next));
   });
 }
 
-// A VM is deleted if its host answers, and no host has it. A lost VM has an operation.
+// A VM is deleted if its host answers, and no host has it. A lost VM has an operation. The
+// definitions of a removed host stay, because they may be the last ones.
 void Keeper::forget_deleted(reactor::Duration wall, const actors::Pool& pool) {
   std::vector<VmId> deleted, expired;
   for (const auto& [vm, kept] : definitions_.all()) {
@@ -84,7 +95,8 @@ void Keeper::forget_deleted(reactor::Duration wall, const actors::Pool& pool) {
     if (is_known || (pool.hosts.contains(kept.host) && !pool.connected(kept.host) && !kept.gone_at))
       continue;
     if (!kept.gone_at) deleted.push_back(vm);
-    if (kept.gone_at && wall - *kept.gone_at > kDeletedStays) expired.push_back(vm);
+    if (kept.gone_at && wall - *kept.gone_at > kDeletedStays && pool.hosts.contains(kept.host))
+      expired.push_back(vm);
   }
   for (const VmId& vm : deleted) {
     Definition next = *definitions_.find(vm);
