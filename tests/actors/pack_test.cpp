@@ -499,15 +499,15 @@ TEST_CASE("pack: a VM that fills its host alone does not move to an equal host")
 
 TEST_CASE("pack: a forecast does not make an overload wait for a boot") {
   Settings settings = equal_hosts(3);
-  settings.power.max_cycles = 0;
+  settings.hosts[2].wake_methods = {"wol"};
   World world{settings};
+  world.hardware("h3").s3 = false;
   world.hardware("h3").resume_takes = 4min;
   world.add("a", "h1", 500);
   world.add("b", "h1", 300);
   world.add("c", "h2", 800);
-  world.run(5min);
-  world.give(input::WakeTestAsked{{HostId{"h3"}}});  // so that nemuri knows how slow it is
   world.run(1h);
+  REQUIRE_FALSE(world.up("h3"));
   world.vm("c").unmovable = "stays";
   world.load("c", 10);  // its history still says 0.8 cores
   world.load("b", 500);

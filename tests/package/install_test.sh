@@ -87,7 +87,11 @@ make_disk() {
     chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb || return 1
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
   printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
-  printf '#!/bin/sh\necho "Supports Wake-on: g"\n' >"$disk/usr/local/bin/ethtool"
+  cat >"$disk/usr/local/bin/ethtool" <<'END'
+#!/bin/sh
+echo "Supports Wake-on: g"
+ip -br link show eth0 | awk '{ print "Permanent address: " $3 }'
+END
   rm -f "$disk/etc/hostname"
   chmod +x "$disk/root/nemuri/tools/package" "$disk/usr/local/bin/ethtool"
 }

@@ -86,8 +86,7 @@ class TurningPoints final : public Planner {
     if (cluster.now() < repack_until_ && is_time_to_consolidate(cluster)) repack(cluster);
   }
 
-  // Sets `peaks_`, and returns for how many half hours they hold. They include the half hour after
-  // that, because its load may begin earlier and hide in an average.
+  // Sets `peaks_`, and returns for how many half hours they hold.
   std::int64_t forecast(ClusterView& cluster) {
     std::vector<actors::VmId> ids;
     std::vector<Day> profiles;
@@ -100,7 +99,7 @@ class TurningPoints final : public Planner {
     const std::size_t count = half_hours_to_next_turn(profiles);
     peaks_.clear();
     for (std::size_t i = 0; i < ids.size(); ++i)
-      peaks_[ids[i]] = {std::llround(Day{profiles[i][std::slice{0, count + 1, 1}]}.max())};
+      peaks_[ids[i]] = {std::llround(Day{profiles[i][std::slice{0, count, 1}]}.max())};
     return static_cast<std::int64_t>(count);
   }
 
