@@ -510,6 +510,7 @@ TEST_CASE("pack: a forecast does not make an overload wait for a boot") {
   REQUIRE_FALSE(world.up("h3"));
   world.vm("c").unmovable = "stays";
   world.load("c", 10);  // its history still says 0.8 cores
+  world.run(15s);
   world.load("b", 500);
   CHECK(world.run_until([&] { return world.place("a") != world.place("b"); }, 1min));
 }
