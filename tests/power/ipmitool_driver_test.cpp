@@ -54,7 +54,7 @@ TEST_CASE("ipmitool: power reading: what its own command prints") {
   CHECK(printed.find(" 300 Watts") != std::string::npos);
 }
 
-TEST_CASE("ipmitool: power reading: none for now, or none ever") {
+TEST_CASE("ipmitool: power reading: missing for a while, or not supported") {
   const SimBmc bmc;
   RunningLoop running;
   drivers::IpmiSettings settings = bmc.settings();

@@ -51,7 +51,7 @@ bool is_overloaded(const ClusterView& cluster, const HostView& host, const Limit
 HostViews hosts_in_use(ClusterView& cluster);
 /// The host's VMs that may move now, and have no move in this plan.
 VmViews movable_on(ClusterView& cluster, const HostView& host);
-/// Those of them whose move would relieve the host: idle VMs count only if it lacks memory.
+/// The movable VMs whose move would relieve the host. Idle VMs count only if it lacks memory.
 VmViews worth_moving(ClusterView& cluster, const HostView& host);
 
 /// Whether the filters allow the move. Does not check the room.
