@@ -193,9 +193,11 @@ PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
 
 // A host stays off if a person has shut it down, or if it went off while we watched. After a power
 // cut, its BMC is gone for a while or this controller is new, and then nemuri may wake the host. A
-// host with S3 may only have been suspended by somebody, with VMs on it.
+// host with S3 may only have been suspended by somebody, with VMs on it. If samples still arrive,
+// they come from another machine, and prove nothing about this one.
 PowerMachine::Next PowerMachine::found_off(const Turn& turn) {
-  const bool watched = turn.profile.powers_off() && heard_once() && waking_.turn_since() < since_;
+  const bool fell_silent = sampled_ && turn.now - *sampled_ >= turn.settings.unreachable_after;
+  const bool watched = turn.profile.powers_off() && fell_silent && waking_.turn_since() < since_;
   if (!stopped_ && !watched) return Step{asleep, {.code = power_asleep}};
   return Step{switched_off, {.code = vms_ > 0 ? went_off_in_use : went_off, .values = {vms_}}};
 }

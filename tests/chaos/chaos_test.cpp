@@ -112,6 +112,11 @@ TEST_CASE("chaos: Redis forgets a broken migration: the next controller asks the
     CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
 }
 
+TEST_CASE("chaos: another machine reports under the name of a host that is off: it can be woken") {
+  for (const std::int64_t number : {6'071, 7'155, 13'087})
+    CHECK(joined(run_chaos({number, kRate}).unsettled) == "");
+}
+
 TEST_CASE("chaos: overloads keep the only migration slot busy: a drain still gets its turn") {
   CHECK(joined(run_chaos({66'715, 12}).unsettled) == "");
 }
