@@ -82,8 +82,22 @@ void Executor::look_again() {
     findings_ = std::move(found);
     case_ = step_ = 0;
     if (findings_.declares_dead) declare_dead();
-    next();
+    if (std::ranges::all_of(findings_.cases, [this](auto& one) { return back_up(one); })) next();
   });
+}
+
+// A VM is created only after its definitions are gone. If that fails, the next try needs the file.
+bool Executor::back_up(const Case& one) {
+  const auto create = std::ranges::find(one.verdict.steps, Action::create, &Step::action);
+  if (create == one.verdict.steps.end() || create->from == HostId{}) return true;
+  Definition chosen = one.definitions.at(create->from);
+  if (const Definition* kept = tools_.definitions.find(one.vm)) {
+    chosen.outdated_on = kept->outdated_on;
+    chosen.unmovable = kept->unmovable;
+  }
+  const auto put = tools_.definitions.put(one.vm, std::move(chosen));
+  if (!put.ok()) end("No VM was touched, because " + put.error().detail + ".");
+  return put.ok();
 }
 
 // The controller forgets the host's VMs now. So the files must say which of them ran.

@@ -29,6 +29,7 @@ class Executor {
   void wait_until(std::function<bool()> is_so, std::string what, reactor::Instant limit, Done done);
   void look_again();
   void declare_dead();
+  bool back_up(const Case& one);
   void next();
   void step_ended(const Outcome& outcome);
   void note_new_host(const Case& one, const Step& step);
