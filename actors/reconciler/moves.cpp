@@ -129,12 +129,16 @@ bool Moves::is_blocked(const Move& move) const {
 }
 
 // A move that gets no room in time is refused, and the policy plans again. A move that has waited
-// through a pause is dropped.
+// through a pause is dropped. Room appears only on a host that has changed.
 void Moves::follow_deferred() {
   constexpr Duration kPause{2'000};
   for (DeferredMove& deferred : std::exchange(pool_.deferred, {})) {
-    const auto vm = pool_.vms.find(deferred.move.vm);
     const Host* to = pool_.find(deferred.move.to);
+    if (to && !to->queue.queued && context_.now < deferred.until) {
+      pool_.deferred.push_back(std::move(deferred));
+      continue;
+    }
+    const auto vm = pool_.vms.find(deferred.move.vm);
     if (vm == pool_.vms.end() || !to || vm->second.actor.state() != VmState::resting ||
         vm->second.actor.host() != deferred.from || context_.now > deferred.until + kPause)
       continue;
