@@ -35,6 +35,7 @@ enum class Shortage {
 /// The times in which a series was above a limit.
 struct Peaks {
   Mcores expected;      ///< the load above the limit that they let us expect, on average
+  Mcores possible;      ///< the same for a single peak that may return
   bool repeat = false;  ///< they come again and again, and have not stopped
   bool ended = false;   ///< at least one is over
 };
@@ -43,6 +44,7 @@ Peaks peaks_of(const Series& series, Mcores limit);
 class CostModel {
  public:
   CostModel(ClusterView& cluster, Shortage shortage);
+  Shortage shortage() const { return shortage_; }
 
   /// The cost of a host above its idle power. `times`: 1 adds `vms` to the host, -1 takes them
   /// away.
@@ -63,8 +65,9 @@ class CostModel {
 
   ClusterView& cluster_;
   Shortage shortage_;
-  std::int64_t core_ = 0;  ///< mW for each core that VMs lack
-  std::int64_t idle_ = 0;  ///< mW of an average host
+  std::int64_t core_ = 0;        ///< mW for each core that VMs lack
+  std::int64_t risk_pct_ = 100;  ///< how much a shortage counts that may come by chance
+  std::int64_t idle_ = 0;        ///< mW of an average host
 };
 
 }  // namespace actors

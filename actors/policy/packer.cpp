@@ -1,6 +1,7 @@
 #include "actors/policy/packer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "actors/ports/text.h"
 
@@ -10,6 +11,8 @@ namespace {
 
 // How many of the most promising candidates get an exact cost.
 constexpr std::size_t kTargetsTried = 3, kGroupsTried = 6, kKindsTried = 4;
+// In a large pool, the best of so many hosts with room is good enough. Kubernetes does the same.
+constexpr std::size_t kTargetsRated = 100;
 
 /// Calls `take` for the items in the order of their rank, until it returns false.
 template <class Rank, class Item>
@@ -24,7 +27,7 @@ void best_first(std::vector<std::pair<Rank, Item>>& items, const auto& take) {
 }  // namespace
 
 Packer::Packer(ClusterView& cluster, Shortage shortage)
-    : cluster_(cluster), model_(cluster, shortage), last_resort_(shortage == Shortage::present) {
+    : cluster_(cluster), model_(cluster, shortage) {
   for (HostView& host : cluster.hosts())
     if (host.is_in_use()) targets_.push_back(&host);
 }
@@ -69,9 +72,30 @@ bool Packer::allows(const Group& group, const HostView& to) const {
              group.vms, [&](const VmView* vm) { return cluster_.why_not(*vm, to).has_value(); });
 }
 
+// Rates the host that was opened last, and the next hosts after the group's own that have room.
+std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubtful_too) {
+  if (targets_.empty()) return std::nullopt;
+  std::vector<HostView*> hosts;
+  const auto add = [&](HostView* host) {
+    if (host != &group.host() && host->fits({group.cpu.now, group.memory}) &&
+        (doubtful_too || !is_doubtful(group, *host)))
+      hosts.push_back(host);
+  };
+  add(targets_.back());
+  const std::size_t others = targets_.size() - 1;
+  const std::size_t first = *group.host().host->position * others / cluster_.hosts().size();
+  for (std::size_t next = 0; next < others; ++next) {
+    add(targets_[first + next < others ? first + next : first + next - others]);
+    if (hosts.size() < kTargetsRated) continue;
+    if (const auto best = best_of(std::exchange(hosts, {}), group)) return best;
+  }
+  return best_of(hosts, group);
+}
+
 // Costs within a watt count as equal. Then the fullest host wins, so that others can be emptied.
 // VMs that lack CPU prefer a host that can take them at once.
-std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubtful_too) {
+std::optional<Packer::Target> Packer::best_of(const std::vector<HostView*>& hosts,
+                                              const Group& group) {
   constexpr std::int64_t kWatt = 1'000, kDelay = 20 * kWatt;
   using Rank = std::tuple<bool, std::int64_t, std::int64_t>;
   const Load need{group.cpu.now, group.memory};
@@ -81,9 +105,8 @@ std::optional<Packer::Target> Packer::best_target(const Group& group, bool doubt
     return Rank{is_doubtful(group, host), (milliwatts + delay) / kWatt, -host.fullness(need)};
   };
   std::vector<std::pair<Rank, HostView*>> candidates;
-  for (HostView* host : targets_) {
-    if (host == &group.host() || !host->fits(need)) continue;
-    if (!doubtful_too && is_doubtful(group, *host)) continue;
+  candidates.reserve(hosts.size());
+  for (HostView* host : hosts) {
     CpuDemand sum = host->cpu;
     sum.add(group.cpu);
     const std::int64_t more = model_.estimate(*host, sum) - model_.estimate(*host, host->cpu);
@@ -239,7 +262,7 @@ bool Packer::shed_to_spare(const Relief& relief) {
 
 void Packer::relieve(HostView& host, Motive motive, Duration horizon, const Why& why) {
   for (const bool doubtful_too : {false, true}) {
-    if (doubtful_too && !last_resort_) return;
+    if (doubtful_too && !is_last_resort()) return;
     const Relief relief{host, motive, horizon, why, doubtful_too};
     shed(relief);
     while (shed_to_spare(relief)) {
@@ -265,7 +288,7 @@ std::vector<HostView*> Packer::spare_kinds() const {
   for (HostView& host : cluster_.hosts()) {
     if (!host.wait || host.is_in_use() || std::ranges::count(opened, &host) > 0) continue;
     const HostActor& actor = host.host->actor;
-    const bool differs = has_rules || !actor.rejections().all().empty() || last_resort_;
+    const bool differs = has_rules || !actor.rejections().all().empty() || is_last_resort();
     const Kind kind{
         *host.wait,       host.refused_sleep,       actor.profile().next_cycle_at.has_value(),
         host.watts.idle,  host.watts.full,          host.capacity,

@@ -71,6 +71,7 @@ class Packer {
   bool is_doubtful(const Group& group, const HostView& to) const;
   bool allows(const Group& group, const HostView& to) const;
   std::optional<Target> best_target(const Group& group, bool doubtful_too);
+  std::optional<Target> best_of(const std::vector<HostView*>& hosts, const Group& group);
   void move(const Group& group, HostView& to, Motive motive, const Why& why);
   bool move_with_room(const Group& group, Motive motive, const Why& why);
   bool make_room(HostView& on, const Group& group, Motive motive);
@@ -78,9 +79,11 @@ class Packer {
   void shed(const Relief& relief);
   bool shed_to_spare(const Relief& relief);
 
+  /// The search is for an overload that nothing else has ended.
+  bool is_last_resort() const { return model_.shortage() == Shortage::present; }
+
   ClusterView& cluster_;
   CostModel model_;
-  bool last_resort_;                ///< the search is for an overload that nothing else has ended
   std::vector<HostView*> targets_;  ///< hosts in use, and opened ones
   Cost cost_;                       ///< the change by all moves so far
 };

@@ -121,6 +121,17 @@ TEST_CASE("pack: full: if a rule binds the cheapest VM, the next one leaves") {
   CHECK(only<Move>(bench.plan()).vm == vm_id("b"));
 }
 
+TEST_CASE("pack: full: in a large pool, the search goes on until a host is allowed") {
+  Bench bench = full_host();
+  for (int i = 2; i <= 250; ++i) {
+    const HostId host{"h" + std::to_string(i)};
+    bench.add(host);
+    bench.vm("on-" + host.text, host, 100);
+  }
+  bench.rule({.vms = {"a", "b"}, .hosts = {"h1", "h240"}});
+  CHECK(only<Move>(bench.plan()).to == HostId{"h240"});
+}
+
 TEST_CASE("pack: the overload ends while the target wakes: the VM stays") {
   Bench bench = full_host();
   bench.add(kSecond, HostState::asleep);
@@ -216,7 +227,7 @@ TEST_CASE("pack: what a VM usually needs counts, though it is idle now") {
   bench.vm("b", kSecond, 500);
   CHECK(bench.plan().empty());
   SUBCASE("known for long") {
-    bench.pool.hosts.at(kFirst).load.expect(vm_id("a"), {.known = Outlook::kAll, .usual = {500}});
+    bench.pool.hosts.at(kFirst).load.expect(vm_id("a"), {.known = Outlook::kAll, .usual = {700}});
     bench.goes_idle("a");
     CHECK(bench.plan().empty());
   }
