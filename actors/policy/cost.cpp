@@ -60,25 +60,31 @@ Peaks peaks_of(const Series& series, Mcores limit) {
     if (sum > 0) ++slots;
   }
   const bool goes_on = longest > 0 && pause <= longest * 3 / 2 + 2;
-  return {{(goes_on ? (sum - largest) / slots : 0) + highest / 4},
+  return {{goes_on ? (sum - largest) / slots : 0},
+          {highest / 4},
           goes_on,
           longest > 0 || (sum > 0 && pause > 0)};
 }
 
+// A shortage that comes by chance lasts until a host has woken. If hosts wake within seconds, most
+// of it never happens.
 CostModel::CostModel(ClusterView& cluster, Shortage shortage)
     : cluster_(cluster), shortage_(shortage) {
   std::int64_t full = 0, mcores = 0, hosts = 0;
+  bool slow = false;
   for (const HostView& host : cluster.hosts()) {
     if (host.capacity <= Mcores{}) continue;
     full += host.watts.full;
     idle_ += host.watts.idle;
     mcores += host.capacity.count;
+    slow = slow || (host.may_sleep && host.host->actor.profile().is_slow());
     ++hosts;
   }
   if (hosts == 0) return;
   idle_ = std::max<std::int64_t>(idle_ / hosts, 1'000);
   const std::int64_t of_core = std::max(full, hosts * idle_) * 1'000 / mcores;
   core_ = std::min(of_core * cluster.settings().pack_performance, kMostPrice);
+  risk_pct_ = slow ? 100 : 40;
 }
 
 Mcores CostModel::overload_limit(const HostView& host) const {
@@ -104,7 +110,7 @@ Cost CostModel::smooth(const HostView& host, const CpuDemand& cpu) const {
     out.shortage += price(cpu.now.count - std::min((host.most.cpu.count + 2 * limit) / 3, limit));
   if (shortage_ == Shortage::present) return out;
   const std::int64_t ucores = expected_excess(load + cpu.rise.count, cpu.variance, limit);
-  out.shortage += std::min(ucores, kMostMcores * 1'000) * core_ / 1'000'000;
+  out.shortage += std::min(ucores, kMostMcores * 1'000) * (core_ * risk_pct_ / 100) / 1'000'000;
   return out;
 }
 
@@ -131,7 +137,8 @@ Cost CostModel::of(const HostView& host, std::span<VmView* const> vms, std::int6
     for (std::size_t slot = 0; slot < sum.size(); ++slot)
       sum[slot] += own[slot] * static_cast<std::int32_t>(times);
   }
-  out.shortage += price(peaks_of(sum, overload_limit(host)).expected.count);
+  const Peaks peaks = peaks_of(sum, overload_limit(host));
+  out.shortage += price(peaks.expected.count + peaks.possible.count * risk_pct_ / 100);
   return out;
 }
 

@@ -62,17 +62,18 @@ TEST_CASE("history: its size is bounded, whatever the loads and the clock do") {
 }
 
 TEST_CASE("history: peaks that repeat count more than one, until they have stopped") {
-  const auto excess = [](const std::vector<std::size_t>& slots) {
-    return peaks_of(peaks_at(slots), {1'000}).expected;
+  const auto peaks = [](const std::vector<std::size_t>& slots) {
+    return peaks_of(peaks_at(slots), {1'000});
   };
-  CHECK(excess({}) == Mcores{});
-  CHECK(excess({325, 335, 345, 355}) > excess({355}));
-  CHECK(excess({225, 235, 245, 255}) == excess({355}));
-  CHECK(excess({355}) > Mcores{});
+  CHECK(peaks({}).possible == Mcores{});
+  CHECK(peaks({355}).possible > Mcores{});
+  CHECK(peaks({355}).expected == Mcores{});
+  CHECK(peaks({325, 335, 345, 355}).expected > Mcores{});
+  CHECK(peaks({225, 235, 245, 255}).expected == Mcores{});
   Series boot{};
   boot[350] = 2'000;
-  CHECK(peaks_of(boot, {1'000}).expected == Mcores{});
-  CHECK(peaks_of(peaks_at({345, 355}), {2'000}).expected == Mcores{});
+  CHECK(peaks_of(boot, {1'000}).possible == Mcores{});
+  CHECK(peaks_of(peaks_at({345, 355}), {2'000}).possible == Mcores{});
 }
 
 TEST_CASE("history: it follows a VM to another host, and survives a restart") {

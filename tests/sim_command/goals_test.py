@@ -69,7 +69,7 @@ class Goals(unittest.TestCase):
     @unittest.skipUnless(TRACES, "NEMURI_TRACES names no folder")
     def test_planetlab_equal(self):
         median = medians("planetlab_equal", "--no-baselines", "--set", f"trace={TRACES}/20110303.csv.gz")
-        self.assertLessEqual(median("energy_j") / 3.6e6, 150)
+        self.assertLessEqual(median("energy_j") / 3.6e6, 148)
         self.assertLessEqual(median("migrations"), 3000)
         self.assertLessEqual(median("slatah_pct"), 0.1)
 
