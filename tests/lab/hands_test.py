@@ -282,7 +282,7 @@ class Ends(ByHand):
         finally:
             self.lab("start-libvirtd", "h1")
         until(lambda: self.states("vm0").get("h1", "shut off") == "shut off", 90, "the source has no part of it")
-        until(lambda: self.seen().get("start") or "virsh start" in self.seen().get("why_not", ""), 60,
+        until(lambda: self.seen().get("start") or "; type `" in self.seen().get("why_not", ""), 60,
               "status says how to start it")
         return target
 

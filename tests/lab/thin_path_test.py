@@ -52,6 +52,7 @@ class ThinPath(PoolTest):
         self.wait(actor="vm", name="vm0", to="waiting", text="admission ticket", after=asks)
         back = self.wait(actor="vm", name="vm0", to="resting", after=asks)
         self.wait(actor="host", name="h2", to="asleep", after=back)
+        self.settled()  # on a busy machine, the migration itself can overload h1 once more
         self.assertEqual(self.lab.state_of("h2"), "asleep")
         self.assertEqual(self.lab("where", "vm0"), "h1")
         for vm in self.guests:

@@ -31,7 +31,7 @@ redis-password-file=/etc/nemuri/redis.password
 address=127.0.0.1
 suspend=sys
 """
-SETTINGS = {"pool": "s3", "startup_timeout": "1s", "libvirt": {"reconnect_longest": "1s"}}
+SETTINGS = {"pool": "s3", "startup_timeout": "1s"}
 
 
 class Guest:
@@ -230,6 +230,7 @@ class ByOrders(S3Test):
 
     def test_nobody_wakes_it_and_its_own_clock_does(self):
         self.wait(actor="host", name="s1", to="awake")
+        calls = self.bmc.calls()  # a slow boot gets more than one
         suspend = self.order("suspend", wake_after_ms=4000)
         self.reply("going_down", suspend)
         self.assertEqual(self.guest.ask("cat /sys/class/rtc/rtc0/wakealarm"), "")  # tried, and off
@@ -244,7 +245,7 @@ class ByOrders(S3Test):
         self.assertEqual(self.guest.ask("cat /sys/class/rtc/rtc0/wakealarm"), "")
         self.assertEqual(self.guest.ask("cat /sys/power/suspend_stats/success"), "1")
         self.memory_is_kept()
-        self.assertEqual(self.bmc.calls(), ["power on, it was off"])
+        self.assertEqual(self.bmc.calls(), calls)
         self.report(f"alarm in 4 s: back after {took:.2f} s, slept {slept:.2f} s")
 
     def test_what_cannot_go_well_is_refused_before_the_goodbye(self):
