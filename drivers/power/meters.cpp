@@ -62,7 +62,13 @@ void Meters::configure(const DriverSettings& settings) {
   for (const auto& [host, power] : settings.wake.hosts)
     for (const WakeMethodSettings& way : power.wake)
       if (energy.bmc && !targets_.contains(host.text)) add_bmc(host, way, energy.meter_every);
-  timer_.start({}, energy.meter_every);
+  every_ = energy.meter_every;
+  if (listener_ != nullptr) timer_.start({}, every_);
+}
+
+void Meters::watch(actors::ports::MeterListener& listener) {
+  listener_ = &listener;
+  timer_.start({}, every_);
 }
 
 void Meters::add(const std::vector<MeterSettings>& sharing, Duration every) {

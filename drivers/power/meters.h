@@ -15,7 +15,8 @@ class Meters final : public actors::ports::Meter {
   Meters(reactor::Loop& loop, PowerDriverFactory& ways)
       : loop_(loop), ways_(ways), timer_(loop, [this] { ask(); }) {}
 
-  void watch(actors::ports::MeterListener& listener) override { listener_ = &listener; }
+  /// No meter is asked before this call, so a standby leaves the BMCs alone.
+  void watch(actors::ports::MeterListener& listener) override;
   void configure(const DriverSettings& settings);
 
   /// Reads the power state of a host from its watts (`suspend.verify: watts`).
@@ -40,6 +41,7 @@ class Meters final : public actors::ports::Meter {
   actors::ports::MeterListener* listener_ = nullptr;
   std::map<std::string, Target> targets_;
   std::vector<std::unique_ptr<MeterSource>> sources_;
+  reactor::Duration every_{};
   reactor::Timer timer_;
 };
 
