@@ -51,16 +51,12 @@ bool waits_for_journal(const Effect& effect) {
 }  // namespace
 
 Controller::Controller(reactor::Scheduler& loop, Ports ports, ControllerSetup setup)
-    : loop_(loop), ports_(ports), setup_(std::move(setup)) {
-  start_run();
-}
-
-void Controller::start_run() {
-  ++runs_;
-  run_.reset(new Run{Reconciler{setup_.settings, setup_.policies},
-                     {std::to_string(setup_.wall_clock().count()), setup_.version}});
+    : loop_(loop),
+      ports_(ports),
+      setup_(std::move(setup)),
+      reconciler_(setup_.settings, setup_.policies),
+      journal_(std::to_string(setup_.wall_clock().count()), setup_.version) {
   keep_state(EntryKind::start);
-  next_clock_ = {};
 }
 
 void Controller::set_clock() {
@@ -72,8 +68,12 @@ void Controller::set_clock() {
 
 void Controller::save_histories() {
   const History& history = reconciler().pool().history;
-  if (std::exchange(run_->saved_slot, history.slot) == history.slot) return;
-  const ports::Writes writes = tables::save_histories(history, saved_[Table::histories]);
+  if (std::exchange(saved_slot_, history.slot) == history.slot) return;
+  save(tables::save_histories(history, saved_[Table::histories]));
+  save(tables::drop_holds(saved_[Table::holds], loop_.now(), since_1970()));
+}
+
+void Controller::save(const ports::Writes& writes) {
   if (!writes.empty()) commit(writes);
 }
 
@@ -81,21 +81,24 @@ void Controller::save_histories() {
 void Controller::put(Input input) {
   if (!std::holds_alternative<input::NewSettings>(input))
     std::visit([](auto& known) { clean_texts(known); }, input);
-  run_->inbox.push_back(std::move(input));
+  inbox_.push_back(std::move(input));
 }
 
 bool Controller::end_turn() {
-  if (run_->inbox.empty()) return false;
-  std::vector<Input> inputs = std::exchange(run_->inbox, {});
+  if (inbox_.empty()) return false;
+  std::vector<Input> inputs = std::exchange(inbox_, {});
   const reactor::Instant now = loop_.now();
-  const Turn turn = run_->reconciler.turn(now, inputs);
-  auto entry = run_->journal.turn(now, setup_.wall_clock(), std::move(inputs), turn);
+  const Turn turn = reconciler_.turn(now, inputs);
+  auto entry = journal_.turn(now, setup_.wall_clock(), std::move(inputs), turn);
   if (!entry) return true;
   for (const Change& change : entry->changes) {
     if (change.kind == ActorKind::migration && change.from != change.to) ++reached_[change.to];
     if (setup_.tail) setup_.tail(tail_line(*entry, change));
     if (setup_.changed) setup_.changed(change);
   }
+  if (leading_ && !entry->changes.empty())
+    save(tables::save_holds(entry->changes, reconciler_.pool(), saved_[Table::holds], now,
+                            since_1970()));
   keep(*std::move(entry));
   if (now >= next_state_) keep_state(EntryKind::snapshot);
   return true;
@@ -111,8 +114,7 @@ std::size_t Controller::migrations() const {
 
 void Controller::keep_state(EntryKind kind) {
   next_state_ = loop_.now() + reconciler().pool().settings.snapshot_every;
-  if (setup_.journaled)
-    keep(run_->journal.state(kind, loop_.now(), setup_.wall_clock(), reconciler()));
+  if (setup_.journaled) keep(journal_.state(kind, loop_.now(), setup_.wall_clock(), reconciler()));
 }
 
 // Effects with consequences, except an abort, wait until the turn is in the journal. If the journal
@@ -127,10 +129,10 @@ void Controller::keep(JournalEntry entry) {
 
 void Controller::write(ports::JournalFields fields, std::vector<Effect> deferred) {
   const auto entry = unconfirmed_.insert(unconfirmed_.end(), std::move(fields));
-  auto release = in_run([this, deferred = std::move(deferred)](const Result<StreamId>& result) {
+  auto release = [this, deferred = std::move(deferred)](const Result<StreamId>& result) {
     for (const Effect& effect : deferred)
       result.ok() ? carry(effect) : report(effect, input::Failure{Errc::busy, detail_of(result)});
-  });
+  };
   auto done = [this, entry, release = std::move(release)](const Result<StreamId>& result) {
     release(result);
     if (!result.ok()) keep_for_later(std::move(*entry));
@@ -168,7 +170,7 @@ void Controller::commit(const Result<ports::Writes>& writes, ports::Done<Unit> d
     saved_[table].erase(key);
     if (text) saved_[table][key] = table == Table::histories ? "" : *text;
   }
-  ports_.store.commit(writes.value(), in_run(std::move(done)));
+  ports_.store.commit(writes.value(), std::move(done));
 }
 
 std::optional<input::PauseAsked> Controller::saved_pause() {
@@ -191,19 +193,19 @@ void Controller::commands(std::vector<Input> inputs) {
 
 // Keeps the XML of the new VM. First drops the XML of VMs that no longer wait to be started.
 void Controller::create(input::CreateAsked vm, std::string xml) {
-  std::erase_if(run_->definitions, [this](const auto& kept) {
+  std::erase_if(definitions_, [this](const auto& kept) {
     return std::ranges::none_of(reconciler().pool().hosts, [&](const auto& host) {
       return host.second.to_start.contains(kept.first);
     });
   });
-  run_->definitions[vm.vm] = std::move(xml);
+  definitions_[vm.vm] = std::move(xml);
   command(std::move(vm));
 }
 
 // These functions are not in the header, because every use of an Input is slow to compile.
 void Controller::tick() {
   if (loop_.now() >= next_clock_) set_clock();
-  if (leading_ && run_->inbox.empty()) save_histories();
+  if (leading_ && inbox_.empty()) save_histories();
   put(input::Ticked{});
 }
 
@@ -240,26 +242,20 @@ void Controller::stats(ports::StatsBatch batch) {
                    batch.malformed, std::move(batch.samples)});
 }
 
-// After another leader, all that the reconciler knows may be outdated. A new reconciler then starts
-// as after a restart: it connects to the hosts, and adopts the saved migrations.
 void Controller::leading(ports::Leadership lead) {
   leading_ = true;
   saved_ = std::move(lead.tables);
   write_backlog();
-  if (lead.other_led && run_->has_led) {
-    for (const auto& [id, host] : reconciler().pool().hosts)
-      ports_.hypervisor.close(id);
-    start_run();
-  }
-  for (const VmId& vm : std::exchange(run_->to_drop, {}))
+  for (const VmId& vm : std::exchange(to_drop_, {}))
     carry_out(effect::DropDefinition{vm});
   input::Leading event{.epoch = lead.epoch, .moves = tables::moves(saved_[Table::migrations])};
   for (const auto& [key, source] : saved_[Table::snapshot_sources])
     if (const auto vm = VmId::parse(key)) event.snapshots.push_back(*vm);
-  if (!std::exchange(run_->has_led, true)) {
+  if (!std::exchange(has_led_, true)) {
     event.records = tables::records(saved_[Table::hosts], since_1970());
     event.pause = saved_pause();
     event.histories = tables::histories(saved_[Table::histories]);
+    event.holds = tables::holds(saved_[Table::holds], loop_.now(), since_1970());
   }
   for (auto& [vm, text] : saved_[Table::histories])
     text = std::string{};  // only the keys are needed from now on
@@ -286,7 +282,7 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
       [&](const effect::Act& it) { hypervisor.act(it, reporter(it)); },
       [&](const effect::Create& it) {
-        hypervisor.start(it.host, run_->definitions[it.vm], ports::Definition::add, reporter(it));
+        hypervisor.start(it.host, definitions_[it.vm], ports::Definition::add, reporter(it));
       },
       [&](const effect::Probe& it) { ports_.orders.give(it.host, it.command, [](const auto&) {}); },
       [&](const effect::WakeHost& it) {
@@ -309,25 +305,25 @@ void Controller::carry_out(const effect::ReadInfo& effect) {
   const auto done = [this, host = effect.host](const auto& result) {
     put(input::InfoRead{host, value_of(result)});
   };
-  ports_.store.read_info(effect.host, in_run(done));
+  ports_.store.read_info(effect.host, done);
 }
 
 // Only one poll runs at a time for each VM and host. Requests that arrive meanwhile cause a single
 // further poll, so that a flood of events does not cause a flood of polls.
 void Controller::carry_out(const effect::ReadStatus& effect) {
-  const auto [status, is_first] = run_->status_reads.try_emplace({effect.host, effect.vm}, false);
+  const auto [status, is_first] = status_reads_.try_emplace({effect.host, effect.vm}, false);
   status->second = !is_first;
   if (!is_first) return;
   const auto done = [this, effect](const auto& result) {
     put(input::StatusRead{effect.host, effect.vm, value_of(result)});
-    if (run_->status_reads.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
+    if (status_reads_.extract({effect.host, effect.vm}).mapped()) carry_out(effect);
   };
-  ports_.hypervisor.look_up(effect.host, effect.vm, in_run(done));
+  ports_.hypervisor.look_up(effect.host, effect.vm, done);
 }
 
 // Asks the hosts in turn. Searches are rare, and a host without a connection answers at once.
 void Controller::carry_out(const effect::Search& effect) {
-  const auto result = run_->searches.insert(run_->searches.end(), {effect.migration, {}});
+  const auto result = searches_.insert(searches_.end(), {effect.migration, {}});
   for (const HostId& host : effect.hosts)
     result->answers.push_back({host, std::nullopt});
   search(effect.vm, result, 0);
@@ -337,28 +333,28 @@ void Controller::search(const VmId& vm, std::list<input::Searched>::iterator res
                         std::size_t next) {
   if (next == result->answers.size()) {
     put(std::move(*result));
-    run_->searches.erase(result);
+    searches_.erase(result);
     return;
   }
   const auto done = [=, this](const auto& answer) {
     result->answers[next].status = value_of(answer);
     search(vm, result, next + 1);
   };
-  ports_.hypervisor.look_up(result->answers[next].host, vm, in_run(done));
+  ports_.hypervisor.look_up(result->answers[next].host, vm, done);
 }
 
 void Controller::carry_out(const effect::Inspection& effect) {
   const auto done = [this, host = effect.call.host](const auto& result) {
     put(input::Inspected{host, value_of(result)});
   };
-  ports_.hypervisor.inspect(effect.call, in_run(done));
+  ports_.hypervisor.inspect(effect.call, done);
 }
 
 void Controller::carry_out(const effect::ReadPower& effect) {
   const auto done = [this, host = effect.host](const auto& result) {
     put(input::PowerDone{host, value_of(result), detail_of(result)});
   };
-  ports_.wake.read(effect.host, in_run(done));
+  ports_.wake.read(effect.host, done);
 }
 
 // A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
@@ -373,16 +369,16 @@ void Controller::carry_out(const effect::SaveDefinition& effect) {
     };
     // Save the definition only if the migration is not over. Otherwise it would stay in Redis.
     if (!reconciler().pool().migrations.contains(effect.migration)) return;
-    run_->to_drop.erase(effect.move.vm);
+    to_drop_.erase(effect.move.vm);
     commit(tables::save_migration(effect.move, read.value().xml), kept);
   };
-  ports_.hypervisor.describe(effect.move.source, effect.move.vm, in_run(keep));
+  ports_.hypervisor.describe(effect.move.source, effect.move.vm, keep);
 }
 
 void Controller::carry_out(const effect::DropDefinition& effect) {
-  run_->to_drop.insert(effect.vm);
+  to_drop_.insert(effect.vm);
   commit(tables::drop_migration(effect.vm), [this, effect](const Result<Unit>& result) {
-    if (result.ok()) run_->to_drop.erase(effect.vm);
+    if (result.ok()) to_drop_.erase(effect.vm);
   });
 }
 
@@ -392,7 +388,7 @@ void Controller::carry_out(const effect::RestartVm& effect) {
     if (!xml.value()) return finish(Error{Errc::refused, "no definition is saved"});
     ports_.hypervisor.start(effect.host, *xml.value(), ports::Definition::leave, finish);
   };
-  ports_.store.read(Table::definitions, effect.vm.text(), in_run(start));
+  ports_.store.read(Table::definitions, effect.vm.text(), start);
 }
 
 void Controller::carry_out(const effect::SendCommand& effect) {
@@ -400,7 +396,7 @@ void Controller::carry_out(const effect::SendCommand& effect) {
     put(input::CommandSent{effect.host, effect.command.kind, value_of(result), detail_of(result),
                            effect.command.vm});
   };
-  ports_.orders.give(effect.host, effect.command, in_run(done));
+  ports_.orders.give(effect.host, effect.command, done);
 }
 
 void Controller::carry_out(const effect::SendAlert& effect) {
@@ -412,7 +408,7 @@ void Controller::carry_out(const effect::SendAlert& effect) {
 }
 
 ports::Done<Unit> Controller::reporter(const Effect& effect) {
-  return in_run([this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); });
+  return [this, effect](const Result<Unit>& result) { report(effect, failure_of(result)); };
 }
 
 // Tells the reconciler how a call ended, or that it was not made. Of an Act, it hears only the

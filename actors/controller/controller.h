@@ -55,8 +55,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   /// Starts no new migration and no sleep from now on; running migrations continue.
   void wind_down();
 
-  /// Do not keep the result: leading() may replace the reconciler.
-  const Reconciler& reconciler() const { return run_->reconciler; }
+  const Reconciler& reconciler() const { return reconciler_; }
   /// The pause as it is in the store. None: the store says nothing about it.
   std::optional<input::PauseAsked> saved_pause();
   /// The number of running migrations. Broken ones do not count, because they may wait for a
@@ -78,30 +77,9 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void blind(std::string why) override;
 
  private:
-  /// One reconciler, and all that ends with it.
-  struct Run {
-    Reconciler reconciler;
-    Journal journal;
-    bool has_led = false;
-    std::int64_t saved_slot = 0;  ///< History::slot when histories were last saved
-    std::vector<Input> inbox{};
-    std::map<VmId, std::string> definitions{};  ///< XML of the VMs to create
-    /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
-    std::map<std::pair<HostId, VmId>, bool> status_reads{};
-    std::list<input::Searched> searches{};
-    std::set<VmId> to_drop{};  ///< saved migrations whose deletion is not confirmed
-  };
-
-  /// Wrap each callback of a port in this, so that a new reconciler gets no answers to the old one.
-  auto in_run(auto done) {
-    return [this, run = runs_, done = std::move(done)](const auto& result) {
-      if (run == runs_) done(result);
-    };
-  }
-
-  void start_run();
   void set_clock();
   void save_histories();
+  void save(const ports::Writes& writes);
   void put(Input input);
   void keep(JournalEntry entry);
   void keep_state(EntryKind kind);
@@ -139,12 +117,19 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   reactor::Scheduler& loop_;
   Ports ports_;
   ControllerSetup setup_;
-  std::unique_ptr<Run> run_;
-  std::int64_t runs_ = 0;
+  Reconciler reconciler_;
+  Journal journal_;
+  std::vector<Input> inbox_;
+  std::map<VmId, std::string> definitions_;  ///< XML of the VMs to create
+  /// The running Hypervisor::look_up() calls. The value is true if the call must be repeated.
+  std::map<std::pair<HostId, VmId>, bool> status_reads_;
+  std::list<input::Searched> searches_;
+  std::set<VmId> to_drop_;       ///< saved migrations whose deletion is not confirmed
+  std::int64_t saved_slot_ = 0;  ///< History::slot when histories were last saved
   ports::Tables saved_;  ///< a copy of the short tables; nobody else writes them while we lead
   std::map<std::string, std::int64_t> reached_;
   std::list<ports::JournalFields> unconfirmed_;  ///< journal entries on their way to the store
-  bool leading_ = false;
+  bool leading_ = false, has_led_ = false;
   bool winding_down_ = false;
   bool lost_entries_ = false;                  ///< the backlog grew too long, and was dropped
   std::vector<ports::JournalFields> backlog_;  ///< journal entries that wait to be written

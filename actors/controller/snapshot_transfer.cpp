@@ -41,7 +41,7 @@ void Controller::read_snapshots(const VmId& vm, const ports::Done<VmSnapshots>& 
     done(Error{Errc::malformed,
                "snapshots:" + vm.text() + " in Redis is damaged; see docs/failures.md"});
   };
-  ports_.store.read(ports::Table::snapshots, vm.text(), in_run(parse));
+  ports_.store.read(ports::Table::snapshots, vm.text(), parse);
 }
 
 // Redis may still have snapshots that the VM's host did not accept. These stay saved, too.
@@ -60,7 +60,7 @@ void Controller::save_snapshots(const effect::SaveDefinition& effect, const VmSn
     const auto saved = [=, this](const Result<Unit>& result) {
       if (result.ok() || result.error().code != Errc::refused) put(input::SnapshotsSaved{vm});
       if (!result.ok() || !prepares(effect.migration)) return done(result);
-      ports_.hypervisor.remove_snapshots(source, vm, snapshots, in_run(removed));
+      ports_.hypervisor.remove_snapshots(source, vm, snapshots, removed);
     };
     const ports::Rows& sources = saved_[ports::Table::snapshot_sources];
     commit(tables::save_snapshots(sources, source, vm, merged(old.value(), snapshots)), saved);
@@ -78,7 +78,7 @@ void Controller::carry_out(const effect::RestoreSnapshots& effect) {
   read_snapshots(effect.vm, [=, this](const Result<VmSnapshots>& saved) {
     if (!saved.ok()) return done(saved.error());
     if (saved.value().empty()) return restored(Unit{});
-    ports_.hypervisor.restore_snapshots(effect.host, effect.vm, saved.value(), in_run(restored));
+    ports_.hypervisor.restore_snapshots(effect.host, effect.vm, saved.value(), restored);
   });
 }
 

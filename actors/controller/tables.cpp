@@ -14,6 +14,14 @@ using reactor::Result;
 
 constexpr auto kUntilResumed = "until resumed";
 
+namespace {
+
+reactor::Instant saved_time(const std::string& text, Duration ahead) {
+  return reactor::Instant{Duration{to_number(text).value_or(0)} - ahead};
+}
+
+}  // namespace
+
 input::HostRecords records(const Rows& hosts, Duration ahead) {
   input::HostRecords out;
   for (const auto& [host, text] : hosts)
@@ -29,7 +37,7 @@ std::vector<SavedMigration> moves(const Rows& migrations) {
 }
 
 input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead) {
-  const reactor::Instant until{Duration{to_number(text).value_or(0)} - ahead};
+  const reactor::Instant until = saved_time(text, ahead);
   if (until > now) return {true, until};
   return {text == kUntilResumed, std::nullopt};
 }
@@ -83,6 +91,38 @@ LoadHistories histories(const Rows& rows) {
   for (const auto& [key, text] : rows)
     if (LoadHistory one; VmId::parse(key) && from_json_text(text, one))
       out.emplace(*VmId::parse(key), std::move(one));
+  return out;
+}
+
+input::Holds holds(const Rows& rows, reactor::Instant now, Duration ahead) {
+  input::Holds out;
+  for (const auto& [key, text] : rows)
+    if (VmId::parse(key) && saved_time(text, ahead) > now)
+      out.emplace(*VmId::parse(key), saved_time(text, ahead));
+  return out;
+}
+
+// The usual hold of a VM that was just seen needs no row, because each controller gives it anew.
+Writes save_holds(const std::vector<Change>& changes, const Pool& pool, const Rows& saved,
+                  reactor::Instant now, Duration ahead) {
+  constexpr Duration kJitter{1'000};  // of `ahead`
+  Writes out;
+  for (const Change& change : changes) {
+    const auto id = change.kind == ActorKind::vm ? VmId::parse(change.id) : std::nullopt;
+    if (!id || !pool.vms.contains(*id) || change.from == name_of(VmState::unknown)) continue;
+    const reactor::Instant until = pool.vms.at(*id).actor.free_at();
+    const auto row = saved.find(change.id);
+    if (until > now && (row == saved.end() || until > saved_time(row->second, ahead) + kJitter))
+      out.push_back(
+          {Table::holds, change.id, std::to_string((until.time_since_epoch() + ahead).count())});
+  }
+  return out;
+}
+
+Writes drop_holds(const Rows& saved, reactor::Instant now, Duration ahead) {
+  Writes out;
+  for (const auto& [key, text] : saved)
+    if (saved_time(text, ahead) <= now) out.push_back({Table::holds, key});
   return out;
 }
 

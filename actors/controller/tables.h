@@ -4,7 +4,9 @@
 // clock minus the loop's clock.
 #pragma once
 
+#include "actors/messages/change.h"
 #include "actors/messages/input.h"
+#include "actors/pool/pool.h"
 #include "actors/ports/vm_snapshots.h"
 
 namespace actors::tables {
@@ -13,6 +15,8 @@ namespace actors::tables {
 input::HostRecords records(const ports::Rows& hosts, Duration ahead);
 std::vector<ports::SavedMigration> moves(const ports::Rows& migrations);
 LoadHistories histories(const ports::Rows& rows);
+/// Leaves out the holds that are over.
+input::Holds holds(const ports::Rows& rows, reactor::Instant now, Duration ahead);
 
 input::PauseAsked pause(const std::string& text, reactor::Instant now, Duration ahead);
 ports::Writes save_pause(const input::PauseAsked& pause, Duration ahead);
@@ -28,6 +32,12 @@ ports::Writes drop_migration(const VmId& vm);
 reactor::Result<ports::Writes> save_snapshots(const ports::Rows& sources, const HostId& source,
                                               const VmId& vm, const ports::VmSnapshots& snapshots);
 ports::Writes drop_snapshots(const VmId& vm);
+
+/// Saves the new holds of the VMs that have changed.
+ports::Writes save_holds(const std::vector<Change>& changes, const Pool& pool,
+                         const ports::Rows& saved, reactor::Instant now, Duration ahead);
+/// Deletes the holds that are over.
+ports::Writes drop_holds(const ports::Rows& saved, reactor::Instant now, Duration ahead);
 
 /// Saves one of twenty parts of the histories, so that each is saved every ten minutes. Deletes
 /// those of `saved` that `history` no longer has.

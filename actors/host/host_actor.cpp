@@ -245,6 +245,7 @@ void HostActor::release(const HostTurn& turn) {
 void HostActor::maintain(const HostTurn& turn, bool on, std::optional<Instant> until) {
   if (in_maintenance() != on || record_.maintenance_until() != until) {
     edit_record().maintain(on, until);
+    save_at_ = {};  // before the operator gets an answer
     update_profile(turn);
     report(turn, {on ? maintenance_begun : maintenance_over, {}, config_.name.text, {}, until});
   }

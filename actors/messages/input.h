@@ -315,6 +315,8 @@ struct PowerDone {
 };
 
 using HostRecords = std::map<HostId, SavedHost>;
+/// Until when the policy may not move each VM.
+using Holds = std::map<VmId, reactor::Instant>;
 
 /// This controller leads, and this is the content of the store. A reconciler gets `records`,
 /// `pause` and `histories` only once. After an interruption its own are the newest, and it saves
@@ -327,9 +329,11 @@ struct Leading {
   std::vector<VmId> snapshots{};  ///< the VMs that have saved snapshots
   std::optional<PauseAsked> pause{};
   LoadHistories histories{};
+  std::optional<Holds> holds{};
   static void fields(auto& archive, auto& self) {
     archive("epoch", self.epoch)("records", self.records)("moves", self.moves);
     archive("snapshots", self.snapshots)("pause", self.pause)("histories", self.histories);
+    archive("holds", self.holds);
   }
 };
 

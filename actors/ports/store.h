@@ -70,7 +70,8 @@ enum class Table {
   definitions,       ///< XML; has the same keys as `migrations`
   snapshot_sources,  ///< the host from which the VM's snapshots came
   snapshots,         ///< VmSnapshots; has the same keys as `snapshot_sources`
-  histories          ///< LoadHistory
+  histories,         ///< LoadHistory
+  holds              ///< until when the policy may not move the VM
 };
 using Rows = std::map<std::string, std::string>;
 using Tables = std::map<Table, Rows>;
@@ -85,8 +86,7 @@ using Writes = std::vector<Write>;
 /// What a controller learns when it begins to lead.
 struct Leadership {
   std::int64_t epoch = 0;
-  Tables tables{};         ///< without `definitions` and `snapshots`, which are long
-  bool other_led = false;  ///< the last leader was another controller
+  Tables tables{};  ///< without `definitions` and `snapshots`, which are long
 };
 
 class StoreListener {
@@ -96,7 +96,8 @@ class StoreListener {
   virtual void reply(Reply reply) = 0;
   /// The data that the host had written was deleted. `why` is for people.
   virtual void deleted(HostId host, std::string why) = 0;
-  /// This controller leads the pool now. Called again after each interruption.
+  /// This controller leads the pool now. Called again after each interruption, but never once
+  /// another controller has led, because all that this one knows may then be outdated.
   virtual void leading(Leadership lead) = 0;
   /// Redis is gone, or another controller leads the pool. `why` is for people.
   virtual void blind(std::string why) = 0;

@@ -116,7 +116,10 @@ void Discovery::at_home(const Host& host, const ports::DomainStatus& status) {
   if (!executes(status.state)) vm.manual_action = paused_by_owner;
   if (status.job == ports::Job::other) vm.manual_action = foreign_job_running;
   const bool moved = status.state == DomainState::running_migrated || entry(status.vm).operation;
-  vms_.tell(status.vm, Placed{host.name(), host.terms.stay, moved});
+  Placed placed{host.name(), host.terms.stay, moved};
+  if (holds_ && holds_->contains(status.vm))
+    placed.held_until = holds_->extract(status.vm).mapped();
+  vms_.tell(status.vm, placed);
   inspector_.judge(status.vm);
 }
 
@@ -224,6 +227,7 @@ std::optional<ReasonCode> Discovery::forget_report(const HostId& host, const VmI
 // know that one is over, the VM was lost while Redis was away.
 void Discovery::take(const input::Leading& event) {
   using enum Operation::Status;
+  if (event.holds) holds_ = event.holds;
   for (const VmId& vm : std::set{pool_.inventory.unfollowed()})
     if (entry(vm).is_inherited()) pool_.inventory.set_operation(vm, std::nullopt);
   for (const ports::SavedMigration& saved : event.moves) {

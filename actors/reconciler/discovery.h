@@ -34,7 +34,9 @@ class Discovery {
   /// Follows, closes or drops the saved migrations that this controller does not follow.
   void review_operations();
 
-  static void fields(auto& archive, auto& self) { archive("reported", self.reported_); }
+  static void fields(auto& archive, auto& self) {
+    archive("reported", self.reported_)("holds", self.holds_);
+  }
 
  private:
   const VmEntry& entry(const VmId& vm) const { return pool_.inventory.at(vm); }
@@ -57,6 +59,7 @@ class Discovery {
   Inspector& inspector_;
   Migrations& migrations_;
   std::map<VmId, std::map<HostId, ReasonCode>> reported_;  ///< only prevents repeated lines
+  std::optional<input::Holds> holds_;                      ///< of the last controller
 };
 
 }  // namespace actors

@@ -187,6 +187,8 @@ std::string metrics_of(const Controller& controller, const EnergyBooks& books,
   text.line("", std::to_string(turns.count));
   text.metric("nemuri_turn_seconds_total", "counter", "Time that these rounds took.");
   text.line("", thousandths(turns.nanoseconds / kMilli / kMilli));
+  text.metric("nemuri_slow_turns_total", "counter", "Rounds that took 50 ms or more.");
+  text.line("", std::to_string(turns.slow));
   add_migrations(text, controller);
   add_alerts(text, reconciler.alerts());
   add_hosts(text, pool, books);

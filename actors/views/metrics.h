@@ -11,6 +11,7 @@ namespace actors {
 /// The turns so far, and how long they took together.
 struct TurnTimes {
   std::int64_t count = 0, nanoseconds = 0;
+  std::int64_t slow = 0;  ///< turns of 50 ms or more
 };
 
 std::string metrics_of(const Controller& controller, const EnergyBooks& books,

@@ -96,7 +96,8 @@ void add_deferred_move(Json& out, const Pool& pool, const VmId& id) {
   }
 }
 
-Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
+Json vm_status(Instant now, const Reconciler& reconciler, const VmId& id, const Vm& vm) {
+  const Pool& pool = reconciler.pool();
   Json out{{"id", id.text()}, {"name", vm.name}, {"host", vm.actor.host().text}};
   if (const auto other = duplicate_on(pool.inventory.at(id))) out["also_on"] = other->text;
   out["state"] = name_of(vm.actor.state());
@@ -115,7 +116,7 @@ Json vm_status(Instant now, const Pool& pool, const VmId& id, const Vm& vm) {
     out["target"] = ends->target.text;
   if (known && host->second.actor.state() == HostState::switched_off)
     out["waits"] = {{"why", host->first.text + " is off, so the VM has stopped"}};
-  else if (known && host->second.actor.state() == HostState::unreachable)
+  else if (known && host->second.actor.state() == HostState::unreachable && !reconciler.blind())
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (vm.actor.state() == VmState::stranded)
     out["waits"] = {{"why", "the repair of its broken migration"}};
@@ -249,7 +250,8 @@ Json status_of(Instant now, const Reconciler& reconciler, const std::vector<Host
     vms.insert(pool.residents(id).begin(), pool.residents(id).end());
   }
   for (const VmId& id : vms)
-    if (pool.vms.contains(id)) out["vms"].push_back(vm_status(now, pool, id, pool.vms.at(id)));
+    if (pool.vms.contains(id))
+      out["vms"].push_back(vm_status(now, reconciler, id, pool.vms.at(id)));
   return out;
 }
 
@@ -263,7 +265,7 @@ Json status_of(Instant now, const Reconciler& reconciler) {
   for (const InactiveVm& vm : inactive_vms(pool))
     out["shut_off"].push_back(inactive_status(pool, vm));
   for (const auto& [id, vm] : pool.vms)
-    out["vms"].push_back(vm_status(now, pool, id, vm));
+    out["vms"].push_back(vm_status(now, reconciler, id, vm));
   for (const auto& [id, migration] : pool.migrations)
     out["migrations"].push_back(migration_status(now, pool, migration));
   for (const VmId& id : pool.inventory.unfollowed())

@@ -138,6 +138,7 @@ VmActor::Next VmActor::placed(const Turn& turn, const Placed& event) {
   host_ = event.host;
   terms_ = event.terms;
   if (!first || event.moved) hold(turn);
+  hold_until_ = std::max(hold_until_, event.held_until);
   if (first) since_ = turn.now;
   if (first) return Step{state_, {.code = first_seen, .about = host_.text}};
   average_.reset();

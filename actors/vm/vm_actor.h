@@ -28,7 +28,8 @@ struct StayTerms {
 struct Placed {  ///< libvirt shows the VM there, but not by a migration of ours
   HostId host;
   StayTerms terms;
-  bool moved = false;  ///< the VM may have just migrated, so its hold begins now
+  bool moved = false;             ///< the VM may have just migrated, so its hold begins now
+  reactor::Instant held_until{};  ///< by an earlier controller
 };
 struct Movable {  ///< says whether the VM can move (no `why_not`: it can); may be repeated
   std::optional<Reason> why_not;

@@ -128,7 +128,7 @@ enum class FaultKind {
   redis_gone,
   redis_emptied,      ///< Redis is gone, and comes back without data
   controller_killed,  ///< the controller is killed; it restarts when the fault ends
-  lease_lost,         ///< another controller leads, but does nothing
+  lease_lost,         ///< the controller is cut off from Redis; a standby takes over after 5 s
   shutdown_hangs,     ///< a shutdown of the host does not end before the fault does
   switched_off        ///< a person shuts the host down, and switches it on when the fault ends
 };

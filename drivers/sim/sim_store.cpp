@@ -56,6 +56,8 @@ void SimStore::tell(actors::ports::StoreListener& listener) {
   listener_ = &listener;
   ++epoch_;
   said_blind_ = leads_ = false;
+  if (std::exchange(isolated_at_, std::nullopt)) was_cut_off_ = cut_off();
+  delivered_ = stats_.size();
   rewind();
   loop_.after(kLeaseTaken, [this, epoch = epoch_] {
     if (epoch == epoch_) lead();
@@ -72,16 +74,10 @@ void SimStore::lead() {
   if (cut_off()) return;
   said_blind_ = false;
   leads_ = true;
-  if (other_led_) {
-    ++takeovers_;
-    epoch_ += 2;
-    delivered_ = stats_.size();
-    rewind();
-  }
   actors::ports::Tables tables = tables_;
   tables.erase(Table::definitions);
   tables.erase(Table::snapshots);
-  listener_->leading({epoch_, std::move(tables), std::exchange(other_led_, false)});
+  listener_->leading({epoch_, std::move(tables)});
   deliver();
 }
 
@@ -216,7 +212,9 @@ void SimStore::write(HostInfo info) {
 }
 
 void SimStore::check() {
-  if (faults_.now(FaultKind::lease_lost)) other_led_ = true;
+  const bool isolating = faults_.now(FaultKind::lease_lost);
+  if (std::exchange(isolating_, isolating) != isolating)
+    isolated_at_ = isolating ? std::optional{loop_.now()} : std::nullopt;
   const bool was_gone = std::exchange(was_gone_, gone());
   const bool was_cut_off = std::exchange(was_cut_off_, cut_off());
   if ((was_gone && !gone()) || (was_cut_off && !cut_off())) come_back();
@@ -225,8 +223,12 @@ void SimStore::check() {
   loop_.after(kGoneNoticed, [this] {
     if (cut_off() && !std::exchange(said_blind_, true))
       listener_->blind(gone() ? "Redis does not answer: connection refused"
-                              : "pool is led by another controller");
+                              : "Redis does not answer: no route");
   });
+}
+
+std::optional<Duration> SimStore::isolated_for() const {
+  return isolated_at_ ? std::optional{loop_.now() - *isolated_at_} : std::nullopt;
 }
 
 void SimStore::come_back() {

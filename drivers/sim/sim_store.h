@@ -39,10 +39,10 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
                  actors::ports::Done<actors::ports::HostInfo> done) override;
   /// True if the controller has the lease and knows it. Only then can it write.
   bool leads() const { return leads_ && !cut_off(); }
-  /// Writes without the lease, as another controller would.
+  /// Writes without the lease, as an earlier controller did.
   void apply(const actors::ports::Writes& writes);
-  /// How often the controller has got the lease back from another one.
-  std::int64_t takeovers() const { return takeovers_; }
+  /// The time since the controller was cut off from a Redis that others reach. None: it is not.
+  std::optional<Duration> isolated_for() const;
 
   // What the agents write.
   void add(actors::ports::HostSample sample) override;
@@ -73,7 +73,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
                                                  const actors::StreamId& last) const;
 
  private:
-  bool cut_off() const { return gone() || faults_.now(FaultKind::lease_lost); }
+  bool cut_off() const { return gone() || isolated_at_; }
   struct Stored {
     std::pair<std::int64_t, std::int64_t> id;
     actors::ports::HostSample sample;
@@ -90,8 +90,9 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
   const Duration wall_;
   actors::ports::StoreListener* listener_ = nullptr;
   bool said_blind_ = false, was_gone_ = false, was_cut_off_ = false;
-  bool leads_ = false, other_led_ = false;
-  std::int64_t epoch_ = 0, takeovers_ = 0;
+  bool leads_ = false, isolating_ = false;
+  std::optional<reactor::Instant> isolated_at_;
+  std::int64_t epoch_ = 0;
   /// The journal has its own ids, so that a run is the same with and without a journal.
   std::pair<std::int64_t, std::int64_t> last_id_{}, last_journal_id_{};
   std::vector<Entry> journal_;

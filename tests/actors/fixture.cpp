@@ -18,7 +18,8 @@ struct World::Run final : drivers::sim::AgentOutlet {
   /// Adds the quirks to the answers that the controller gets.
   struct QuirkyPorts final : experiments::PortsOfOneStart {
     QuirkyPorts(Run& of, drivers::sim::Models& to)
-        : PortsOfOneStart({to.hypervisor(), to.wake(), to.orders(), to.store()}, *of.referee),
+        : PortsOfOneStart(of.loop, {to.hypervisor(), to.wake(), to.orders(), to.store()},
+                          *of.referee),
           run(of) {}
 
     void open(const HostId& host, const std::string& uri) override {

@@ -1,21 +1,19 @@
-// A controller loses the lease or Redis, and leads again.
-#include "actors/controller/tables.h"
+// A controller loses Redis. It leads again, or a standby takes over.
 #include "tests/actors/pools.h"
 
 using namespace actors;
 
-TEST_CASE("takeover: another leader began a maintenance and a pause: both stay") {
+TEST_CASE("takeover: the old leader began a maintenance and a pause: both stay") {
   World world{pool_of(1, 1)};
   world.add("a", "wh1");
   world.run(15s);
+  world.give(input::MaintenanceAsked{{"s1"}});
+  world.give(input::PauseAsked{});
+  world.run(1s);
   world.fail("", FaultKind::lease_lost);
-  HostRecord record;
-  record.maintain(true, {});
-  world.models().store().apply({{ports::Table::hosts, "s1", SavedHost{record}.to_text({})}});
-  world.models().store().apply(tables::save_pause({}, {}));
-  world.give(input::HostReleased{{"s1"}});  // it has not noticed yet, and tries to save its record
+  world.give(input::MaintenanceAsked{{"s1"}, false});  // it has not noticed yet, and tries to save
   world.run(5s);
-  world.mend("", FaultKind::lease_lost);
+  world.run_without_controller(0s);
   for (int start = 0; start < 2; ++start) {
     world.run(15s);
     CHECK(world.seen("s1").actor.in_maintenance());
@@ -26,16 +24,16 @@ TEST_CASE("takeover: another leader began a maintenance and a pause: both stay")
   }
 }
 
-TEST_CASE("takeover: the new reconciler adopts a migration, and gets no answer to the old call") {
+TEST_CASE("takeover: the standby adopts a migration") {
   World world{pool_of(1, 1), 10s};
   world.add("a", "wh1", 950);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.fail("", FaultKind::lease_lost);
   world.run(2s);
-  world.mend("", FaultKind::lease_lost);
+  world.run_without_controller(0s);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 30s));
   world.check_replays();
-  CHECK(world.migrations().size() == 1);
+  CHECK(world.migrations().empty());  // it has not begun one of its own
   CHECK(world.models().store().moves().empty());
   std::string inputs;
   for (const auto& [id, fields] : world.models().store().journal())
@@ -43,6 +41,23 @@ TEST_CASE("takeover: the new reconciler adopts a migration, and gets no answer t
       if (name == "inputs") inputs += text;
   CHECK(inputs.find(input::DefinitionDone::kKind) != inputs.npos);
   CHECK(inputs.find(input::MigrateDone::kKind) == inputs.npos);
+}
+
+TEST_CASE("takeover: a VM that an operator has moved stays for its whole hold") {
+  Settings settings = pool_of(1, 1);
+  settings.hold_manual = 10min;
+  World world{settings};
+  world.add("a", "wh1", 10);
+  world.run(15s);
+  world.give(input::MoveAsked{vm_id("a"), {"s1"}});
+  REQUIRE(world.run_until([&] { return world.out("a"); }));
+  world.run(1s);
+  world.run_without_controller(5s);
+  world.run(9min);
+  CHECK(world.out("a"));
+  world.run(2min);
+  CHECK(world.parked("a"));
+  world.check_replays();
 }
 
 TEST_CASE("takeover: Redis lost its data, and nobody else led: the controller fills it again") {

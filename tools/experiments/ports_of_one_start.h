@@ -15,14 +15,21 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
                         public actors::ports::AgentCommands,
                         public actors::ports::Store {
  public:
-  PortsOfOneStart(actors::Ports to, Referee& referee) : to_(to), referee_(referee) {}
+  PortsOfOneStart(reactor::Scheduler& loop, actors::Ports to, Referee& referee)
+      : loop_(loop), to_(to), referee_(referee) {}
+
+  /// Another controller has taken over. This one still reaches the hosts, but not Redis. The model
+  /// of libvirt has a single client, so it shares the connections of the new controller.
+  void isolate() { isolated_ = true; }
 
   actors::Ports ports() { return {*this, *this, *this, *this}; }
 
   void open(const actors::HostId& host, const std::string& uri) override {
-    to_.hypervisor.open(host, uri);
+    if (!isolated_) to_.hypervisor.open(host, uri);
   }
-  void close(const actors::HostId& host) override { to_.hypervisor.close(host); }
+  void close(const actors::HostId& host) override {
+    if (!isolated_) to_.hypervisor.close(host);
+  }
   void look_up(const actors::HostId& host, const actors::VmId& vm,
                actors::ports::Done<actors::ports::DomainStatus> done) override {
     to_.hypervisor.look_up(host, vm, guard(std::move(done)));
@@ -71,23 +78,28 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
   }
   void give(const actors::HostId& host, const actors::ports::AgentCommand& command,
             actors::ports::Done<actors::CommandId> done) override {
+    if (isolated_) return refuse(std::move(done));
     referee_.check_agent_command(host, command);
     to_.orders.give(host, command, guard(std::move(done)));
   }
   void append(const actors::ports::JournalFields& entry,
               actors::ports::Done<actors::StreamId> done) override {
+    if (isolated_) return refuse(std::move(done));
     to_.store.append(entry, guard(std::move(done)));
   }
   void commit(const actors::ports::Writes& writes,
               actors::ports::Done<reactor::Unit> done) override {
+    if (isolated_) return refuse(std::move(done));
     to_.store.commit(writes, guard(std::move(done)));
   }
   void read(actors::ports::Table table, const std::string& key,
             actors::ports::Done<std::optional<std::string>> done) override {
+    if (isolated_) return refuse(std::move(done));
     to_.store.read(table, key, guard(std::move(done)));
   }
   void read_info(const actors::HostId& host,
                  actors::ports::Done<actors::ports::HostInfo> done) override {
+    if (isolated_) return refuse(std::move(done));
     to_.store.read_info(host, guard(std::move(done)));
   }
 
@@ -99,6 +111,15 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
     };
   }
 
+  template <class T>
+  void refuse(actors::ports::Done<T> done) {
+    loop_.post([done = guard(std::move(done))] {
+      done(reactor::Error{reactor::Errc::unreachable, "Redis does not answer"});
+    });
+  }
+
+  reactor::Scheduler& loop_;
+  bool isolated_ = false;
   actors::Ports to_;
   Referee& referee_;
   std::shared_ptr<char> alive_ = std::make_shared<char>();

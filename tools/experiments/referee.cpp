@@ -172,8 +172,6 @@ void Referee::check_agent_command(const HostId& host, const actors::ports::Agent
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.
 void Referee::check(const actors::Reconciler& reconciler) {
-  const std::int64_t takeovers = models_.store().takeovers();
-  if (std::exchange(takeovers_, takeovers) != takeovers) controller_starts();
   for (const VmId& vm : std::exchange(leaving_, {})) {
     if (reconciler.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
     check_ticket(reconciler.pool(), vm);

@@ -66,7 +66,7 @@ class Referee final : private sim::WorldListener {
   std::vector<actors::VmId> leaving_;  ///< VMs that began to wait or to move in this turn
   std::map<actors::HostId, std::set<actors::VmId>> tickets_;  ///< some may be returned by now
   std::vector<std::string> broken_;
-  std::int64_t migrations_ = 0, suspends_ = 0, takeovers_ = 0;
+  std::int64_t migrations_ = 0, suspends_ = 0;
 };
 
 }  // namespace experiments

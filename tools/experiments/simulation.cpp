@@ -12,6 +12,7 @@ using namespace drivers::sim;
 namespace {
 
 constexpr Duration kStatsKept{3'600'000};  // conf.yaml: redis.keep
+constexpr Duration kLease{5'000};          // conf.yaml: redis.lease
 constexpr Duration kRecordEvery{1'000};
 
 /// True if a new reconciler starts in this scenario. It then reads the last samples again.
@@ -37,23 +38,29 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
   }
   models_.on_controller([this] { kill_controller(); }, [this] { start_controller(); });
   start_controller();
-  models_.start(relay_);
+  models_.start(*this);
   tick();
 }
 
 // A new controller knows only its settings and what it reads from Redis and libvirt.
 void Simulation::start_controller() {
   referee_.controller_starts();
-  ports_.emplace(
-      actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.store()},
+  ports_ = std::make_unique<PortsOfOneStart>(
+      loop_, actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.store()},
       referee_);
+  const auto if_current = [this, start = ++starts_](auto use) {
+    return [this, start, use](const auto& line) {
+      if (start == starts_) use(line);
+    };
+  };
   actors::ControllerSetup setup{.settings = settings_,
                                 .version = "sim",
                                 .wall_clock = [this] { return models_.store().wall_clock(); },
-                                .tail = options_.tail,
+                                .tail = {},
                                 .journaled = options_.journal,
-                                .changed = [this](const auto& line) { read(line); },
+                                .changed = if_current([this](const auto& line) { read(line); }),
                                 .policies = options_.policies};
+  if (options_.tail) setup.tail = if_current(options_.tail);
   controller_ = std::make_unique<actors::Controller>(loop_, ports_->ports(), std::move(setup));
   relay_.set(controller_.get(), controller_.get());
   running_ = true;
@@ -76,7 +83,38 @@ void Simulation::kill_controller() {
   models_.hypervisor().client_ended();
 }
 
+// The old leader ends as soon as it reaches Redis again, and sees that another one has led.
+void Simulation::play_standby() {
+  if (!models_.faults().now(FaultKind::lease_lost)) return old_.reset();
+  if (!running_ || models_.store().gone() || models_.store().isolated_for() < kLease) return;
+  ports_->isolate();
+  old_ = {std::move(ports_), std::move(controller_)};
+  models_.hypervisor().client_ended();
+  start_controller();
+}
+
+void Simulation::connected(const HostId& host, actors::ports::HostDomains status) {
+  if (old_) old_->controller->connected(host, status);
+  relay_.connected(host, std::move(status));
+}
+
+void Simulation::disconnected(const HostId& host, std::string why) {
+  if (old_) old_->controller->disconnected(host, why);
+  relay_.disconnected(host, std::move(why));
+}
+
+void Simulation::domain_event(actors::ports::EventReport domain_event) {
+  if (old_) old_->controller->domain_event(domain_event);
+  relay_.domain_event(std::move(domain_event));
+}
+
+void Simulation::stats(actors::ports::MigrationStats stats) {
+  relay_.stats(std::move(stats));
+}
+
 void Simulation::tick() {
+  play_standby();
+  if (old_) old_->controller->tick();
   if (running_) controller_->tick();
   loop_.after(reactor::kTickPeriod, [this] { tick(); });
 }
@@ -87,6 +125,7 @@ void Simulation::run_until(Instant end) {
   while (loop_.next() && *loop_.next() <= end) {
     loop_.run_until(*loop_.next());
     if (running_) controller_->end_turn();
+    if (old_) old_->controller->end_turn();
     referee_.check(controller_->reconciler());
     record();
   }

@@ -27,7 +27,7 @@ struct SimulationOptions {
   std::function<void(const actors::Change&)> changed{};  ///< each line of the tail
 };
 
-class Simulation {
+class Simulation final : private actors::ports::HypervisorListener {
  public:
   explicit Simulation(const sim::Scenario& scenario, SimulationOptions options = {});
 
@@ -41,6 +41,19 @@ class Simulation {
   const Referee& referee() const { return referee_; }
 
  private:
+  /// A controller that a standby has replaced, and that has not heard of it yet.
+  struct OldLeader {
+    std::unique_ptr<PortsOfOneStart> ports;
+    std::unique_ptr<actors::Controller> controller;
+  };
+
+  // Both controllers get the events of libvirt.
+  void connected(const actors::HostId& host, actors::ports::HostDomains status) override;
+  void disconnected(const actors::HostId& host, std::string why) override;
+  void domain_event(actors::ports::EventReport domain_event) override;
+  void stats(actors::ports::MigrationStats stats) override;
+
+  void play_standby();
   void start_controller();
   void read(const actors::Change& line);
   void kill_controller();
@@ -53,8 +66,10 @@ class Simulation {
   sim::Models models_;
   Referee referee_;
   actors::ports::Relay relay_;
-  std::optional<PortsOfOneStart> ports_;
+  std::unique_ptr<PortsOfOneStart> ports_;
   std::unique_ptr<actors::Controller> controller_;
+  std::optional<OldLeader> old_;
+  std::int64_t starts_ = 0;
   bool running_ = false;
   std::optional<Recorder> recorder_;
   reactor::Instant next_record_{};

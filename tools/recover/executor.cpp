@@ -114,14 +114,13 @@ void Executor::declare_dead() {
   say(host.text + " counts as dead. If it returns, type `nemuri recover " + host.text + "`.");
 }
 
-// After another leader, the controller has a new reconciler that knows nothing of this recovery.
 void Executor::next() {
   const auto& cases = findings_.cases;
   for (; case_ < cases.size() && step_ >= cases[case_].verdict.steps.size(); step_ = 0)
     ++case_;
   if (case_ == cases.size()) return end();
   const Case& one = cases[case_];
-  if (tools_.controller.reconciler().blind() || !tools_.pool().in_recovery.contains(one.vm))
+  if (tools_.controller.reconciler().blind())
     return end("The controller has stopped leading the pool. Try again when it leads.");
   take(one, one.verdict.steps[step_], [this](const Outcome& outcome) { step_ended(outcome); });
 }
