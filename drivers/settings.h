@@ -17,10 +17,10 @@
 namespace drivers {
 
 struct RedisSettings {
-  std::string url;  ///< rediss:, tcp: or unix:; empty: nemuri starts its own redis-server
+  std::string url;  ///< see redis::parse_url(); empty: nemuri starts its own redis-server
   std::string user = "nemuri-controller";  ///< in nemuri's own Redis, nemuri creates it
   std::string password_file;               ///< password file for the Redis at `url`; mode 0600
-  std::string listen;  ///< host:port of nemuri's own Redis, for agents; empty: unix socket only
+  std::string listen;  ///< HOST:PORT of each controller's proxy, with commas; empty: no proxy
   reactor::Duration keep{3'600'000};
   std::int64_t keep_bytes = 256LL * 1024 * 1024;
   std::int64_t journal_keep_entries = 1'000'000;

@@ -97,6 +97,7 @@ std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader&
     reader.fault(root.Mark(), "", "is not a list of `key: value` lines");
   if (reader.any_fault()) return std::move(reader).take_faults();
   loaded.warnings = reader.warnings();
+  loaded.text = text;
   return loaded;
 }
 

@@ -24,7 +24,8 @@ using Faults = std::vector<Fault>;  ///< sorted by line and column
 struct Loaded {
   actors::Settings settings;
   DriverSettings drivers;
-  Faults warnings{};  ///< about old names
+  Faults warnings{};   ///< about old names
+  std::string text{};  ///< of the file
 };
 
 std::vector<actors::HostId> host_names(const Loaded& config);

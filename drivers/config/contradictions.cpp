@@ -57,8 +57,8 @@ std::vector<Rule> of_times(const Loaded& in) {
 
 std::vector<Rule> of_redis(const RedisSettings& redis) {
   return {{{"redis.listen", "redis.url"},
-           !redis.url.empty() && !redis.listen.empty(),
-           "belongs to nemuri's own Redis, but redis.url names another one; remove one of the two"},
+           redis.url.empty() && redis.listen.find(',') != std::string::npos,
+           "names several controllers, but they need a common Redis; see docs/standby.md"},
           {{"redis.password_file", "redis.url"},
            redis.url.empty() && !redis.password_file.empty(),
            "belongs to the Redis of redis.url, which is not set; nemuri's own Redis makes its "

@@ -256,31 +256,35 @@ Table alerts(actors::AlertSettings& a, AlertCommand& c) {
 }
 
 Table redis(RedisSettings& r) {
-  return {{"redis.listen", Text{&r.listen, bad_listen_address},
-           "HOST:PORT on which the controller accepts agents (TLS). Empty: only this machine.",
-           kRestart},
-          {"redis.url", Text{&r.url, bad_redis_url},
-           "Empty: nemuri starts its own Redis. Otherwise your Redis 7 or later: "
-           "`rediss://HOST:PORT` (the machines must trust its CA), `tcp://HOST:PORT` or "
-           "`unix:/PATH`. Read [security.md](security.md) first: one compromised host can block "
-           "your Redis. You may switch off its user `default`, but leave it the rights `~* &* "
-           "+@all`. Otherwise Redis 7.0 can lose data when it restarts.",
-           kRestart},
-          {"redis.user", Text{&r.user, bad_name}, "User for `url`.", kRestart},
-          {"redis.password_file", Text{&r.password_file, bad_path},
-           "Password for `url`; mode 0600.", kRestart},
-          {"redis.keep", time(r.keep, kMinute, 30 * kDay),
-           "How long samples are kept. Only `nemuri replay` needs old samples.", kRestart},
-          {"redis.keep_bytes", bytes(r.keep_bytes, 16 * kMebi, 1'024 * kGibi),
-           "Memory for samples, in equal shares for all hosts. A host with 20 VMs writes about 1 "
-           "KiB each second.",
-           kRestart},
-          {"redis.journal_keep_entries", count(r.journal_keep_entries, 1'000, 1'000'000'000),
-           "How many entries the journal keeps. Its memory limit is 1 KiB for each, but at least "
-           "64 MiB. It can exceed this limit by an eighth for a moment.",
-           kRestart},
-          {"redis.lease", time(r.lease, kSecond, 5 * kMinute),
-           "If the controller fails, another one can start after this time.", kRestart}};
+  return {
+      {"redis.listen", Text{&r.listen, bad_listen_addresses},
+       "HOST:PORT on which the controller accepts agents (TLS). With a [standby](standby.md), "
+       "one for each controller, separated by commas.",
+       kRestart},
+      {"redis.url", Text{&r.url, bad_redis_url},
+       "Empty: nemuri starts its own Redis. Otherwise your Redis 7 or later, which `nemuri redis "
+       "use` switches to: `rediss://HOST:PORT` (this machine must trust its CA), "
+       "`tcp://HOST:PORT` or `unix:/PATH`. For a cluster, list several nodes with commas. For "
+       "Sentinel, list the Sentinels: `sentinel+rediss://HOST:PORT,.../MASTER`, "
+       "`sentinel+tcp://`, or `sentinel://` after `nemuri redis script`. You may switch off the "
+       "user `default`, but leave it the rights `~* &* +@all`. Otherwise Redis 7.0 can lose data "
+       "when it restarts.",
+       kRestart},
+      {"redis.user", Text{&r.user, bad_name}, "User for `url`.", kRestart},
+      {"redis.password_file", Text{&r.password_file, bad_path}, "Password for `url`; mode 0600.",
+       kRestart},
+      {"redis.keep", time(r.keep, kMinute, 30 * kDay),
+       "How long samples are kept. Only `nemuri replay` needs old samples.", kRestart},
+      {"redis.keep_bytes", bytes(r.keep_bytes, 16 * kMebi, 1'024 * kGibi),
+       "Memory for samples, in equal shares for all hosts. A host with 20 VMs writes about 1 "
+       "KiB each second.",
+       kRestart},
+      {"redis.journal_keep_entries", count(r.journal_keep_entries, 1'000, 1'000'000'000),
+       "How many entries the journal keeps. Its memory limit is 1 KiB for each, but at least "
+       "64 MiB. It can exceed this limit by an eighth for a moment.",
+       kRestart},
+      {"redis.lease", time(r.lease, kSecond, 5 * kMinute),
+       "If the controller fails, a standby takes over after this time.", kRestart}};
 }
 
 Table libvirt(actors::Settings& s, LibvirtSettings& l) {

@@ -27,6 +27,12 @@ bool is_address(std::string_view text) {
   return colon != text.npos && colon > 0 && is_port(text.substr(colon + 1));
 }
 
+bool are_addresses(std::string_view text) {
+  const std::size_t comma = text.find(',');
+  return is_address(text.substr(0, comma)) && text.find_first_of("/* ") == text.npos &&
+         (comma == text.npos || are_addresses(text.substr(comma + 1)));
+}
+
 }  // namespace
 
 bool is_port(std::string_view text) {
@@ -71,9 +77,22 @@ TextFault bad_redis_url(const std::string& text) {
     return "contains a user or a secret; use redis.user and redis.password_file";
   if (url.empty() || (url.starts_with("unix:/") && url.size() > 6)) return {};
   for (const std::string_view scheme : {"tcp://", "rediss://"})
-    if (url.starts_with(scheme) && is_address(text.substr(scheme.size()))) return {};
+    if (url.starts_with(scheme) && are_addresses(url.substr(scheme.size()))) return {};
+  const std::size_t master = url.rfind('/') + 1;
+  for (const std::string_view scheme : {"sentinel://", "sentinel+tcp://", "sentinel+rediss://"})
+    if (url.starts_with(scheme) && master > scheme.size() && !bad_name(text.substr(master)) &&
+        are_addresses(url.substr(scheme.size(), master - scheme.size() - 1)))
+      return {};
   return "'" + text +
-         "' is not a Redis address; expected rediss://HOST:PORT, tcp://HOST:PORT or unix:/PATH";
+         "' is not a Redis address; expected rediss://HOST:PORT, tcp://HOST:PORT, "
+         "sentinel://HOST:PORT,HOST:PORT,HOST:PORT/MASTER or unix:/PATH";
+}
+
+TextFault bad_listen_addresses(const std::string& text) {
+  if (text.empty() || are_addresses(text)) return {};
+  return "'" + text +
+         "' is not an address to listen on; expected HOST:PORT, such as 10.0.0.1:7379, or several "
+         "with commas and no spaces";
 }
 
 TextFault bad_listen_address(const std::string& text) {

@@ -50,9 +50,9 @@ Channel* channel_of(const uv_stream_t* stream) {
 /// One side of TLS, without the socket: bytes go in and out as strings.
 class Channel::Tls {
  public:
-  /// A client. With Trust::authority, only a certificate for the endpoint's host is accepted, and
+  /// A client. With Trust::authority, only a certificate for `host` is accepted, and
   /// with Trust::own only the one with this digest.
-  Tls(const Endpoint& endpoint, std::string certificate);
+  Tls(Trust trust, const std::string& host, std::string certificate);
   explicit Tls(SSL_CTX& server);
 
   void write(std::string_view plain) { unsent_ += plain; }
@@ -94,7 +94,7 @@ Channel::Channel(ChannelEvents events) : events_(std::move(events)) {}
 
 Channel::~Channel() = default;
 
-Result<Unit> Channel::connect(reactor::Loop& loop, const Endpoint& endpoint,
+Result<Unit> Channel::connect(reactor::Loop& loop, const Endpoint& endpoint, const HostPort& server,
                               const std::string& address, std::string certificate) {
   auto connecting = std::make_unique<Connecting>();
   connecting->request.data = connecting.get();
@@ -108,10 +108,10 @@ Result<Unit> Channel::connect(reactor::Loop& loop, const Endpoint& endpoint,
     return Unit{};
   }
   if (endpoint.trust != Trust::network)
-    tls_ = std::make_unique<Tls>(endpoint, std::move(certificate));
+    tls_ = std::make_unique<Tls>(endpoint.trust, server.host, std::move(certificate));
   make_tcp(loop);
   Address to{};
-  if (!parse(address, endpoint.port, to)) return Error{Errc::refused, address + ": no IP address"};
+  if (!parse(address, server.port, to)) return Error{Errc::refused, address + ": no IP address"};
   const int failed = uv_tcp_connect(&connecting->request, tcp_.get(), &to.any, Connecting::done);
   if (failed != 0) return Error{Errc::refused, reason_of(failed)};
   static_cast<void>(connecting.release());
@@ -197,21 +197,21 @@ void Channel::heard(std::string_view bytes) {
 
 // ---- TLS
 
-Channel::Tls::Tls(const Endpoint& endpoint, std::string certificate)
+Channel::Tls::Tls(Trust trust, const std::string& host, std::string certificate)
     : certificate_(std::move(certificate)) {
   const TlsContext context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   INVARIANT(context);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
-  SSL_CTX_set_default_verify_paths(context.get());
+  if (trust == Trust::authority) SSL_CTX_set_default_verify_paths(context.get());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
-  if (endpoint.trust == Trust::own) SSL_CTX_set_cert_verify_callback(context.get(), judge, this);
+  if (trust == Trust::own) SSL_CTX_set_cert_verify_callback(context.get(), judge, this);
   ssl_.reset(SSL_new(context.get()));
   INVARIANT(ssl_);
-  if (reactor::is_address(endpoint.host)) {
-    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), endpoint.host.c_str());
+  if (reactor::is_address(host)) {
+    X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_.get()), host.c_str());
   } else {
-    SSL_set1_host(ssl_.get(), endpoint.host.c_str());
-    SSL_set_tlsext_host_name(ssl_.get(), endpoint.host.c_str());
+    SSL_set1_host(ssl_.get(), host.c_str());
+    SSL_set_tlsext_host_name(ssl_.get(), host.c_str());
   }
   SSL_set_bio(ssl_.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
   SSL_set_connect_state(ssl_.get());

@@ -33,11 +33,12 @@ class Channel {
   Channel(const Channel&) = delete;
   Channel& operator=(const Channel&) = delete;
 
-  /// Begins to connect. `address` is the IP address of the endpoint's host. With Trust::own, the
+  /// Begins to connect. `address` is the IP address of `server`. With Trust::own, the
   /// server's certificate must have the digest `certificate`. Returns Errc::refused if it cannot
   /// even begin.
   reactor::Result<reactor::Unit> connect(reactor::Loop& loop, const Endpoint& endpoint,
-                                         const std::string& address, std::string certificate);
+                                         const HostPort& server, const std::string& address,
+                                         std::string certificate);
 
   /// Becomes the owner of the TCP connection `fd`, and speaks TLS there as the server.
   void accept(reactor::Loop& loop, int fd, SSL_CTX& tls);

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/ports/text.h"
 #include "drivers/log.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/private_files.h"
@@ -24,14 +25,38 @@ using reactor::Result;
 constexpr Duration kLookEvery{100};    ///< how often the watchdog checks
 constexpr Duration kPingAfter{1'000};  ///< silence after which a PING is sent
 constexpr Duration kStalled{1'000};    ///< a check this late means that our loop was blocked
-constexpr Duration kOnceLimit{5'000};  ///< how long ask_once() waits
+constexpr Duration kOnceLimit{5'000};  ///< how long a BlockingClient waits
 constexpr Duration kFirstPause{100}, kLongestPause{2'000};
+constexpr Duration kLongestPauseOfFew{500};  ///< only controllers look for a master
 constexpr int kSaidAt = 3;
 constexpr std::size_t kMostOut = 65'536;
 
 Result<const redisReply*> checked(const redisReply* reply) {
   if (reply->type != REDIS_REPLY_ERROR) return reply;
   return Error{Errc::refused, std::string{reply->str, reply->len}};
+}
+
+Words login(const std::string& user, const std::string& password) {
+  return user.empty() ? Words{"AUTH", password} : Words{"AUTH", user, password};
+}
+
+/// Errors of a server that takes no writes for the pool now, and what they mean.
+constexpr std::array<std::pair<std::string_view, const char*>, 6> kNotHere{{
+    {"READONLY ", "it is a replica"},
+    {"MASTERDOWN ", "it is a replica"},
+    {"NOREPLICAS ", "no majority: the master has no replica; start another Redis server"},
+    {"CLUSTERDOWN ", "the cluster is down"},
+    {"ASK ", "the pool's slot is moving to another node"},
+    {"TRYAGAIN ", "the pool's slot is moving to another node"},
+}};
+
+/// Reads "MOVED SLOT HOST:PORT". An IPv6 address has no brackets, and no host means the same one.
+std::optional<HostPort> moved_to(std::string_view error, const HostPort& from) {
+  const std::size_t space = error.rfind(' '), colon = error.rfind(':');
+  if (!error.starts_with("MOVED ") || colon == error.npos || colon < space) return std::nullopt;
+  const std::string host{error.substr(space + 1, colon - space - 1)};
+  const auto port = actors::to_number(error.substr(colon + 1), 1, 65'535).value_or(from.port);
+  return HostPort{host.empty() ? from.host : host, static_cast<int>(port)};
 }
 
 }  // namespace
@@ -42,7 +67,7 @@ Connection::Connection(reactor::Loop& loop, Endpoint endpoint, ConnectionEvents 
       endpoint_(std::move(endpoint)),
       events_(std::move(events)),
       voice_(voice),
-      backoff_(kFirstPause, kLongestPause, seed),
+      backoff_(kFirstPause, endpoint_.probe_key.empty() ? kLongestPause : kLongestPauseOfFew, seed),
       resolver_(loop),
       retry_(loop, [this] { attempt(); }),
       settle_(loop, [this] { settle(); }),
@@ -60,11 +85,20 @@ Connection::~Connection() {
   INVARIANT(calling_ == 0);
 }
 
+void Connection::guide(Connection& follower) {
+  follower_ = &follower;
+  follower.guide_ = this;
+}
+
 void Connection::attempt() {
-  if (!endpoint_.unix_path.empty() || reactor::is_address(endpoint_.host))
-    return connect(endpoint_.host);
+  if (!endpoint_.unix_path.empty()) return connect({});
+  if (guide_ != nullptr && guide_->up()) redirect_ = guide_->server_;
+  redirected_ = redirect_.has_value();
+  server_ = redirected_ ? *std::exchange(redirect_, std::nullopt)
+                        : endpoint_.servers[attempts_++ % endpoint_.servers.size()];
+  if (reactor::is_address(server_.host)) return connect(server_.host);
   state_ = State::resolving;
-  const auto asked = resolver_.look_up(endpoint_.host, [this](const Result<std::string>& address) {
+  const auto asked = resolver_.look_up(server_.host, [this](const Result<std::string>& address) {
     if (!address.ok()) return give_up(address.error().detail);
     connect(address.value());
   });
@@ -81,24 +115,57 @@ void Connection::connect(const std::string& address) {
   replies_ = {};
   channel_ = std::make_unique<Channel>(ChannelEvents{[this](auto bytes) { received(bytes); },
                                                      [this](const auto& why) { drop(why); }});
-  const auto begun = channel_->connect(loop_, endpoint_, address, certificate_in(password));
+  const auto begun =
+      channel_->connect(loop_, endpoint_, server_, address, certificate_in(password));
   if (!begun.ok()) return give_up(begun.error().detail);
-  greet(password);
+  state_ = State::greeting;
+  endpoint_.master.empty() || redirected_ ? greet(password) : ask_sentinel(password);
 }
 
 // Sends AUTH and PING together. The answer to AUTH comes first.
 void Connection::greet(const std::string& password) {
-  state_ = State::greeting;
-  Words auth{"AUTH"};
-  if (!endpoint_.user.empty()) auth.push_back(endpoint_.user);
-  auth.push_back(password);
   if (!password.empty() || !endpoint_.user.empty())
-    send(auth, [this](const auto& reply) { greeted(reply, "AUTH as " + endpoint_.user); });
+    send(login(endpoint_.user, password),
+         [this](const auto& reply) { greeted(reply, "AUTH as " + endpoint_.user); });
   const auto ponged = [this](const Result<const redisReply*>& reply) {
     greeted(reply, "PING");
     if (reply.ok()) welcomed();
   };
-  send({"PING"}, ponged);
+  send(ping(), ponged);
+}
+
+Words Connection::ping() const {
+  return endpoint_.probe_key.empty() ? Words{"PING"} : Words{"DEL", endpoint_.probe_key};
+}
+
+// A Sentinel may need no login, and then refuses ours.
+void Connection::ask_sentinel(const std::string& password) {
+  if (!password.empty()) send(login(endpoint_.user, password), [](const auto&) {});
+  send({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", endpoint_.master}, [this](const auto& reply) {
+    if (!reply.ok()) return greeted(reply, "Sentinel " + to_string(server_));
+    const std::vector<Value> items = to_value(*reply.value()).items;
+    const auto port =
+        items.size() == 2 ? actors::to_number(items[1].text, 1, 65'535) : std::nullopt;
+    if (!port)
+      return drop("Sentinel " + to_string(server_) + " knows no master " + endpoint_.master);
+    go_to({items[0].text, static_cast<int>(*port)}, {});
+  });
+}
+
+// The first referral is part of the attempt. Further ones get a pause, because two nodes may refer
+// to each other.
+void Connection::go_to(HostPort server, std::string why) {
+  redirect_ = std::move(server);
+  if (up() || redirected_) return drop(std::move(why));
+  channel_.reset();
+  out_.clear();
+  state_ = State::pausing;
+  retry_.start(Duration::zero());
+}
+
+void Connection::follow() {
+  if (server_ != guide_->server_) drop("it is not the server of our other connection");
+  if (state_ == State::pausing) retry_.start(Duration::zero());
 }
 
 void Connection::greeted(const Result<const redisReply*>& reply, const std::string& what) {
@@ -110,6 +177,7 @@ void Connection::greeted(const Result<const redisReply*>& reply, const std::stri
 }
 
 void Connection::welcomed() {
+  if (guide_ != nullptr && guide_->up() && guide_->server_ != server_) return follow();
   state_ = State::up;
   backoff_.reset();
   if ((outage_said_ || refusal_said_) && voice_ == Voice::speaks)
@@ -118,6 +186,7 @@ void Connection::welcomed() {
   outage_said_ = refusal_said_ = false;
   why_.clear();
   failures_ = 0;
+  if (follower_ != nullptr) follower_->follow();
   if (events_.up) events_.up();
 }
 
@@ -159,7 +228,21 @@ void Connection::received(std::string_view bytes) {
   }
 }
 
+// True if the error means that the pool is elsewhere. This ends the connection.
+bool Connection::must_leave(std::string_view error) {
+  if (auto server = moved_to(error, server_)) {
+    go_to(*server, "the pool has moved to " + to_string(*server));
+    return true;
+  }
+  const auto* known =
+      std::ranges::find_if(kNotHere, [&](const auto& one) { return error.starts_with(one.first); });
+  if (known == kNotHere.end() || endpoint_.probe_key.empty()) return false;
+  drop(known->second);
+  return true;
+}
+
 void Connection::answered(const redisReply* reply) {
+  if (reply->type == REDIS_REPLY_ERROR && must_leave({reply->str, reply->len})) return;
   const Out front = std::move(out_.front());
   out_.pop_front();
   asked_ = loop_.now();
@@ -220,7 +303,7 @@ void Connection::look() {
   }
   if (state_ != State::greeting && state_ != State::up) return;
   if (out_.empty()) {
-    if (now - heard_ >= kPingAfter) send({"PING"}, [](const auto&) {});
+    if (now - heard_ >= kPingAfter) send(ping(), [](const auto&) {});
     return;
   }
   const Out& front = out_.front();
@@ -229,23 +312,27 @@ void Connection::look() {
     drop("no answer to " + front.name + " in " + std::to_string(limit.count()) + " ms");
 }
 
-Result<Value> ask_once(Endpoint endpoint, const Words& words) {
-  const std::string name = to_string(endpoint);
-  reactor::Loop loop;
+BlockingClient::BlockingClient(Endpoint endpoint)
+    : connection_(loop_, std::move(endpoint), {[this] { loop_.stop(); }, {}},
+                  std::random_device{}(), Voice::silent) {}
+
+Result<Value> BlockingClient::ask(const Words& words) {
+  if (!connection_.up()) {
+    reactor::Timer limit{loop_, [this] { loop_.stop(); }};
+    limit.start(kOnceLimit);
+    loop_.run();
+  }
+  if (!connection_.up())
+    return Error{Errc::unreachable,
+                 "Redis " + to_string(connection_.endpoint()) + ": " + connection_.why_down()};
   std::optional<Result<Value>> answer;
-  std::optional<Connection> connection;
-  const auto ask = [&] {
-    connection->command(words, [&](Result<Value> reply) {
-      answer = std::move(reply);
-      loop.stop();
-    });
-  };
-  connection.emplace(loop, std::move(endpoint), ConnectionEvents{ask, {}}, std::random_device{}(),
-                     Voice::silent);
-  loop.after(kOnceLimit, [&] { loop.stop(); });
-  loop.run();
-  if (answer) return *std::move(answer);
-  return Error{Errc::unreachable, "Redis " + name + ": " + connection->why_down()};
+  connection_.command(words, [&](Result<Value> reply) {
+    answer = std::move(reply);
+    loop_.stop();
+  });
+  while (!answer)
+    loop_.run();
+  return *std::move(answer);
 }
 
 }  // namespace drivers::redis

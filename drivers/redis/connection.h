@@ -4,6 +4,11 @@
 // connects again by itself, with random pauses, until it is destroyed. The log gets one line when
 // an outage begins and one when it ends, and one line if Redis refuses the login. Channel moves the
 // bytes, and hiredis only parses the replies. Everything runs on the loop's thread.
+//
+// Each attempt goes to the endpoint's next server. A Sentinel or a node of a cluster refers us to
+// the right one. A failover, or a slot that moves, is an outage like any other: the connection
+// breaks, and is up again when one server takes writes for the pool. So commands are never
+// reordered, and the caller needs no second way to recover.
 // Source: design.md §5.
 #pragma once
 
@@ -11,6 +16,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <random>
 #include <string>
 #include <string_view>
@@ -71,6 +77,14 @@ class Connection {
       const Words& words, ReplyDone done = [](const auto&) {}, reactor::Duration may_block = {});
   void raw_command(const Words& words, RawDone done, reactor::Duration may_block = {});
 
+  const Endpoint& endpoint() const { return endpoint_; }
+  const HostPort& server() const { return server_; }  ///< valid while it is up
+  /// Replaces the servers for the next attempts.
+  void set_servers(std::vector<HostPort> servers) { endpoint_.servers = std::move(servers); }
+  /// From now on, `follower` connects to the same server as this connection. A connection that only
+  /// reads needs this, because it cannot tell that its server is outdated.
+  void guide(Connection& follower);
+
   /// Breaks the connection, which then connects again. Does nothing if it is not connected.
   void drop(std::string why);
 
@@ -90,7 +104,12 @@ class Connection {
   void connect(const std::string& address);
   void greet(const std::string& password);
   void greeted(const reactor::Result<const redisReply*>& reply, const std::string& what);
+  void ask_sentinel(const std::string& password);
+  void go_to(HostPort server, std::string why);
+  void follow();
   void welcomed();
+  Words ping() const;
+  bool must_leave(std::string_view error);
   void send(const Words& words, RawDone done, reactor::Duration may_block = {});
   void received(std::string_view bytes);
   void answered(const redisReply* reply);
@@ -101,7 +120,7 @@ class Connection {
   void look();
 
   reactor::Loop& loop_;
-  const Endpoint endpoint_;
+  Endpoint endpoint_;
   const ConnectionEvents events_;
   const Voice voice_;
   Backoff backoff_;
@@ -109,6 +128,11 @@ class Connection {
   reactor::Timer retry_, settle_, looks_;
 
   State state_ = State::pausing;
+  HostPort server_;                   ///< of this attempt
+  std::optional<HostPort> redirect_;  ///< the server for the next attempt; none: the next in turn
+  bool redirected_ = false;           ///< this attempt goes to such a server
+  std::size_t attempts_ = 0;          ///< counts those in turn
+  Connection *guide_ = nullptr, *follower_ = nullptr;
   std::unique_ptr<Channel> channel_;
   ReplyReader replies_;
   std::deque<Out> out_;         ///< unanswered, oldest first
@@ -125,7 +149,20 @@ class Connection {
   int calling_ = 0;          ///< number of callbacks that run now
 };
 
-/// For commands that people type: connects, sends this one command, and waits for the answer.
-reactor::Result<Value> ask_once(Endpoint endpoint, const Words& words);
+/// For commands that people type.
+class BlockingClient {
+ public:
+  explicit BlockingClient(Endpoint endpoint);
+  /// Waits up to 5 s for a connection, and then for the answer. Errors: those of ReplyDone.
+  reactor::Result<Value> ask(const Words& words);
+
+ private:
+  reactor::Loop loop_;
+  Connection connection_;
+};
+
+inline reactor::Result<Value> ask_once(Endpoint endpoint, const Words& words) {
+  return BlockingClient{std::move(endpoint)}.ask(words);
+}
 
 }  // namespace drivers::redis

@@ -1,8 +1,9 @@
-// The address of a Redis, and how to log in there.
+// The addresses of a Redis, and how to log in there.
 #pragma once
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "reactor/result.h"
 
@@ -15,22 +16,35 @@ enum class Trust {
   authority,  ///< TLS, and an authority that this machine trusts has signed its certificate
 };
 
+struct HostPort {
+  std::string host;  ///< address or name
+  int port = 0;
+  friend bool operator==(const HostPort&, const HostPort&) = default;
+};
+
 struct Endpoint {
-  std::string unix_path;  ///< if not empty, host and port are not used
-  std::string host;       ///< address or name
-  int port = 6379;
+  std::string unix_path;  ///< if not empty, `servers` is not used
+  /// Tried in turn: the proxies of the controllers, the nodes of a cluster, or Sentinels.
+  std::vector<HostPort> servers;
+  std::string master;  ///< if not empty, `servers` are Sentinels that know a master of this name
+  /// If not empty, only a server that takes writes for this key will do. The key gets deleted.
+  std::string probe_key;
   std::string user;              ///< empty: the user `default` if there is a password, else no AUTH
   std::string password_file;     ///< mode 0600; read at each attempt, so it may appear later
   std::string password{};        ///< used if `password_file` is empty
   Trust trust = Trust::network;  ///< not used for a unix socket
 };
 
-/// Parses "host:port" (nemuri's own Redis, with Trust::own), "tcp://host:port",
-/// "rediss://host:port" (with Trust::authority) or "unix:/path". Errors: malformed.
+/// Parses "unix:/PATH", or a list "HOST:PORT,..." after one of these schemes:
+///   none (Trust::own), tcp:// (Trust::network), rediss:// (Trust::authority), and for Sentinels
+///   sentinel://, sentinel+tcp:// and sentinel+rediss://, with "/MASTER" after the list.
+/// Errors: malformed.
 reactor::Result<Endpoint> parse_url(std::string_view url, std::string user = {},
                                     std::string password_file = {});
 
-/// Returns the address in the form that parse_url() reads.
+/// These return the form that parse_url() reads.
 std::string to_string(const Endpoint& endpoint);
+std::string to_string(const HostPort& server);
+std::string to_string(const std::vector<HostPort>& servers);
 
 }  // namespace drivers::redis

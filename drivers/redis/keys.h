@@ -32,6 +32,14 @@ class Keys {
   std::string host(const actors::HostId& host) const { return prefix_ + "host:" + host.text; }
   std::string orders(const actors::HostId& host) const { return prefix_ + "orders:" + host.text; }
   std::string wakes(const actors::HostId& host) const { return prefix_ + "wakes:" + host.text; }
+  std::string holds() const { return prefix_ + "holds"; }
+  std::string doorbell() const { return prefix_ + "doorbell"; }
+  std::string proxies() const { return prefix_ + "proxies"; }
+  std::string visitors(const std::string& proxy) const { return prefix_ + "visitors:" + proxy; }
+  std::string controllers() const { return prefix_ + "controllers"; }
+  std::string files() const { return prefix_ + "files"; }
+  std::string energy() const { return prefix_ + "energy"; }
+  std::string test() const { return prefix_ + "test"; }
   std::string histories() const { return prefix_ + "histories"; }
   std::string moves() const { return prefix_ + "moves"; }
   std::string join(const std::string& word) const { return prefix_ + "join:" + word; }

@@ -75,10 +75,12 @@ std::string host_name() {
   return is_word(text) ? text : "controller";
 }
 
-// The name is stored in a file, because it must stay the same after a restart.
+// The name is stored in a file, because it must stay the same after a restart. A copy of the
+// folder on another machine must not keep it.
 Result<std::string> own_name(const std::string& path) {
   auto kept = read_small_file(path);
-  if (!kept.ok() || is_word(kept.value())) return kept;
+  if (!kept.ok() || (is_word(kept.value()) && kept.value().starts_with(host_name() + ":")))
+    return kept;
   const std::string name = host_name() + ":" + random_hex(4);
   const auto written = write_private_file(path, name + "\n");
   if (!written.ok()) return written.error();
@@ -120,6 +122,7 @@ Lease::Lease(reactor::Loop& loop, Connection& connection, LeaseSettings settings
              std::function<void()> changed)
     : loop_(loop),
       connection_(connection),
+      replication_(loop, connection),
       settings_(std::move(settings)),
       changed_(std::move(changed)),
       renew_(loop, [this] { ask(); }) {}
@@ -146,7 +149,10 @@ void Lease::run_fenced(const std::string& script, const Words& keys, Words argum
   words.insert(words.end(), {settings_.keys.lease(), settings_.keys.epoch()});
   std::ranges::move(arguments, std::back_inserter(words));
   words.insert(words.end(), {settings_.value, std::to_string(epoch_)});
-  connection_.command(words, std::move(done));
+  replication_.write(words, [this, done = std::move(done)](Result<Value> reply) {
+    if (!reply.ok() || loop_.now() < held_until_) return done(std::move(reply));
+    done(Error{Errc::outcome_unknown, "the lease has run out"});  // this process was stopped
+  });
 }
 
 void Lease::lose(const std::string& why) {
@@ -165,12 +171,12 @@ void Lease::ask() {
   if (!held_)
     for (const actors::HostId& host : hosts_)
       keys.push_back(settings_.keys.host(host));
-  const std::string name = settings_.value.substr(0, settings_.value.find(' ') + 1);
+  const std::string name = holder_of(settings_.value) + ' ';
   Words words{"EVAL", kTake, std::to_string(keys.size())};
   words.insert(words.end(), keys.begin(), keys.end());
   words.insert(words.end(), {settings_.value, name, std::to_string(settings_.time.count()),
                              std::to_string(epoch_)});
-  connection_.command(
+  replication_.write(
       words, [this, asked = loop_.now()](const Result<Value>& reply) { answered(reply, asked); });
 }
 
@@ -183,8 +189,8 @@ void Lease::answered(const Result<Value>& reply, Instant asked) {
   }
   const std::vector<Value>& items = reply.value().items;
   if (items.size() != 2) return lose("Redis answered something else to the lease");
-  if (items[0].integer != 1)
-    return lose("pool is led by another controller: " + items[1].text + " (name, pid)");
+  taken_ = items[0].integer != 1;
+  if (taken_) return lose("pool is led by another controller: " + items[1].text + " (name, pid)");
   held_until_ = asked + settings_.time;
   const bool same = held_ && epoch_ == items[1].integer;
   if (held_ && !same) lose("the lease had run out");

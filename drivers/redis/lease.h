@@ -4,7 +4,8 @@
 // in its lifetime. A second controller learns who holds the lease. The same controller after a
 // restart (same NAME) takes over at once. A new epoch is one more than the highest that Redis or
 // any host knows, so agents can detect an old controller's commands. Renewing is a write, so the
-// lease is also lost if Redis takes no writes (a replica, a full disk). Source: design.md §5.
+// lease is also lost if Redis takes no writes (a replica, a full disk), or if no replica confirms
+// them. Source: design.md §5.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/private_files.h"
+#include "drivers/redis/replication.h"
 #include "reactor/timer.h"
 
 namespace drivers::redis {
@@ -65,7 +67,8 @@ class Lease {
   void doubt(const std::string& why);
 
   /// Runs a Lua script, but only if Redis shows at that moment that we hold the lease in epoch().
-  /// Every write of the controller goes through here. Errors: those of Connection::command().
+  /// Every write of the controller goes through here. Errors: those of Replication::write(). The
+  /// outcome is also unknown if the lease has run out when the answer arrives.
   void run_fenced(const std::string& script, const Words& keys, Words arguments, ReplyDone done);
 
   bool held() const { return held_; }
@@ -73,6 +76,7 @@ class Lease {
 
   /// Why the lease is not held. If another controller holds it, the text names that controller.
   const std::string& why_not() const { return why_not_; }
+  bool is_taken() const { return taken_; }  ///< another controller holds it
 
   /// Gives the lease back, so that another controller need not wait until it expires.
   void release(std::function<void()> done);
@@ -89,14 +93,20 @@ class Lease {
 
   reactor::Loop& loop_;
   Connection& connection_;
+  Replication replication_;
   const LeaseSettings settings_;
   std::vector<actors::HostId> hosts_;
   const std::function<void()> changed_;
   reactor::Timer renew_;
-  bool asked_ = false, held_ = false;
+  bool asked_ = false, held_ = false, taken_ = false;
   std::string why_not_ = kAsking;
   std::int64_t epoch_ = 0;
   reactor::Instant held_until_{};
 };
+
+/// The NAME in the lease's value.
+inline std::string holder_of(const std::string& lease) {
+  return lease.substr(0, lease.find(' '));
+}
 
 }  // namespace drivers::redis

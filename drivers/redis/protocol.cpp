@@ -31,7 +31,27 @@ Error not_a_command() {
   return {Errc::malformed, "sent bytes that are not a Redis command"};
 }
 
+void append_reply(std::string& out, const Value& value) {
+  switch (value.kind) {
+    case Value::Kind::nil: out += "$-1"; break;
+    case Value::Kind::integer: out += ":" + std::to_string(value.integer); break;
+    case Value::Kind::array: out += "*" + std::to_string(value.items.size()); break;
+    case Value::Kind::text:
+      out.append("$").append(std::to_string(value.text.size())).append(kLineEnd).append(value.text);
+  }
+  out += kLineEnd;
+  for (const Value& item : value.items)
+    append_reply(out, item);
+}
+
 }  // namespace
+
+std::string as_reply(const Result<Value>& reply) {
+  if (!reply.ok()) return "-" + reply.error().detail + "\r\n";
+  std::string out;
+  append_reply(out, reply.value());
+  return out;
+}
 
 std::string in_protocol(const Words& command) {
   std::string out = "*" + std::to_string(command.size()) + "\r\n";

@@ -17,9 +17,11 @@ namespace drivers::redis {
 inline constexpr std::size_t kLongestCommand = 2 << 20, kEachWord = 100;
 
 std::string in_protocol(const Words& command);
+/// An error has the code `refused`, and the text of Redis.
+std::string as_reply(const reactor::Result<Value>& reply);
 
 /// True if the command has exactly a form that agents use. Other forms, such as XADD with MAXLEN,
-/// can keep Redis busy for hours. This does not check the keys: Redis does that (access.h).
+/// can keep Redis busy for hours. This does not check the keys: see Rights.
 bool is_agent_command(const Words& command);
 
 /// Splits the bytes of a client into commands. We do not use hiredis for this, because it

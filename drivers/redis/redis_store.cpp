@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "drivers/log.h"
+#include "drivers/redis/doorbell.h"
 #include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"
 
@@ -24,7 +25,7 @@ using reactor::Result;
 using reactor::Unit;
 
 constexpr Duration kBetweenLooks{1'000};
-constexpr Duration kReportEvery{60'000};  ///< of deletions, so that no host can fill the tail
+constexpr Duration kReportEvery{60'000};  ///< so that nothing can fill the tail
 
 /// Returns the pause before a host's hash is read again, so that we read about 32 KB a second. The
 /// reconciler also pauses, but it cannot count unknown fields or malformed hashes.
@@ -58,7 +59,7 @@ return out)";
 /// Each of these tables is one hash. In the others each row has its own key, so that a person can
 /// read it.
 constexpr std::array kHashes{Table::pool, Table::migrations, Table::snapshot_sources,
-                             Table::histories};
+                             Table::histories, Table::holds};
 
 std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
   switch (table) {
@@ -68,6 +69,7 @@ std::string key_of(const Keys& keys, Table table, const std::string& row = {}) {
     case Table::definitions: return keys.definition(row);
     case Table::snapshot_sources: return keys.snapshots();
     case Table::histories: return keys.histories();
+    case Table::holds: return keys.holds();
     case Table::snapshots: return keys.snapshots(row);
   }
   return {};
@@ -126,6 +128,7 @@ RedisStore::RedisStore(Loop& loop, StoreSettings settings, StoreListener& listen
                {settings_.redis.keep, settings_.redis.keep_bytes, settings_.redis.journal_bytes()},
                [this](const HostId& host, const std::string& why) { deleted(host, why); }),
       looks_(loop, [this] { look_again(); }) {
+  commands_.guide(reading_);
   set_hosts(settings_.hosts, [](const Rows&) {});
   looks_.start(kBetweenLooks, kBetweenLooks);
 }
@@ -168,6 +171,7 @@ void RedisStore::tell_deleted() {
 
 std::string RedisStore::obstacle() const {
   if (stopped_) return "this controller ends";
+  if (outdated_) return "another controller has led the pool meanwhile";
   for (const Connection* connection : {&commands_, &reading_})
     if (!connection->up())
       return "Redis " + to_string(settings_.endpoint) + ": " +
@@ -179,16 +183,19 @@ std::string RedisStore::obstacle() const {
 // Checks whether this controller leads, and tells the listener of a change. After a read error,
 // reading and trimming continue, because only a successful read clears that error.
 void RedisStore::look_again() {
-  const bool may_read = !stopped_ && commands_.up() && reading_.up() && lease_.held();
+  const bool may_read = !stopped_ && !outdated_ && commands_.up() && reading_.up() && lease_.held();
   const std::string why = obstacle();
   const bool must_load = why.empty() && !leading_;
   may_read && !must_load ? reader_.start() : reader_.stop();
   may_read ? trimmer_.start() : trimmer_.stop();
   if (must_load || (why.empty() && records_wanted_)) load();
   if (why.empty() || (!leading_ && why == said_)) return;
+  if (!leading_ && !commands_.up() && loop_.now() < say_at_) return;
+  if (settings_.endpoint.servers.size() > 1) say_at_ = loop_.now() + kReportEvery;
   leading_ = false;
   said_ = why;
   listener_.blind(why);
+  if (outdated_ || lease_.is_taken()) settings_.replaced();
 }
 
 // After a failure, the next renewal of the lease leads here again.
@@ -226,13 +233,13 @@ void RedisStore::loaded(const std::vector<Value>& items) {
     if (const Value& record = *item++; record.kind == Value::Kind::text)
       lead.tables[Table::hosts][host.text] = record.text;
   // An earlier process with our name is no other leader: Redis has then returned with old data.
-  const std::string name = settings_.lease_value.substr(0, settings_.lease_value.find(' '));
-  lead.other_led = !item->text.empty() && item->text != name;
+  const std::string name = holder_of(settings_.lease_value);
+  outdated_ = std::exchange(has_led_, true) && !item->text.empty() && item->text != name;
+  if (outdated_) return;
   if (records_wanted_) std::exchange(records_wanted_, {})(lead.tables[Table::hosts]);
   if (std::exchange(leading_, true)) return;
   said_.clear();
   run({{"SET", settings_.keys.leader(), name}});
-  if (lead.other_led) reader_.forget_positions();
   listener_.leading(std::move(lead));
   tell_deleted();
 }
@@ -274,8 +281,11 @@ void RedisStore::append(const JournalFields& entry, Done<StreamId> done) {
 }
 
 void RedisStore::give(const HostId& host, const AgentCommand& command, Done<CommandId> done) {
-  write(add_entry(settings_.keys.orders(host), kOrdersKept, encode_command(command)),
-        std::move(done));
+  write(
+      Commands{
+          ring_doorbell(settings_.keys, host),
+          add_entry(settings_.keys.orders(host), kOrdersKept, encode_command(command)).front()},
+      std::move(done));
 }
 
 void RedisStore::commit(const Writes& writes, Done<Unit> done) {

@@ -30,6 +30,8 @@ struct StoreSettings {
   RedisSettings redis;      ///< keep, keep_bytes, journal_keep_entries, lease
   std::vector<actors::HostId> hosts;
   reactor::Duration window{10'000};  ///< at the start, reads samples up to this age
+  /// Called if another controller holds the lease, or has led since this one did.
+  std::function<void()> replaced = [] {};
 };
 
 class RedisStore final : public actors::ports::Store, public actors::ports::AgentCommands {
@@ -80,8 +82,9 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   std::map<actors::HostId, std::string> untold_;            ///< deletions still to report, and why
   std::map<actors::HostId, reactor::Instant> next_info_;    ///< earliest next read of a hash
   std::map<actors::HostId, reactor::Instant> next_report_;  ///< earliest next report of a deletion
-  bool loading_ = false, leading_ = false, stopped_ = false;
-  std::string said_;                               ///< the last reason given to listener_.blind()
+  bool loading_ = false, leading_ = false, has_led_ = false, outdated_ = false, stopped_ = false;
+  reactor::Instant say_at_{};  ///< until then, a new reason for the same outage is not passed on
+  std::string said_;           ///< the last reason given to listener_.blind()
   std::map<actors::HostId, std::string> said_of_;  ///< last logged error in each host's hash
 };
 

@@ -106,11 +106,6 @@ void StreamReader::stop() {
   again_.stop();
 }
 
-void StreamReader::forget_positions() {
-  for (Source& source : sources_)
-    source.at = {};
-}
-
 void StreamReader::begin_anew(const HostId& host) {
   for (Source& source : sources_) {
     if (source.host != host) continue;

@@ -39,8 +39,6 @@ class StreamReader {
   void start();
   /// Stops reading. Entries that are on their way are ignored, and read again after start().
   void stop();
-  /// After stop(): the next start() begins with the entries of the last window, as the first did.
-  void forget_positions();
 
   /// Call this when the host's streams were deleted. Reads them from their beginning again, because
   /// new entries may have lower ids than the last one read.

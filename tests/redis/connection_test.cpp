@@ -155,7 +155,7 @@ TEST_CASE("connection: server absent at start: up once it comes, by name too") {
   RedisServer server{true};
   server.kill();
   Endpoint by_name = server.tcp_endpoint();
-  by_name.host = "localhost";
+  by_name.servers[0].host = "localhost";
   Connection connection{loop, by_name, {}, 1};
   run_for(loop, Duration{300});
   CHECK_FALSE(connection.up());
@@ -352,20 +352,23 @@ TEST_CASE("connection: rediss: only a certificate that a known authority signed 
   CHECK(ask(loop, known, {"SET", "a", much}).ok());
   CHECK(ask(loop, known, {"GET", "a"}).value().text == much);
 
-  endpoint.host = "localhost";  // another name of the same server
+  endpoint.servers[0].host = "localhost";  // another name of the same server
   Connection other{loop, endpoint, {}, 1};
   CHECK(run_until(loop, [&] { return other.why_down() == "TLS: hostname mismatch"; }));
   unsetenv("SSL_CERT_FILE");
 }
 
 TEST_CASE("connection: addresses: what is none is refused with the reason") {
-  CHECK(parse_url("tcp://10.0.0.1:6379").value().host == "10.0.0.1");
-  CHECK(parse_url("redis.example:1").value().port == 1);
-  CHECK(parse_url("tcp://[::1]:6379").value().host == "::1");
+  CHECK(parse_url("tcp://10.0.0.1:6379").value().servers[0].host == "10.0.0.1");
+  CHECK(parse_url("redis.example:1").value().servers[0].port == 1);
+  CHECK(parse_url("tcp://[::1]:6379").value().servers[0].host == "::1");
   CHECK(to_string(parse_url("[::1]:6379").value()) == "[::1]:6379");
   CHECK(to_string(parse_url("rediss://h:6379").value()) == "rediss://h:6379");
   CHECK(parse_url("unix:/run/redis.sock").value().unix_path == "/run/redis.sock");
-  for (const char* bad : {"", "tcp://", "tcp://h", "tcp://h:", "tcp://h:0", "tcp://h:65536",
+  for (const char* list : {"a:1,b:2", "sentinel://a:1,[::1]:2/m", "sentinel+tcp://a:1/m"})
+    CHECK(to_string(parse_url(list).value()) == list);
+  for (const char* bad : {"", "a:1,", "sentinel://a:1", "sentinel://a:1/", "sentinel:///m",
+                          "tcp://", "tcp://h", "tcp://h:", "tcp://h:0", "tcp://h:65536",
                           "tcp://h:1x", ":6379", "unix:", "unix:relative", "http://h:80", "a b:1"})
     CHECK_MESSAGE(parse_url(bad).error().code == Errc::malformed, bad);
   CHECK_FALSE(parse_url("unix:/" + std::string(107, 'x')).ok());

@@ -34,7 +34,6 @@ TEST_CASE("lease: the same controller restarted: takes over at once, the old pro
   REQUIRE(bench.until([&] { return after.sees; }));
   CHECK(watch.had() < Duration{1'000});
   CHECK(after.epochs == std::vector<std::int64_t>{2});
-  CHECK_FALSE(after.last.other_led);
   CHECK(bench.append({{"a", "b"}}, &old).error().code == Errc::unreachable);
 }
 
@@ -118,20 +117,20 @@ TEST_CASE("lease: lost without noticing: nothing is trimmed") {
     CHECK(bench.ask({"XLEN", key}).value().integer == 1);
 }
 
-TEST_CASE("lease: back after another leader: told so, with its records and the last samples") {
+TEST_CASE("lease: another controller has led meanwhile: this one never leads again") {
   StoreBench bench;
+  StoreSettings settings = bench.settings();
+  bool replaced = false;
+  settings.replaced = [&] { replaced = true; };
+  bench.stream.emplace(bench.loop, settings, bench.reconciler);
   bench.lead();
-  bench.say(1);
-  REQUIRE(bench.has_samples(1));
-  Reconciler second;
-  REQUIRE(bench.ask({"SET", kKeys.lease(), "c2 1"}).ok());
-  RedisStore other{bench.loop, bench.settings("c2 2"), second};
-  REQUIRE(bench.until([&] { return second.sees; }));
-  other.commit({{Table::hosts, "h1", "newer"}}, [](const auto&) {});
-  other.stop([] {});
-  REQUIRE(bench.until([&] { return bench.reconciler.last.other_led; }));
-  CHECK(bench.reconciler.last.tables[Table::hosts]["h1"] == "newer");
-  CHECK(bench.has_samples(2));
+  REQUIRE(bench
+              .ask({"EVAL", "redis.call('SET', KEYS[1], 'c2') redis.call('DEL', KEYS[2])", "2",
+                    kKeys.leader(), kKeys.lease()})
+              .ok());
+  REQUIRE(bench.until([&] { return replaced; }));
+  CHECK(bench.reconciler.epochs.size() == 1);
+  CHECK_FALSE(bench.append({{"a", "b"}}).ok());
 }
 
 TEST_CASE("holder: one process a state folder; the name lasts") {
@@ -148,6 +147,8 @@ TEST_CASE("holder: one process a state folder; the name lasts") {
     CHECK(second.error().detail.find("pid " + std::to_string(getpid())) != std::string::npos);
   }
   CHECK(Holder::take(state).value().name() == name);
+  REQUIRE(write_private_file(state + "/controller-name", "of-another-machine:1234").ok());
+  CHECK(Holder::take(state).value().name() != "of-another-machine:1234");
   chmod(state.c_str(), 0755);
   CHECK(Holder::take(state).error().detail.find("chmod 700") != std::string::npos);
 }

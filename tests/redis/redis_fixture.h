@@ -21,8 +21,8 @@
 #include <thread>
 #include <vector>
 
-#include "drivers/redis/access.h"
 #include "drivers/redis/connection.h"
+#include "drivers/redis/server.h"
 #include "reactor/loop.h"
 #include "reactor/timer.h"
 #include "tests/temp_folder.h"
@@ -122,8 +122,7 @@ class RedisServer {
   }
   drivers::redis::Endpoint tcp_endpoint() const {
     drivers::redis::Endpoint endpoint;
-    endpoint.host = "127.0.0.1";
-    endpoint.port = port_;
+    endpoint.servers = {{"127.0.0.1", port_}};
     return endpoint;
   }
 

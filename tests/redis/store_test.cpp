@@ -172,7 +172,6 @@ TEST_CASE("store: Redis absent at start, killed, back: blind with the reason, th
   REQUIRE(bench.has_samples(2));
   CHECK(reconciler.batches.back().samples.back().seq == 2);
   CHECK(reconciler.epochs.size() == 2);
-  CHECK_FALSE(reconciler.last.other_led);
   CHECK(reconciler.out_of_turn == 0);
 }
 
