@@ -1,19 +1,18 @@
-// The users of nemuri's own redis-server, their rights, and its memory limit.
+// Who may do what in the pool's Redis.
 //
-// There is one user for the controller and one for each host. The user of a host may write the
-// host's hash, read its commands, and add to its streams `stats:H` and `replies:H`. It cannot read
-// or write anything of another host. Each user has a random secret in its own file (mode 0600).
-// docs/security.md explains what an attacker could still do.
-//
-// The server gets all this by commands after its start, so it also works with an adopted server.
+// Only controllers log in at Redis. Hosts log in at the proxy (proxy.h), which checks their
+// passwords and their keys. So the hosts' rights are the same with every Redis, and no failover can
+// lose them. Each user has a random secret in its own file (mode 0600). docs/security.md explains
+// what an attacker could still do.
 #pragma once
 
+#include <map>
 #include <string>
 #include <vector>
 
-#include "actors/ports/done.h"
-#include "actors/ports/ids.h"
-#include "drivers/redis/connection.h"
+#include "drivers/redis/certificate.h"
+#include "drivers/redis/keys.h"
+#include "drivers/redis/value.h"
 
 namespace drivers::redis {
 
@@ -21,31 +20,41 @@ namespace drivers::redis {
 inline constexpr const char* kSecrets = "/secrets";
 inline constexpr const char* kCertificate = "/secrets/redis.pem";
 
-/// Returns "valkey" if PATH has valkey-server but no redis-server, and otherwise "redis".
-std::string installed_variant();
+/// Returns the secret in the file `name` of that folder. Creates a new one if there is none, or if
+/// the old one does not end with `certificate`. Errors: refused (such as: others can read it).
+reactor::Result<std::string> own_secret(const std::string& state_dir, const std::string& name,
+                                        const std::string& certificate = {});
 
-struct ServerSettings {
-  std::string state_dir;  ///< mode 0700; locked by this controller (see Holder)
-  std::string pool;
-  std::string user = "nemuri-controller";
-  std::string listen;  ///< host:port for agents; empty: unix socket only
-  std::vector<actors::HostId> hosts;
-  std::string program = installed_variant() + "-server";
-  std::int64_t stream_bytes = 1 << 30;  ///< size to which all streams together are trimmed
+/// What the proxy needs to let hosts in.
+struct Credentials {
+  TlsContext tls;
+  std::map<actors::HostId, std::string> digests;  ///< of each host's password
 };
 
-/// Returns the ACL rule that lets a user log in with this password. The rule contains only a
-/// digest, so the ACL file and ACL LIST do not show the password.
-std::string password_rule(const std::string& secret);
+/// A standby creates nothing, because it gets the leader's secrets.
+enum class Missing { create, skip };
+/// Errors: refused, malformed.
+reactor::Result<Credentials> read_credentials(const std::string& state_dir,
+                                              const std::vector<actors::HostId>& hosts,
+                                              Missing missing);
 
-/// Returns the text of the ACL file, which redis-server reads at its start. Creates missing
-/// secrets, and the certificate. Errors: refused (a pool or host name cannot be used in key
-/// patterns and file names, or others can read a secret).
-reactor::Result<std::string> users_file(const ServerSettings& settings);
+/// The commands that a client of the proxy may send, each with its keys.
+class Rights {
+ public:
+  Rights() = default;
+  /// A host may write its hash, read its commands, and add to its streams. It cannot read what it
+  /// writes. Otherwise it could keep Redis busy with copying a long text.
+  static Rights of_host(const Keys& keys, const actors::HostId& host);
+  /// A host that joins may read its own invitation, and apply.
+  static Rights of_newcomer(const Keys& keys, const std::string& token);
 
-/// Sets the same users on a running server, deletes all others, and sets its memory limit.
-/// `connection` must outlive the last answer. Errors: refused, unreachable, outcome_unknown.
-void set_users(Connection& connection, const ServerSettings& settings,
-               actors::ports::Done<reactor::Unit> done);
+  /// Also checks the form of the command (is_agent_command()).
+  bool allow(const Words& command) const;
+
+ private:
+  explicit Rights(Fields allowed) : allowed_(std::move(allowed)) {}
+
+  Fields allowed_;  ///< command and key
+};
 
 }  // namespace drivers::redis

@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <sstream>
 #include <utility>
 
 #include "drivers/log.h"
@@ -65,8 +66,6 @@ Words command_line(const std::string& program, const std::string& folder) {
                       {"--appendonly", "yes"},
                       {"--save", ""},
                       {"--acllog-max-len", "0"},  // user names in it can be huge
-                      // Each agent has two connections. Redis raises its limit of files for them.
-                      {"--maxclients", "32768"},
                       {"--maxmemory-policy", "noeviction"},
                       {"--client-query-buffer-limit", "64mb"},
                       // Searching a listpack is slow, and one HSET can cause many searches.
@@ -83,11 +82,37 @@ void check_pid(Connection& connection, pid_t pid, Done<Unit> done) {
   });
 }
 
+bool is_in_path(const std::string& program) {
+  const char* path = std::getenv("PATH");
+  std::istringstream folders{path != nullptr ? path : "/usr/bin"};
+  for (std::string folder; std::getline(folders, folder, ':');)
+    if (access((std::filesystem::path{folder} / program).c_str(), X_OK) == 0) return true;
+  return false;
+}
+
+// Nobody can log in as `default`, but it needs all rights. Redis 7.0 checks them when it reads its
+// append-only file. Without them, it drops what scripts wrote with more than one command, and
+// reports that only in its log (redis/redis#14541).
+std::string users_file(const ServerSettings& settings, const std::string& secret) {
+  return "user default off resetpass ~* &* +@all\nuser " + settings.user + " on #" +
+         digest_of(secret) + " ~" + Keys{settings.pool}.prefix() + "* +@all\n";
+}
+
 Error cannot_open(const std::string& path) {
   return {Errc::refused, path + ": cannot open: " + std::strerror(errno)};
 }
 
 }  // namespace
+
+std::string installed_variant() {
+  return !is_in_path("redis-server") && is_in_path("valkey-server") ? "valkey" : "redis";
+}
+
+std::int64_t memory_limit(const RedisSettings& redis, std::size_t hosts) {
+  constexpr std::int64_t kEachHost = 64 << 20;  // hash, saved definitions, entries not yet trimmed
+  return 2 * (2 * redis.keep_bytes + redis.journal_bytes()) +
+         kEachHost * static_cast<std::int64_t>(hosts);
+}
 
 Endpoint endpoint_of_own(const std::string& state_dir, const std::string& user) {
   Endpoint out;
@@ -97,10 +122,15 @@ Endpoint endpoint_of_own(const std::string& state_dir, const std::string& user) 
   return out;
 }
 
-Result<Endpoint> endpoint_of(const DriverSettings& settings) {
+Result<Endpoint> endpoint_of(const DriverSettings& settings, const std::string& pool) {
   const RedisSettings& redis = settings.redis;
   if (redis.url.empty()) return endpoint_of_own(settings.state_dir, redis.user);
-  return parse_url(redis.url, redis.user, redis.password_file);
+  const bool no_login = redis.password_file.empty() && redis.user == RedisSettings{}.user;
+  auto parsed = parse_url(redis.url, no_login ? "" : redis.user, redis.password_file);
+  if (!parsed.ok()) return parsed;
+  Endpoint out = std::move(parsed).value();
+  out.probe_key = Keys{pool}.test();
+  return out;
 }
 
 Server::Server(reactor::Loop& loop, ServerSettings settings)
@@ -132,11 +162,9 @@ Result<Unit> Server::prepare() {
   }
   const auto path = parse_url("unix:" + endpoint_.unix_path);  // checks the length of the path
   if (!path.ok()) return path.error();
-  const auto users = users_file(settings_);
-  if (!users.ok()) return users.error();
-  auto written = write_private_file(folder_ + "/users.acl", users.value());
-  if (!written.ok() || !proxy_) return written;
-  return proxy_->use_certificate(settings_.state_dir + kCertificate);  // it may be a new one
+  const auto secret = own_secret(settings_.state_dir, "controller");
+  if (!secret.ok()) return secret.error();
+  return write_private_file(folder_ + "/users.acl", users_file(settings_, secret.value()));
 }
 
 // The server inherits the lock as descriptor 3 and holds it while it lives. So if the lock is free,
@@ -214,7 +242,6 @@ bool Server::terminate() {
 // Closes admin_, ends the server, and then calls the `done` of stop() or start(). stop() cannot do
 // this itself, because it may be called from inside a callback of admin_.
 void Server::finish_end() {
-  proxy_.reset();
   admin_.reset();
   if (process_.running()) {
     terminate();
@@ -225,7 +252,7 @@ void Server::finish_end() {
   std::exchange(started_, {})(Error{Errc::refused, "own redis-server in " + folder_ + ": " + why_});
 }
 
-// Sets the users and the memory limit, once for each process of the server.
+// Configures each process of the server once.
 void Server::set_up() {
   set_up_again_.reset();
   if (set_up_pid_ != 0 && process_.pid() == set_up_pid_) return;
@@ -239,20 +266,30 @@ void Server::set_up() {
     };
   };
   const auto last = then([this] { ready(); });
-  const auto users = then([this, last] { set_users(*admin_, settings_, last); });
-  check_pid(*admin_, process_.pid(), users);
+  check_pid(*admin_, process_.pid(), then([this, last] { configure(last); }));
+}
+
+// An adopted server may have another pool's name, or a port that an older nemuri has opened.
+void Server::configure(Done<Unit> done) {
+  admin_->command(
+      {"ACL", "SETUSER", settings_.user, "resetkeys", "~" + Keys{settings_.pool}.prefix() + "*"});
+  admin_->command({"CONFIG", "SET", "tls-port", "0"});
+  admin_->command({"CONFIG", "SET", "maxmemory", std::to_string(settings_.most_bytes)},
+                  [done = std::move(done)](const Result<Value>& reply) {
+                    reply.ok() ? done(Unit{}) : done(reply.error());
+                  });
+}
+
+void Server::limit_memory(std::int64_t most_bytes) {
+  if (std::exchange(settings_.most_bytes, most_bytes) == most_bytes) return;
+  set_up_pid_ = 0;
+  if (admin_) set_up();
 }
 
 void Server::ready() {
-  if (phase_ == Phase::starting && !settings_.listen.empty()) {
-    auto proxy = Proxy::open(settings_.listen, settings_.state_dir + kCertificate, endpoint_);
-    if (!proxy.ok()) return fault(proxy.error());
-    proxy_ = std::move(proxy).value();
-  }
   ready_ = loop_.now();
   set_up_pid_ = process_.pid();
-  log::info("own redis-server runs: pid {}, {}{}{}", process_.pid(), to_string(endpoint_),
-            settings_.listen.empty() ? "" : "; agents connect to ", settings_.listen);
+  log::info("own redis-server runs: pid {}, {}", process_.pid(), to_string(endpoint_));
   if (phase_ != Phase::starting) return;
   phase_ = Phase::running;
   std::exchange(started_, {})(endpoint_);
@@ -283,19 +320,6 @@ std::string Server::last_log_line() const {
   while (std::getline(log, line))
     if (!line.empty()) last = line;
   return last.empty() ? "(empty)" : last;
-}
-
-void Server::set_hosts(std::vector<actors::HostId> hosts, Done<Unit> done) {
-  settings_.hosts = std::move(hosts);
-  const auto prepared = prepare();
-  const auto set = [this, done](const Result<Unit>& result) {
-    if (!result.ok()) set_up_pid_ = 0;  // set_up() sets the users after a reconnect
-    done(result);
-  };
-  if (prepared.ok() && admin_) return set_users(*admin_, settings_, set);
-  const Error error = prepared.ok() ? Error{Errc::unreachable, "own redis-server: not running yet"}
-                                    : prepared.error();
-  loop_.post([error, done = std::move(done)] { done(error); });
 }
 
 void Server::stop(std::function<void()> done) {

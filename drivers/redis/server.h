@@ -1,7 +1,7 @@
 // Starts and manages nemuri's own redis-server, if conf.yaml names no other one.
 //
-// The server is a child process with a unix socket in the state folder. Agents reach it through
-// the proxy (proxy.h). Clients need a secret from `state_dir`/secrets. If the controller is killed,
+// The server is a child process with a unix socket in the state folder. Its only user is the
+// controller, with a secret from `state_dir`/secrets. If the controller is killed,
 // the server continues to run, and the next controller adopts it. The server holds a lock on its
 // folder, so two servers never use the same data. If the server dies, it is started again, with
 // pauses of up to 10 s. Source: design.md §5.
@@ -19,16 +19,30 @@
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
-#include "drivers/redis/proxy.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 
 namespace drivers::redis {
 
+/// Returns "valkey" if PATH has valkey-server but no redis-server, and otherwise "redis".
+std::string installed_variant();
+
+struct ServerSettings {
+  std::string state_dir;  ///< mode 0700; locked by this controller (see Holder)
+  std::string pool;
+  std::string user = "nemuri-controller";
+  std::string program = installed_variant() + "-server";
+  std::int64_t most_bytes = 2LL << 30;  ///< see memory_limit()
+};
+
+/// The proxy and the trimmer keep Redis below this limit. If they fail, Redis refuses the writes of
+/// hosts, but not those of the controller.
+std::int64_t memory_limit(const RedisSettings& redis, std::size_t hosts);
+
 /// The address of nemuri's own server, and the login of the controller. The server need not run.
 Endpoint endpoint_of_own(const std::string& state_dir, const std::string& user);
 /// Like endpoint_of_own(), but uses `redis.url` if that is set. Errors: malformed.
-reactor::Result<Endpoint> endpoint_of(const DriverSettings& settings);
+reactor::Result<Endpoint> endpoint_of(const DriverSettings& settings, const std::string& pool);
 
 class Server {
  public:
@@ -39,14 +53,12 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
-  /// Starts or adopts the server. `done` gets its address when it takes commands and the proxy
-  /// is open. Errors: refused, with the reason (such as a TCP port in use, or a broken append-only
-  /// file). Then the server does not run.
+  /// Starts or adopts the server. `done` gets its address when it takes commands.
+  /// Errors: refused, with the reason (such as a broken append-only file). Then the server does not
+  /// run.
   void start(actors::ports::Done<Endpoint> done);
 
-  /// Creates users for these hosts and deletes all others. Errors: refused; unreachable or
-  /// outcome_unknown (then the users are set when the server is back).
-  void set_hosts(std::vector<actors::HostId> hosts, actors::ports::Done<reactor::Unit> done);
+  void limit_memory(std::int64_t most_bytes);
 
   /// Ends the server with SIGTERM, and with SIGKILL after 10 s. `done` runs once.
   void stop(std::function<void()> done);
@@ -66,6 +78,7 @@ class Server {
   void finish_end();
   bool terminate();
   void set_up();
+  void configure(actors::ports::Done<reactor::Unit> done);
   void ready();
   void fault(const reactor::Error& error);
   void ended(const std::string& how);
@@ -79,14 +92,13 @@ class Server {
   reactor::Timer step_;
   Backoff backoff_;
   std::unique_ptr<Connection> admin_;
-  std::unique_ptr<Proxy> proxy_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended
   reactor::Instant began_{}, next_try_{}, ready_{}, signalled_{};
-  pid_t set_up_pid_ = 0;                          ///< the server that has our users
+  pid_t set_up_pid_ = 0;                          ///< the server that has our settings
   std::optional<reactor::Instant> set_up_again_;  ///< next try after set_up() was refused
 };
 

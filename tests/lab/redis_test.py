@@ -3,6 +3,7 @@
 import pathlib
 import re
 import secrets
+import shutil
 import signal
 import subprocess
 import time
@@ -178,14 +179,13 @@ class OwnRedis(RedisTest):
         self.assertEqual(self.tail.find(after=mark), [])
 
     def add_garbage(self):
-        """Adds bad, old, foreign and repeated entries as the agent of h2; answers how many are bad."""
-        agent = Redis(self.lab, user="agent-h2", secret="agent-h2")
+        """Adds bad, old, foreign and repeated entries to the stream of h2; answers how many are bad."""
         bad = [["a", "b"], ["v", "9"], ["v", "1", "host", "h1"], ["v", "1", "host", "\x01\xff"],
                ["x" * 70000, "y" * 70000], [word for n in range(3000) for word in (str(n), "1")],
                self.entry_of_another()]
         lines = "\n".join("XADD nemuri:{lab}:stats:h2 * " + " ".join(map(quoted, entry))
                           for entry in bad + self.old_entries())
-        answers = agent(text=lines + "\n").splitlines()
+        answers = Redis(self.lab)(text=lines + "\n").splitlines()
         self.assertEqual([answer for answer in answers if "-" not in answer], [])
         return len(bad)
 
@@ -214,32 +214,24 @@ class OtherRedis(RedisTest):
         self.folder = pathlib.Path(self.lab.scratch, "redis")
         self.secrets = pathlib.Path(self.lab.folder, "nemuri", "secrets")
         self.folder.mkdir()
-        self.secrets.mkdir(parents=True)
+        self.secrets.mkdir(0o700, parents=True)
         self.secrets.parent.chmod(0o700)
         self.write_users()
         self.server = None
         self.addCleanup(lambda: self.server and self.kill_server())
         self.socket = self.secrets.parent / "redis" / "redis.sock"  # where tests look for it
         self.socket.parent.mkdir()
-        self.lab.environment["LAB_REDIS"] = f"tcp://{ADDRESS}:{REDIS_PORT}"
-        for host in self.lab.names:
-            self.lab("agent", host, "stop")
-            self.lab("agent", host, "start")
 
     def write_users(self):
-        agents = [f"agent-{host}" for host in self.lab.names]
-        rules = ["user default off resetpass ~* &* +@all\n"]
-        for user, name in [("nemuri-controller", "controller"), *zip(agents, agents)]:
-            secret = secrets.token_hex(16)
-            path = self.secrets / name
-            path.touch(0o600)
-            path.write_text(secret)
-            rules.append(f"user {user} on >{secret} ~nemuri:{{lab}}:* +@all\n")
-        (self.folder / "users.acl").write_text("".join(rules))
+        secret = secrets.token_hex(16)
+        (self.secrets / "controller").touch(0o600)
+        (self.secrets / "controller").write_text(secret)
+        (self.folder / "users.acl").write_text(
+            f"user default off resetpass ~* &* +@all\nuser nemuri-controller on >{secret} ~nemuri:{{lab}}:* +@all\n")
 
     def start_server(self):
         self.server = subprocess.Popen(
-            [f"{REDIS}-server", "--bind", ADDRESS, "--port", str(REDIS_PORT), "--dir", str(self.folder),
+            [f"{REDIS}-server", "--bind", ADDRESS, "--port", str(REDIS_PORT + 2), "--dir", str(self.folder),
              "--unixsocket", str(self.socket), "--aclfile", str(self.folder / "users.acl"), "--appendonly", "yes", "--save", "",
              "--logfile", "redis.log"])
 
@@ -247,8 +239,8 @@ class OtherRedis(RedisTest):
         self.server.kill()
         self.server.wait()
 
-    def settings(self, **more):
-        return {"redis": {"url": f"tcp://{ADDRESS}:{REDIS_PORT}", "listen": "",
+    def settings(self, listen=f"{ADDRESS}:{REDIS_PORT}", **more):
+        return {"redis": {"url": f"tcp://{ADDRESS}:{REDIS_PORT + 2}", "listen": listen,
                           "password_file": str(self.secrets / "controller")}, **more}
 
     def test_comes_late_goes_and_comes_back(self):
@@ -260,7 +252,7 @@ class OtherRedis(RedisTest):
         self.start_server()
         self.wait(actor="pool", to="leading")
         self.settled()
-        self.second_is_refused()
+        self.second_waits()
         mark, since = self.tail.mark(), time.monotonic()
         self.kill_server()
         blind = self.assert_blind(mark, since, "SIGKILL")
@@ -272,18 +264,19 @@ class OtherRedis(RedisTest):
         self.replay()
 
     def each_outage_is_one_line(self):
-        """Redis came late and was gone once; the agents were there before it, too."""
+        """Redis was gone once. The agents were also there before it."""
         agent = content_of(f"{self.lab.folder}/hosts/h1/log/agent.log")
-        for name, log in (("controller", self.controller.log()), ("agent of h1", agent)):
+        for name, log, lines in (("controller", self.controller.log(), 1), ("agent of h1", agent, 2)):
             last_start = log.rpartition("agent of host")[2]
-            self.assertEqual(last_start.count("trying again until it answers"), 2, f"{name}: {log}")
+            self.assertEqual(last_start.count("trying again until it answers"), lines, f"{name}: {log}")
 
-    def second_is_refused(self):
-        second = self.start(self.settings(state_dir=f"{self.lab.scratch}/second"), config="second.yaml")
-        line = second.follow().wait(20, actor="pool", to="blind", text="led by another controller")
-        self.assertIn(content_of(f"{self.controller.state_dir}/controller-name").strip(), line["text"])
-        self.assertIn(str(self.controller.process.pid), line["text"])
-        self.assertEqual(second.status()["state"], "blind")
+    def second_waits(self):
+        pathlib.Path(self.lab.scratch, "second").mkdir(0o700)
+        shutil.copytree(self.secrets, f"{self.lab.scratch}/second/secrets")  # as `nemuri standby add` does
+        second = self.start(self.settings("", state_dir=f"{self.lab.scratch}/second"), config="second.yaml")
+        line = second.follow().wait(20, actor="pool", to="standby")
+        self.assertIn(f"{ADDRESS}:{REDIS_PORT}", line["text"])
+        self.assertEqual(second.status()["state"], "standby")
         self.assertEqual(self.controller.status()["state"], "leading")
         self.assertEqual(second.end(), 0)
 

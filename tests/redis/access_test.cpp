@@ -1,4 +1,4 @@
-// Who gets into nemuri's own redis-server, and what they can do there.
+// Who gets into Redis or its proxy, and what they can do there.
 #include "drivers/redis/access.h"
 
 #include "drivers/process/child.h"
@@ -22,6 +22,7 @@ TEST_CASE("own server: files: nobody else can read them; no user without a secre
   Loop loop;
   Server server{loop, state.settings()};
   REQUIRE(started(loop, server).ok());
+  state.credentials();
   for (const char* file : {"/secrets/controller", "/secrets/agent-h1", "/redis/users.acl"}) {
     struct stat info{};
     REQUIRE(stat((state.path() + file).c_str(), &info) == 0);
@@ -43,16 +44,15 @@ TEST_CASE("own server: files: nobody else can read them; no user without a secre
   stopped(loop, server);
 }
 
-TEST_CASE("own server: an agent's user: its own hash, orders and streams, and nothing of others") {
-  const State state;
-  const Keys keys{"p"};
-  Loop loop;
-  Server server{loop, state.settings()};
-  REQUIRE(started(loop, server).ok());
-  Connection h1{loop, state.agent("h1"), {}, 1};
+TEST_CASE_FIXTURE(Served,
+                  "access: a host has its own hash, orders and streams, and nothing of others") {
+  Connection h1{loop, host("h1"), {}, 1};
+  const auto xadd = [](const std::string& key, int, const Fields& fields) {
+    return with_fields({"XADD", key, "*"}, fields);
+  };
   const std::vector<std::vector<std::string>> allowed{
       hset(keys, "h1"),
-      {"XREAD", "COUNT", "1", "STREAMS", keys.orders({"h1"}), "0"},
+      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.orders({"h1"}), "0"},
       {"XREVRANGE", keys.orders({"h1"}), "+", "-", "COUNT", "1"},
       xadd(keys.stats({"h1"}), 1'000, {{"v", "1"}}),
       xadd(keys.replies({"h1"}), 1'000, {{"host", "h1"}}),
@@ -69,7 +69,10 @@ TEST_CASE("own server: an agent's user: its own hash, orders and streams, and no
       xadd(keys.stats({"h2"}), 0, {{"a", "b"}}),
       xadd(keys.replies({"h2"}), 1'000, {{"host", "h2"}}),
       {"HSET", keys.stats({"h1"}), "a", "b"},
-      {"XREAD", "STREAMS", keys.orders({"h2"}), "0"},
+      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.orders({"h2"}), "0"},
+      {"XREAD", "COUNT", keys.orders({"h1"}), "BLOCK", "1", "STREAMS", keys.journal(), "0"},
+      {"GET", keys.certificate({"h2"})},
+      {"GETDEL", keys.revoked()},
       xadd(keys.orders({"h1"}), 10, {{"order", "suspend"}}),
       xadd(keys.journal(), 10, {{"a", "b"}}),
       {"XRANGE", keys.stats({"h2"}), "-", "+"},
@@ -88,127 +91,88 @@ TEST_CASE("own server: an agent's user: its own hash, orders and streams, and no
     REQUIRE_MESSAGE(!answer.ok(), words[0], " ", words[1]);
     CHECK_MESSAGE(answer.error().detail.starts_with("NOPERM"), answer.error().detail);
   }
-  stopped(loop, server);
 }
 
-TEST_CASE("own server: hosts change: new ones get in, removed ones are thrown out, others stay") {
-  const State state;
-  Loop loop;
-  Server server{loop, state.settings()};
-  REQUIRE(started(loop, server).ok());
+TEST_CASE_FIXTURE(Served, "access: new hosts get in, removed ones are thrown out, others stay") {
   int h1_downs = 0;
-  Connection h1{loop, state.agent("h1"), {{}, [&](const std::string&) { ++h1_downs; }}, 1};
-  Connection h2{loop, state.agent("h2"), {}, 1};
+  Connection h1{loop, host("h1"), {{}, [&](const std::string&) { ++h1_downs; }}, 1};
+  Connection h2{loop, host("h2"), {}, 1};
   REQUIRE(run_until(loop, [&] { return h1.up() && h2.up(); }));
-  std::optional<Result<Unit>> set;
-  server.set_hosts({{"h1"}, {"h3"}}, [&](Result<Unit> result) { set.emplace(std::move(result)); });
-  REQUIRE(run_until(loop, [&] { return set.has_value(); }));
-  CHECK(set->ok());
-  Connection h3{loop, state.agent("h3"), {}, 1};
-  CHECK(ask(loop, h3, hset(Keys{"p"}, "h3")).ok());
-  CHECK(run_until(loop, [&] { return !h2.up(); }));
+  proxy->configure(state.credentials({{"h1"}, {"h3"}}));
+  Connection h3{loop, host("h3"), {}, 1};
+  CHECK(ask(loop, h3, hset(keys, "h3")).ok());
+  CHECK(run_until(loop, [&] { return h2.why_down().find("WRONGPASS") != std::string::npos; }));
   CHECK(h1.up());
   CHECK(h1_downs == 0);
-  set.reset();
-  server.set_hosts({{"h*"}}, [&](Result<Unit> result) { set.emplace(std::move(result)); });
-  REQUIRE(run_until(loop, [&] { return set.has_value(); }));
-  CHECK(set->error().detail.find("\"h*\"") != std::string::npos);
-  stopped(loop, server);
 }
 
-TEST_CASE(
-    "own server: listens for agents: reached by TCP with a secret only; port taken: says so") {
-  const State state, other;
-  Loop loop;
-  const ServerSettings settings = state.listening();
-  Server server{loop, settings};
-  REQUIRE(started(loop, server).ok());
-  Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
-  CHECK(ask(loop, h1, hset(Keys{"p"}, "h1")).ok());
-
-  ServerSettings taken = other.settings();
-  taken.listen = settings.listen;
-  Server second{loop, taken};
-  const auto refused = started(loop, second);
-  REQUIRE_FALSE(refused.ok());
-  CHECK(refused.error().detail.find(settings.listen + " (redis.listen): Address already in use") !=
+TEST_CASE_FIXTURE(Served, "access: a proxy takes the first address that it can, and tells all") {
+  const HostPort taken = proxy->address(), free{"127.0.0.1", free_port()};
+  const auto refused = Proxy::open({{taken}, keys, state.controller()}, state.credentials());
+  CHECK(refused.error().detail.find(to_string(taken) + " (redis.listen): Address already in use") !=
         std::string::npos);
-  CHECK(second.pid() == 0);  // and none is left behind
-  CHECK(h1.up());
-  stopped(loop, server);
+  const auto second = Proxy::open({{taken, free}, keys, state.controller()}, state.credentials());
+  CHECK(ask_once(state.agent("h1", *second.value()), {"GET", keys.proxies()}).value().text ==
+        to_string(std::vector{taken, free}));
+}
+
+TEST_CASE_FIXTURE(Served,
+                  "access: a host that waits for a command gets it when the doorbell rings") {
+  Connection h1{loop, host("h1"), {}, 1};
+  const Words read{"XREAD", "COUNT", "1", "BLOCK", "1000", "STREAMS", keys.orders(kHost), "0"};
+  REQUIRE(run_until(loop, [&] { return h1.up(); }));
+  std::optional<Result<Value>> got;
+  h1.command(read, [&](Result<Value> reply) { got = std::move(reply); }, Duration{1'000});
+  run_for(loop, Duration{50});
+  ask_redis({"XADD", keys.orders(kHost), "1-1", "a", "b"});
+  ask_redis(ring_doorbell(keys, kHost));
+  REQUIRE(run_until(loop, [&] { return got.has_value(); }));
+  CHECK(got->value().items.size() == 1);  // without the ring, this read would end empty
 }
 
 // Somebody between agent and Redis could end the agent's TLS and read along.
-TEST_CASE("own server: an agent tells its secret only to the server with the right certificate") {
-  const State state;
-  Loop loop;
-  const ServerSettings settings = state.listening();
-  Server server{loop, settings};
-  REQUIRE(started(loop, server).ok());
-  Endpoint h1 = by_tcp(state.agent("h1"), settings.listen);
-  Connection good{loop, h1, {}, 1};
-  CHECK(ask(loop, good, hset(Keys{"p"}, "h1")).ok());
-
+TEST_CASE_FIXTURE(
+    Served, "access: an agent tells its secret only to the server with the right certificate") {
+  Endpoint h1 = host("h1");
   const TempFolder folder;
   REQUIRE(own_certificate(folder.file("own.pem")).ok());
-  h1.port = free_port();
+  h1.servers[0].port = free_port();
   drivers::process::Children children{loop};
   children.run({{"sh", "-c",
-                 "exec socat -v openssl-listen:" + std::to_string(h1.port) +
-                     ",fork,reuseaddr,verify=0,cert=" + folder.file("own.pem") +
-                     " openssl:" + settings.listen + ",verify=0 2>" + folder.file("heard")},
+                 "exec socat -v openssl-listen:" + std::to_string(h1.servers[0].port) +
+                     ",fork,reuseaddr,verify=0,cert=" + folder.file("own.pem") + " openssl:" +
+                     to_string(proxy->address()) + ",verify=0 2>" + folder.file("heard")},
                 Duration{60'000}},
                [](const auto&) {});
   Connection fooled{loop, h1, {}, 1};
   CHECK(
       run_until(loop, [&] { return fooled.why_down().find("certificate") != std::string::npos; }));
   CHECK(text_of(folder.file("heard")).find("AUTH") == std::string::npos);
-  stopped(loop, server);
 }
 
-TEST_CASE("own server: a newcomer reads what was written for it, once, and nothing else") {
-  const State state;
-  const Keys keys{"p"};
-  Loop loop;
-  const ServerSettings settings = state.listening();
-  Server server{loop, settings};
-  REQUIRE(started(loop, server).ok());
-  const std::string secret = text_of(state.path() + "/secrets/agent-h1");
-  Endpoint newcomer = by_tcp(state.agent("h1"), settings.listen);
+TEST_CASE_FIXTURE(Served,
+                  "access: a newcomer reads what was written for it, once, and nothing else") {
+  Endpoint newcomer = host("h1");
   newcomer.user = kNewcomer;
-  newcomer.password_file.clear();
-  newcomer.password = "0123" + certificate_in(secret);
-  Connection refused_one{loop, newcomer, {}, 1};
-  CHECK(run_until(loop,
-                  [&] { return refused_one.why_down().find("WRONGPASS") != std::string::npos; }));
-  Connection controller{loop, state.controller(), {}, 1};
-  CHECK(
-      ask(loop, controller, {"ACL", "SETUSER", kNewcomer, password_rule(newcomer.password)}).ok());
-  std::optional<Result<Unit>> set;  // that does not forget the password
-  server.set_hosts({{"h1"}}, [&](Result<Unit> result) { set.emplace(std::move(result)); });
-  REQUIRE(run_until(loop, [&] { return set.has_value(); }));
-  CHECK(ask(loop, controller, {"SET", keys.join("0123"), "for h1", "EX", "10"}).ok());
+  newcomer.password = "0123" + certificate_in(text_of(std::exchange(newcomer.password_file, {})));
+  const std::string invitation = keys.join(newcomer.password);
+  CHECK(ask_once(newcomer, {"PING"}).error().detail.find("WRONGPASS") != std::string::npos);
+  ask_redis({"SET", invitation, "for h1"});
   Connection h1{loop, newcomer, {}, 1};
-  CHECK(ask(loop, h1, {"GETDEL", keys.join("0123")}).value().text == "for h1");
-  CHECK(ask(loop, h1, {"GETDEL", keys.join("0123")}).value().text.empty());
-  for (const std::vector<std::string>& words : std::vector<std::vector<std::string>>{
-           {"GETDEL", keys.lease()}, {"KEYS", "*"}, {"SET", keys.join("1"), "sh"}}) {
-    const auto refused = ask(loop, h1, words);
-    REQUIRE_FALSE(refused.ok());
-    CHECK(refused.error().detail.starts_with("NOPERM"));
-  }
-  stopped(loop, server);
+  CHECK(ask(loop, h1, {"GETDEL", invitation}).value().text == "for h1");
+  CHECK(ask(loop, h1, {"GETDEL", invitation}).value().text.empty());
+  for (const Words& words : Commands{{"GETDEL", keys.lease()},
+                                     {"GET", keys.join("1")},
+                                     {"KEYS", "*"},
+                                     {"SET", invitation, "sh"}})
+    CHECK(ask(loop, h1, words).error().detail.starts_with("NOPERM"));
 }
 
-TEST_CASE("own server: with another certificate, agents get other passwords") {
+TEST_CASE("access: with another certificate, agents get other passwords; a standby makes none") {
   const State state;
-  REQUIRE(make_private_folder(state.path() + "/secrets").ok());
-  const auto password = [&] { return text_of(state.path() + "/secrets/agent-h1"); };
-  REQUIRE(users_file(state.settings()).ok());
-  const std::string first = password();
-  REQUIRE(users_file(state.settings()).ok());
-  CHECK(password() == first);
+  const auto digests = state.credentials().digests;
+  CHECK(state.credentials().digests == digests);
+  CHECK(read_credentials(state.path(), {{"h9"}}, Missing::skip).value().digests.empty());
   REQUIRE(std::remove((state.path() + "/secrets/redis.pem").c_str()) == 0);
-  REQUIRE(users_file(state.settings()).ok());
-  CHECK(password() != first);
+  CHECK(state.credentials().digests != digests);
 }

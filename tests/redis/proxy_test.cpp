@@ -41,6 +41,10 @@ class Caller {
     SSL_read(tls(), answer.data(), answer.size() - 1);
     return answer.data();
   }
+  void limit_buffer() {
+    const int bytes = 4'096;
+    setsockopt(fd_.get(), SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
+  }
   bool gets_closed() {
     pollfd wanted{.fd = fd_.get(), .events = POLLRDHUP, .revents = 0};
     return poll(&wanted, 1, 20'000) == 1;
@@ -52,27 +56,16 @@ class Caller {
   std::unique_ptr<SSL, void (*)(SSL*)> ssl_{SSL_new(context_.get()), SSL_free};
 };
 
-struct ProxyBench {
-  const State state;
-  const Keys keys{"p"};
-  const ServerSettings settings = state.listening();
-  const int port = parse_url(settings.listen).value().port;
-  Loop loop;
-  Server server{loop, settings};
-
-  ProxyBench() { REQUIRE(started(loop, server).ok()); }
-  ~ProxyBench() { stopped(loop, server); }
+struct ProxyBench : Served {
+  const int port = proxy->address().port;
 
   Words login(const std::string& host) const {
-    return {"AUTH", "agent-" + host, read_password(state.agent(host).password_file).value()};
+    return {"AUTH", "agent-" + host, read_password(Served::host(host).password_file).value()};
   }
   Caller agent(const std::string& host) const {
     Caller caller{port};
     REQUIRE(caller.ask(login(host)) == "+OK\r\n");
     return caller;
-  }
-  Value ask_redis(const Words& command) const {
-    return ask_once(state.controller(), command).value();
   }
 };
 
@@ -212,6 +205,9 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: a client without a password can cause only 
   Caller stranger{port};
   SUBCASE("passwords") {
     CHECK(stranger.ask({"AUTH", "agent-h1", "guess"}).starts_with("-WRONGPASS"));
+    CHECK(stranger.ask({"AUTH", "agent-h2", login("h1")[2]}).starts_with("-WRONGPASS"));
+    const std::string own = read_password(state.controller().password_file).value();
+    CHECK(stranger.ask({"AUTH", "nemuri-controller", own}).starts_with("-WRONGPASS"));
     for (int i = 0; i < 20; ++i)
       stranger.ask({"AUTH", "agent-h1", "guess"});
   }
@@ -243,19 +239,18 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: a client without a password can cause only 
 }
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: a host that does not read its answers is disconnected") {
-  ask_redis({"XADD", keys.orders(kHost), "*", "a", std::string(100'000, 'x')});
+  ask_redis({"XADD", keys.orders(kHost), "*", "a", std::string(4'000'000, 'x')});
   Caller h1 = agent("h1");
-  for (int i = 0; i < 500; ++i)
+  h1.limit_buffer();
+  for (int i = 0; i < 50; ++i)
     h1.send(in_protocol({"XREVRANGE", keys.orders(kHost), "+", "-", "COUNT", "1"}));
-  CHECK(run_until(loop, [&] {
-    return ask_redis({"CLIENT", "LIST"}).text.find("agent-h1") == std::string::npos;
-  }));
+  CHECK(h1.gets_closed());
 }
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: a reload replaces a deleted certificate") {
-  REQUIRE(std::filesystem::remove(settings.state_dir + kCertificate));
-  server.set_hosts(settings.hosts, [](const Result<Unit>& set) { CHECK(set.ok()); });
-  Connection h1{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
+  REQUIRE(std::filesystem::remove(state.path() + kCertificate));
+  proxy->configure(state.credentials());
+  Connection h1{loop, host("h1"), {}, 1};
   CHECK(run_until(loop, [&] { return h1.up(); }));
 }
 

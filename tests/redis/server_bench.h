@@ -3,6 +3,7 @@
 
 #include <fstream>
 
+#include "drivers/redis/proxy.h"
 #include "drivers/redis/server.h"
 #include "tests/redis/store_bench.h"
 
@@ -27,14 +28,7 @@ class State {
     ServerSettings settings;
     settings.state_dir = path();
     settings.pool = "p";
-    settings.hosts = {{"h1"}, {"h2"}};
     return settings;
-  }
-  /// With a port for agents.
-  ServerSettings listening() const {
-    ServerSettings with_port = settings();
-    with_port.listen = "127.0.0.1:" + std::to_string(free_port());
-    return with_port;
   }
   Endpoint endpoint(const std::string& user, const std::string& secret) const {
     Endpoint endpoint;
@@ -44,8 +38,15 @@ class State {
     return endpoint;
   }
   Endpoint controller() const { return endpoint("nemuri-controller", "controller"); }
-  Endpoint agent(const std::string& host) const {
-    return endpoint("agent-" + host, "agent-" + host);
+  Credentials credentials(const std::vector<HostId>& hosts = {{"h1"}, {"h2"}}) const {
+    return read_credentials(path(), hosts, Missing::create).value();
+  }
+  std::unique_ptr<Proxy> proxy(const Endpoint& redis) const {
+    return Proxy::open({{{"127.0.0.1", 0}}, Keys{"p"}, redis}, credentials()).value();
+  }
+  Endpoint agent(const std::string& host, const Proxy& proxy) const {
+    return parse_url(to_string(proxy.address()), "agent-" + host, path() + "/secrets/agent-" + host)
+        .value();
   }
 
  private:
@@ -66,13 +67,20 @@ inline void stopped(Loop& loop, Server& server) {
   CHECK(server.pid() == 0);
 }
 
-inline Endpoint by_tcp(Endpoint endpoint, const std::string& address) {
-  endpoint.unix_path.clear();
-  endpoint.host = "127.0.0.1";
-  endpoint.port = parse_url(address).value().port;
-  endpoint.trust = Trust::own;
-  return endpoint;
-}
+/// nemuri's own Redis with a proxy.
+struct Served {
+  const State state;
+  const Keys keys{"p"};
+  Loop loop;
+  Server server{loop, state.settings()};
+  const std::unique_ptr<Proxy> proxy = state.proxy(started(loop, server).value());
+
+  ~Served() { stopped(loop, server); }
+  Endpoint host(const std::string& name) const { return state.agent(name, *proxy); }
+  Value ask_redis(const Words& command) const {
+    return ask_once(state.controller(), command).value();
+  }
+};
 
 inline std::vector<std::string> hset(const Keys& keys, const std::string& host) {
   return {"HSET", keys.host({host}), "epoch", "1"};

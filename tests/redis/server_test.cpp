@@ -1,7 +1,5 @@
 #include "drivers/redis/server.h"
 
-#include <sys/resource.h>
-
 #include "tests/redis/server_bench.h"
 
 using namespace redis_tests;
@@ -57,10 +55,6 @@ TEST_CASE("own server: started: takes commands of the controller, keeps them ove
     CHECK(ask(loop, connection, {"SET", "other", "4"}).error().detail.starts_with("NOPERM"));
     CHECK(ask(loop, connection, {"CONFIG", "GET", "maxmemory-policy"}).value().items[1].text ==
           "noeviction");
-    rlimit files{};
-    getrlimit(RLIMIT_NOFILE, &files);
-    const auto clients = ask(loop, connection, {"CONFIG", "GET", "maxclients"}).value().items[1];
-    CHECK(std::stoul(clients.text) > std::min<rlim_t>(20'000, files.rlim_max - 100));
   }
   const pid_t pid = server.pid();
   stopped(loop, server);
@@ -82,25 +76,24 @@ TEST_CASE("own server: our run is killed: the next one adopts the server, with i
   CHECK(alive(pid));
   Loop loop;
   ServerSettings settings = state.settings();
-  settings.hosts = {{"h1"}, {"h9"}};
-  settings.listen = "127.0.0.1:" + std::to_string(free_port());
+  settings.pool = "renamed";
   const std::string pem = state.path() + kCertificate;  // older versions let Redis listen itself
-  REQUIRE(ask_once(state.controller(), {"CONFIG", "SET", "tls-auth-clients", "no", "tls-cert-file",
-                                        pem, "tls-key-file", pem, "bind", "127.0.0.1", "tls-port",
-                                        std::to_string(parse_url(settings.listen).value().port)})
+  REQUIRE(own_certificate(pem).ok());
+  REQUIRE(ask_once(state.controller(),
+                   {"CONFIG", "SET", "tls-auth-clients", "no", "tls-cert-file", pem, "tls-key-file",
+                    pem, "bind", "127.0.0.1", "tls-port", std::to_string(free_port())})
               .ok());
   Server server{loop, settings};
   REQUIRE(started(loop, server).ok());
   CHECK(server.adopted());
   CHECK(server.pid() == pid);
-  Connection h9{loop, state.agent("h9"), {}, 1};
-  CHECK(ask(loop, h9, hset(Keys{"p"}, "h9")).ok());
-  Connection agent{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
-  CHECK(ask(loop, agent, {"PING"}).ok());
+  Connection connection{loop, state.controller(), {}, 1};
+  CHECK(ask(loop, connection, hset(Keys{"renamed"}, "h9")).ok());
+  CHECK(ask(loop, connection, {"CONFIG", "GET", "tls-port"}).value().items.at(1).text == "0");
 
   ::kill(pid, SIGKILL);  // an adopted one is started again too
   REQUIRE(run_until(loop, [&] { return server.pid() != 0 && server.pid() != pid; }));
-  CHECK(ask(loop, agent, {"PING"}).ok());
+  CHECK(ask(loop, connection, {"PING"}).ok());
   CHECK_FALSE(server.adopted());
   stopped(loop, server);
 }
@@ -171,11 +164,11 @@ TEST_CASE("own server: killed, started again: what one script wrote in two comma
 TEST_CASE("own server: killed while we run: started again, data and agents are back") {
   const State state;
   Loop loop;
-  const ServerSettings settings = state.listening();
-  Server server{loop, settings};
+  Server server{loop, state.settings()};
   const Endpoint endpoint = started(loop, server).value();
   Connection connection{loop, endpoint, {}, 1};
-  Connection agent{loop, by_tcp(state.agent("h1"), settings.listen), {}, 1};
+  const auto proxy = state.proxy(endpoint);
+  Connection agent{loop, state.agent("h1", *proxy), {}, 1};
   REQUIRE(run_until(loop, [&] { return agent.up(); }));
   REQUIRE(ask(loop, connection, {"XADD", Keys{"p"}.stats(kHost), "*", "a", "b"}).ok());
   for (int i = 0; i < 3; ++i) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "drivers/redis/doorbell.h"
 #include "drivers/redis/wire.h"
 
 namespace doctor {
@@ -65,6 +66,7 @@ void RedisProbe::probe(const actors::ports::HostInfo& host, actors::ports::Probe
     if (!id.ok()) return done(std::nullopt);
     await_reply(name, id.value().text, loop_.now() + actors::ports::kProbeTimeout, done);
   });
+  connection_.command(ring_doorbell(keys_, host.host));
 }
 
 // Polls, because a blocking read would hold up the probes of all other hosts.
