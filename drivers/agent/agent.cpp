@@ -50,8 +50,8 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
                 {[this](HostSample sample) { have_sample(std::move(sample)); },
                  [this](const DomainList& domains) { have_domains(domains); },
                  [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
-      redis_(loop, endpoint, {[this] { open_outbox(); }, [this](const auto&) { outbox_.down(); }}),
-      orders_(loop, endpoint, keys_.orders(settings_.host),
+      redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
+      orders_(loop, redis_, keys_.orders(settings_.host),
               {[this](std::int64_t epoch) {
                  gate_.heard(epoch);
                  orders_heard_ = true;
@@ -71,6 +71,11 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const redis::Endpoint&
 }
 
 // ---- Redis is connected
+
+void Agent::connected() {
+  controllers_.learn(redis_);
+  open_outbox();
+}
 
 // The agent writes its hash after each connect, because Redis may have lost it.
 void Agent::open_outbox() {

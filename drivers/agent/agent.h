@@ -11,6 +11,7 @@
 
 #include "drivers/agent/agent_settings.h"
 #include "drivers/agent/command_receiver.h"
+#include "drivers/agent/controllers.h"
 #include "drivers/agent/inventory.h"
 #include "drivers/agent/local_libvirt.h"
 #include "drivers/agent/outbox.h"
@@ -34,6 +35,7 @@ class Agent {
   void end(std::function<void()> ended);
 
  private:
+  void connected();
   void open_outbox();
 
   void look_at_inventory();
@@ -81,6 +83,7 @@ class Agent {
   Sleeper sleeper_;
   Outbox outbox_;
   Sampling sampling_;
+  Controllers controllers_{loop_, settings_};
   redis::Connection redis_;  ///< this and orders_ come last, because their events use the others
   CommandReceiver orders_;
 };

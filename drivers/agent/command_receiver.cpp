@@ -30,13 +30,15 @@ std::int64_t highest_epoch(const Value& entries) {
 
 }  // namespace
 
-CommandReceiver::CommandReceiver(reactor::Loop& loop, const redis::Endpoint& endpoint,
-                                 std::string stream, CommandEvents events)
+CommandReceiver::CommandReceiver(reactor::Loop& loop, redis::Connection& guide, std::string stream,
+                                 CommandEvents events)
     : loop_(loop),
       stream_(std::move(stream)),
       events_(std::move(events)),
-      connection_(loop, endpoint, {[this] { find_end(); }, nullptr}, std::random_device{}(),
-                  redis::Voice::silent) {}
+      connection_(loop, guide.endpoint(), {[this] { find_end(); }, nullptr}, std::random_device{}(),
+                  redis::Voice::silent) {
+  guide.guide(connection_);
+}
 
 void CommandReceiver::begin_anew() {
   ++run_;

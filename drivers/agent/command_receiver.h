@@ -29,7 +29,8 @@ struct CommandEvents {
 
 class CommandReceiver {
  public:
-  CommandReceiver(reactor::Loop& loop, const redis::Endpoint& endpoint, std::string stream,
+  /// Uses the same server as `guide`.
+  CommandReceiver(reactor::Loop& loop, redis::Connection& guide, std::string stream,
                   CommandEvents events);
 
   /// Call this after a sleep. It connects again, because the old connection may be dead, and begins

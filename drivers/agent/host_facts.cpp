@@ -36,13 +36,26 @@ using namespace std::string_view_literals;
 constexpr std::array kServices{"ceph-mds"sv,   "ceph-mon"sv,    "ceph-osd"sv,        "corosync"sv,
                                "glusterfsd"sv, "iscsi-scstd"sv, "linstor-satelli"sv, "tgtd"sv};
 
+constexpr std::array kRedisServers{"redis-server"sv, "redis-sentinel"sv, "valkey-server"sv,
+                                   "valkey-sentinel"sv};
+
+// Redis shows its address in its title. Debian's default server listens only on loopback.
+bool serves_others(const std::filesystem::path& process) {
+  const std::string title = read_file(process / "cmdline").value_or("");
+  const auto has = [&](const char* part) { return title.find(part) != std::string::npos; };
+  return has(":") && !has(" 127.") && !has(" ::1:") && !has("unixsocket");
+}
+
 void add_services(const std::string& proc, std::set<std::string>& found) {
   for (const std::string& pid : names_in(proc)) {
     if (!actors::to_number(pid)) continue;
-    const auto text = read_file(std::filesystem::path{proc} / pid / "comm");
+    const auto process = std::filesystem::path{proc} / pid;
+    const auto text = read_file(process / "comm");
     std::string_view rest = text ? std::string_view{*text} : std::string_view{};
     const std::string_view name = next_line(rest);
-    if (std::ranges::count(kServices, name) > 0) found.emplace(name);
+    if (std::ranges::count(kServices, name) > 0 ||
+        (std::ranges::count(kRedisServers, name) > 0 && serves_others(process)))
+      found.emplace(name);
   }
 }
 
@@ -123,8 +136,9 @@ std::vector<std::string> other_duties(const AgentSettings& settings) {
   add_kernel_services(settings, found);
   // If the controller's machine slept, nobody would wake it.
   for (const char* root : {"/fs/cgroup", "/fs/cgroup/systemd"})  // cgroup v2 and v1
-    if (read_file(settings.sys + root + "/system.slice/nemuri.service/cgroup.procs"))
-      found.emplace("nemuri controller");
+    for (const char* unit : {"nemuri.service", "system-nemuri.slice"})
+      if (read_file(settings.sys + root + "/system.slice/" + unit + "/cgroup.procs"))
+        found.emplace("nemuri controller");
   return {found.begin(), found.end()};
 }
 

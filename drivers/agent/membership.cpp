@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "actors/ports/json.h"
+#include "drivers/agent/controllers.h"
 #include "drivers/member.h"
 #include "drivers/pki/pki.h"
 #include "drivers/process/child.h"
@@ -91,12 +92,7 @@ struct Join {
     const auto saved = redis::ask_once(controller, {"GET", key()});
     if (!saved.ok() && saved.error().detail.find("WRONGPASS") == std::string::npos)
       return saved.error();
-    if (!saved.ok())
-      return Error{
-          Errc::refused,
-          std::string{"the controller does not know this line, perhaps because it has restarted"} +
-              kNewLine};
-    if (Invitation out; actors::from_json_text(saved.value().text, out)) return out;
+    if (Invitation out; saved.ok() && actors::from_json_text(saved.value().text, out)) return out;
     return Error{Errc::refused,
                  std::string{"this line was used before, or is older than an hour"} + kNewLine};
   }
@@ -152,7 +148,8 @@ std::optional<Join> parse_word(const std::string& word) {
       token == std::string::npos || token == 0 ? std::string::npos : word.rfind('/', token - 1);
   auto controller = redis::parse_url(word.substr(0, pool), redis::kNewcomer);
   constexpr std::size_t kTokenLength = 96;
-  if (pool == std::string::npos || !controller.ok() || word.size() - token - 1 != kTokenLength)
+  if (pool == std::string::npos || !controller.ok() || controller.value().servers.empty() ||
+      word.size() - token - 1 != kTokenLength)
     return std::nullopt;
   Join out{std::move(controller).value(), word.substr(0, pool),
            word.substr(pool + 1, token - pool - 1)};
@@ -161,8 +158,7 @@ std::optional<Join> parse_word(const std::string& word) {
 }
 
 Result<std::string> fetch(const AgentSettings& settings, const std::string& key) {
-  const auto controller =
-      redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
+  const auto controller = known_controllers(settings);
   if (!controller.ok()) return controller.error();
   const auto value = redis::ask_once(controller.value(), {"GET", key});
   return value.ok() ? Result<std::string>{value.value().text} : value.error();
@@ -197,8 +193,8 @@ Result<Unit> join_pool(const std::string& word) {
   const auto invitation = join->invitation();
   if (!invitation.ok()) return invitation.error();
   const Invitation& invited = invitation.value();
-  const auto facts = setup_host(
-      {"facts", invited.host, join->controller.host, invited.address, invited.tls ? "tls" : ""});
+  const auto facts = setup_host({"facts", invited.host, join->controller.servers.front().host,
+                                 invited.address, invited.tls ? "tls" : ""});
   if (!facts.ok()) return facts.error();
   const auto key = own_public_key();
   if (!key.ok()) return key.error();

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "drivers/agent/agent.h"
+#include "drivers/agent/controllers.h"
 #include "drivers/agent/files.h"
 #include "drivers/log.h"
 #include "drivers/process/service.h"
@@ -24,8 +25,7 @@ void use_little_memory() {
 
 int run_agent(const AgentSettings& settings) {
   use_little_memory();
-  const auto endpoint =
-      redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
+  const auto endpoint = known_controllers(settings);
   const actors::BootId boot{first_word(settings.boot_id_file)};
   if (!endpoint.ok() || boot.text.empty()) {
     log::error("{}", endpoint.ok() ? "reading " + settings.boot_id_file + ": not there, or empty"

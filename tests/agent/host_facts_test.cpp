@@ -53,14 +53,18 @@ TEST_CASE("duties: services and kernel modules that other machines need; clients
   kernel.write("proc/1/comm", "systemd\n");
   kernel.write("proc/12/comm", "ceph-fuse\n");
   kernel.write("proc/fs/nfsd/threads", "8\n");
+  kernel.write("proc/20/comm", "redis-server\n");
+  kernel.write("proc/20/cmdline", "/usr/bin/redis-server 127.0.0.1:6379");
   CHECK(other_duties(settings).empty());
+  kernel.write("proc/21/comm", "redis-sentinel\n");
+  kernel.write("proc/21/cmdline", "/usr/bin/redis-sentinel *:7382 [sentinel]");
   kernel.write("proc/13/comm", "ceph-osd\n");
   kernel.write("proc/14/comm", "ceph-osd\n");
   kernel.write("etab", "/srv *(rw)\n");
   kernel.write("block/drbd0/size", "1\n");
   kernel.write("kernel/config/target/iscsi/iqn.2026-12.org.example:a/enable", "1\n");
   kernel.write("fs/cgroup/system.slice/nemuri.service/cgroup.procs", "7\n");
-  const std::vector<std::string> all{"ceph-osd", "drbd", "iscsi target", "nemuri controller",
-                                     "nfs exports"};
+  const std::vector<std::string> all{"ceph-osd",          "drbd",        "iscsi target",
+                                     "nemuri controller", "nfs exports", "redis-sentinel"};
   CHECK(other_duties(settings) == all);
 }

@@ -71,11 +71,10 @@ std::string no_number_of_cores(const std::string& text) {
 }
 
 void add_redis_options(CLI::App& app, AgentSettings& settings) {
-  app.add_option(
-         "--redis", settings.redis,
-         "Redis of the controller (required): HOST:PORT as in redis.listen of conf.yaml. If "
-         "nemuri did not start this Redis: rediss://HOST:PORT, tcp://HOST:PORT (without "
-         "TLS) or unix:/PATH")
+  app.add_option("--redis", settings.redis,
+                 "The controllers (required): HOST:PORT, as in redis.listen of conf.yaml. Or Redis "
+                 "itself: rediss://HOST:PORT, tcp://HOST:PORT (without TLS) or unix:/PATH")
+      ->join(',')
       ->group("Redis");
   app.add_option("--redis-user", settings.redis_user, "Redis user of this host")->group("Redis");
   app.add_option("--redis-password-file", settings.redis_password_file,

@@ -1,0 +1,70 @@
+#include "drivers/agent/controllers.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "drivers/agent/files.h"
+#include "drivers/log.h"
+#include "drivers/redis/keys.h"
+#include "drivers/redis/private_files.h"
+
+namespace drivers::agent {
+
+namespace {
+
+std::string controllers_file(const AgentSettings& settings) {
+  return settings.state_dir + "/controllers";
+}
+
+reactor::Result<redis::Endpoint> with_controllers(const AgentSettings& settings,
+                                                  const std::string& list) {
+  auto given = redis::parse_url(settings.redis, settings.redis_user, settings.redis_password_file);
+  const auto more = redis::parse_url(list);
+  if (!given.ok() || !more.ok() || given.value().trust != redis::Trust::own) return given;
+  redis::Endpoint out = std::move(given).value();
+  for (const redis::HostPort& server : more.value().servers)
+    if (std::ranges::count(out.servers, server) == 0) out.servers.push_back(server);
+  return out;
+}
+
+}  // namespace
+
+reactor::Result<redis::Endpoint> known_controllers(const AgentSettings& settings) {
+  return with_controllers(settings, first_word(controllers_file(settings)));
+}
+
+// A single controller may listen on 0.0.0.0, which is no address for us.
+void Controllers::learn(redis::Connection& connection) {
+  const redis::Endpoint& endpoint = connection.endpoint();
+  if (!endpoint.unix_path.empty() || endpoint.trust != redis::Trust::own) return;
+  connection.command(
+      {"GET", redis::Keys{settings_.pool}.proxies()}, [this, &connection](const auto& reply) {
+        if (!reply.ok()) return;
+        const std::string& said = reply.value().text;
+        const std::string list = said.find(',') == std::string::npos ? "" : said;
+        if (std::exchange(visited_, list) != list) visit(connection.endpoint(), list);
+        if (list == first_word(controllers_file(settings_))) return;
+        log::info("the controllers of the pool are {}", said);
+        connection.set_servers(with_controllers(settings_, list).value().servers);
+        if (const auto saved = redis::write_private_file(controllers_file(settings_), list);
+            !saved.ok())
+          log::warn("this host will not know the standby after a boot: {}", saved.error().detail);
+      });
+}
+
+// A connection must not be destroyed by its own event.
+void Controllers::visit(redis::Endpoint endpoint, const std::string& list) {
+  const auto end = [this] {
+    loop_.post([this] { visits_.remove_if([](const auto& visit) { return visit.up(); }); });
+  };
+  visits_.clear();
+  const auto all = redis::parse_url(list);
+  if (!all.ok()) return;
+  for (const redis::HostPort& server : all.value().servers) {
+    endpoint.servers = {server};
+    visits_.emplace_back(loop_, endpoint, redis::ConnectionEvents{end, {}}, std::random_device{}(),
+                         redis::Voice::silent);
+  }
+}
+
+}  // namespace drivers::agent
