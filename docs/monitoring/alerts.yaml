@@ -6,9 +6,27 @@ groups:
         expr: up{job="nemuri"} == 0
         for: 2m
         annotations:
-          summary: The controller of nemuri does not answer. VMs continue, but no host wakes. Start `nemuri run` again.
+          summary: A controller of nemuri does not answer. VMs continue, but without a standby no host wakes. Start `nemuri run` again.
 
-      # Redis is gone, another controller has the lease, or too many hosts are unreachable.
+      - alert: NemuriNoLeader
+        expr: max by (pool) (nemuri_leader) == 0
+        for: 2m
+        annotations:
+          summary: No controller leads pool {{ $labels.pool }}. `nemuri status` says why.
+
+      - alert: NemuriStandbyNotReady
+        expr: max by (pool) (nemuri_standbys_ready) == 0 and max by (pool) (max_over_time(nemuri_standbys_ready[7d])) > 0
+        for: 15m
+        annotations:
+          summary: Pool {{ $labels.pool }} has no standby that is ready. `nemuri status` says why.
+
+      - alert: NemuriRedisReplicaGone
+        expr: max by (pool) (nemuri_redis_replicas) < max by (pool) (max_over_time(nemuri_redis_replicas[1d]))
+        for: 15m
+        annotations:
+          summary: The Redis of pool {{ $labels.pool }} has lost a replica. One more failure may stop the pool.
+
+      # Redis is gone, or too many hosts are unreachable.
       - alert: NemuriCannotAct
         expr: nemuri_alert{alert="held"}
         annotations:

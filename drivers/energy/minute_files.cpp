@@ -11,6 +11,7 @@
 #include <ctime>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 
 #include "actors/ports/text.h"
 #include "actors/ports/units.h"
@@ -109,6 +110,21 @@ Error failure(const std::string& path) {
 
 }  // namespace
 
+std::string to_lines(const std::vector<EnergyEntry>& minutes) {
+  std::string out;
+  for (const EnergyEntry& minute : minutes)
+    out += line_of(minute);
+  return out;
+}
+
+std::vector<EnergyEntry> from_lines(const std::string& text) {
+  std::vector<EnergyEntry> out;
+  std::istringstream lines{text};
+  for (std::string line; std::getline(lines, line);)
+    if (auto minute = minute_of(line)) out.push_back(*std::move(minute));
+  return out;
+}
+
 // Uses a single write(), so that no reader sees only some of the lines of a minute.
 Result<Unit> MinuteFiles::append(const std::vector<EnergyEntry>& minutes) const {
   if (minutes.empty()) return Unit{};
@@ -116,9 +132,7 @@ Result<Unit> MinuteFiles::append(const std::vector<EnergyEntry>& minutes) const 
   const std::string path = folder_ + '/' + day_of(minutes.front().at) + std::string{kEnd};
   const int file = open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640);
   if (file < 0) return failure(path);
-  std::string text = lseek(file, 0, SEEK_END) == 0 ? header() : std::string{};
-  for (const EnergyEntry& minute : minutes)
-    text += line_of(minute);
+  const std::string text = (lseek(file, 0, SEEK_END) == 0 ? header() : "") + to_lines(minutes);
   const bool written = write(file, text.data(), text.size()) == std::ssize(text);
   Result<Unit> result = written ? Result<Unit>{Unit{}} : failure(path);
   close(file);

@@ -15,6 +15,10 @@
 
 namespace drivers::energy {
 
+/// The lines of a file, and back. Damaged lines are skipped.
+std::string to_lines(const std::vector<actors::ports::EnergyEntry>& minutes);
+std::vector<actors::ports::EnergyEntry> from_lines(const std::string& text);
+
 class MinuteFiles {
  public:
   explicit MinuteFiles(std::string folder) : folder_(std::move(folder)) {}

@@ -83,7 +83,7 @@ void LineClient::on_read(ssize_t size) {
 
 // Answers the received requests in order. Stops while a write is unfinished or the budget is empty.
 void LineClient::serve_requests(bool at_end) {
-  while (!writing_ && !broken_ && !resting_) {
+  while (!writing_ && !broken_ && !resting_ && !confirming_) {
     const std::size_t newline = requests_.find('\n');
     if (newline == requests_.npos) break;
     if (const Duration pause = setting_.budget.pause(); pause > Duration{}) return rest(pause);
@@ -91,7 +91,7 @@ void LineClient::serve_requests(bool at_end) {
     requests_.erase(0, newline + 1);
     if (!std::exchange(skipping_, false)) setting_.budget.charge([&] { serve(line); });
   }
-  if (writing_ || broken_ || resting_) return;
+  if (writing_ || broken_ || resting_ || confirming_) return;
   if (at_end && !requests_.empty()) return serve(std::exchange(requests_, {}));
   if (requests_.size() < setting_.longest_request) return;
   requests_.clear();
@@ -109,7 +109,7 @@ void LineClient::rest(Duration pause) {
 void LineClient::go_on() {
   serve_requests(ended_);
   pump();
-  if (!writing_ && !resting_) read_on();
+  if (!writing_ && !resting_ && !confirming_) read_on();
 }
 
 void LineClient::serve(const std::string& line) {
@@ -121,12 +121,26 @@ void LineClient::serve(const std::string& line) {
     return say_error("the request is not a JSON object with an \"op\", such as {\"op\":\"tail\"}");
   asked_ = true;
   if (request["op"] == "history") return say_history();
-  if (request["op"] != "tail") return write(setting_.answer(line) + "\n");
+  if (request["op"] != "tail") return say_answer(setting_.answer(line));
   const json since = request.value("since_ms", json(0U));
   if (!since.is_number_unsigned() || since.get<std::uint64_t>() > INT32_MAX * std::uint64_t{1'000})
     return say_error("since_ms is not a number of milliseconds");
   const Duration back{since.get<Duration::rep>()};
   follow(back.count() == 0 ? setting_.log.end() : setting_.log.since(setting_.loop.now() - back));
+}
+
+void LineClient::say_answer(std::string answer) {
+  if (!setting_.confirm) return write(answer + "\n");
+  uv_read_stop(stream(pipe_));
+  confirming_ = std::make_shared<LineClient*>(this);
+  setting_.confirm(std::move(answer), [weak = std::weak_ptr{confirming_}](const std::string& text) {
+    if (weak.expired()) return;
+    LineClient& client = **weak.lock();
+    client.confirming_.reset();
+    client.write(text + "\n");
+    client.go_on();
+    client.settle();
+  });
 }
 
 void LineClient::follow(std::int64_t from) {
@@ -235,7 +249,7 @@ bool LineClient::hung_up() const {
 }
 
 void LineClient::settle() {
-  const bool idle = ended_ && asked_ && !following_ && !writing_ && !resting_;
+  const bool idle = ended_ && asked_ && !following_ && !writing_ && !resting_ && !confirming_;
   if (broken_ || idle) setting_.leave(*this);
 }
 

@@ -10,6 +10,7 @@
 #include <array>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "drivers/local/tail_log.h"
@@ -18,6 +19,10 @@
 #include "reactor/uv_handle.h"
 
 namespace drivers::local {
+
+/// Gets an answer, and later passes it, or another one, to the function. Never from inside the
+/// call.
+using Confirm = std::function<void(std::string answer, std::function<void(const std::string&)>)>;
 
 class LineClient {
  public:
@@ -29,6 +34,7 @@ class LineClient {
     std::size_t longest_request;
     reactor::Budget& budget;
     std::function<std::string(const std::string&)> answer;
+    Confirm confirm;  ///< may be empty
     std::function<void(LineClient&)> leave;
   };
 
@@ -55,6 +61,7 @@ class LineClient {
   void read_on();
   void serve_requests(bool at_end);
   void serve(const std::string& line);
+  void say_answer(std::string answer);
   void follow(std::int64_t from);
   void say_history();
   void say_error(const std::string& what);
@@ -74,8 +81,10 @@ class LineClient {
   uid_t user_;
   bool requested_ = false;  ///< the client has sent at least one request
   bool resting_ = false;    ///< the next request waits for the CPU budget
-  bool skipping_ = false;   ///< we discard the rest of a request that was too long
-  bool asked_ = false;      ///< the client sent a valid request, or kPatience is over
+  /// Set while an answer waits for `confirm`. Later requests wait, too.
+  std::shared_ptr<LineClient*> confirming_;
+  bool skipping_ = false;  ///< we discard the rest of a request that was too long
+  bool asked_ = false;     ///< the client sent a valid request, or kPatience is over
   bool following_ = false;
   bool writing_ = false;
   bool ended_ = false;  ///< the client sends nothing more, but may still read

@@ -21,7 +21,7 @@ reactor::Owned<uv_pipe_t> new_pipe(reactor::Loop& loop) {
 
 }  // namespace
 
-LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer)
+LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer, Confirm confirm)
     : loop_(loop),
       options_(std::move(options)),
       log_(std::max(options_.history_bytes, options_.client_bytes), loop.now()),
@@ -32,6 +32,7 @@ LineServer::LineServer(reactor::Loop& loop, Options options, Answer answer)
                options_.longest_request,
                budget_,
                std::move(answer),
+               std::move(confirm),
                [this](LineClient& gone) {
                  clients_.remove_if([&](const auto& client) { return client.get() == &gone; });
                }},

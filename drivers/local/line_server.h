@@ -39,7 +39,7 @@ class LineServer {
   /// Answers a request with one line of JSON, without a newline at the end.
   using Answer = std::function<std::string(const std::string& request)>;
 
-  LineServer(reactor::Loop& loop, Options options, Answer answer);
+  LineServer(reactor::Loop& loop, Options options, Answer answer, Confirm confirm = {});
   /// Closes all clients and removes the socket's file.
   ~LineServer();
   LineServer(const LineServer&) = delete;

@@ -91,14 +91,18 @@ std::set<std::string> faults_of_secrets(const HostPower& host) {
   return faults_of(secrets_of(host));
 }
 
-std::set<std::string> faults_of_secret_files(const DriverSettings& settings) {
+std::set<std::string> secret_files(const DriverSettings& settings) {
   std::set<std::string> sources;
   for (const auto& [name, host] : settings.wake.hosts)
     sources.merge(secrets_of(host));
   for (const MeterSettings& meter : settings.energy.meters)
     sources.insert(meter.password_file);
   std::erase_if(sources, [](const std::string& source) { return !source.starts_with('/'); });
-  return faults_of(sources);
+  return sources;
+}
+
+std::set<std::string> faults_of_secret_files(const DriverSettings& settings) {
+  return faults_of(secret_files(settings));
 }
 
 }  // namespace drivers::power

@@ -26,8 +26,10 @@ reactor::Result<std::string> secret_file(const std::string& source);
 /// Returns an error text for each password file of this host that cannot be used.
 std::set<std::string> faults_of_secrets(const HostPower& host);
 
-/// Like faults_of_secrets(), for all hosts and meters. Skips systemd's credentials, because they
-/// exist only inside the service.
+/// The password files of all hosts and meters. Skips systemd's credentials, because they exist only
+/// inside the service.
+std::set<std::string> secret_files(const DriverSettings& settings);
+/// Like faults_of_secrets(), for these files.
 std::set<std::string> faults_of_secret_files(const DriverSettings& settings);
 
 }  // namespace drivers::power

@@ -1,61 +1,99 @@
 #include "drivers/sim_live/redis_agents.h"
 
+#include <utility>
+
 namespace drivers::sim_live {
 
-/// One agent's two connections to Redis. The agent sends nothing until it listens for commands.
+/// One agent's two connections. The agent sends nothing until it listens for commands.
 class RedisAgents::Line {
  public:
-  Line(reactor::Loop& loop, const redis::Endpoint& endpoint, const std::string& orders,
+  Line(redis::Endpoint endpoint, std::string orders,
        std::function<void(agent::ReceivedCommand)> on_command)
-      : outbox_([this](const agent::Words& words, redis::ReplyDone done) {
-          redis_.command(words, std::move(done));
-        }),
-        redis_(loop, endpoint, {[this] { open(); }, [this](const auto&) { outbox_.down(); }}),
-        orders_(loop, endpoint, orders,
-                {[this](std::int64_t /*epoch*/) {
-                   listening_ = true;
-                   open();
-                 },
-                 std::move(on_command)}) {}
+      : endpoint_(std::move(endpoint)),
+        stream_(std::move(orders)),
+        on_command_(std::move(on_command)),
+        outbox_([this](const agent::Words& words, redis::ReplyDone done) {
+          redis_->command(words, std::move(done));
+        }) {}
+
+  void connect(reactor::Loop& loop, std::function<void()> listening) {
+    redis_.emplace(
+        loop, endpoint_,
+        redis::ConnectionEvents{[this] { open(); }, [this](const auto&) { outbox_.down(); }},
+        std::random_device{}(), redis::Voice::silent);
+    const auto first = [this, listening = std::move(listening)](std::int64_t /*epoch*/) {
+      listening_ = true;
+      open();
+      listening();
+    };
+    orders_.emplace(loop, *redis_, stream_, agent::CommandEvents{first, on_command_});
+  }
 
   agent::Outbox& outbox() { return outbox_; }
 
  private:
   void open() {
-    if (listening_ && redis_.up()) outbox_.up();
+    if (listening_ && redis_->up()) outbox_.up();
   }
 
+  const redis::Endpoint endpoint_;
+  const std::string stream_;
+  const std::function<void(agent::ReceivedCommand)> on_command_;
   bool listening_ = false;
   agent::Outbox outbox_;
-  redis::Connection redis_;
-  agent::CommandReceiver orders_;
+  std::optional<redis::Connection> redis_;
+  std::optional<agent::CommandReceiver> orders_;
 };
 
-RedisAgents::RedisAgents(reactor::Loop& loop, const RedisAccess& access,
+RedisAgents::RedisAgents(reactor::Loop& caller, const RedisAccess& access,
                          const std::vector<actors::HostId>& hosts, const OnCommand& on_command)
     : keys_(access.pool) {
-  for (std::size_t place = 0; place < hosts.size(); ++place) {
+  for (std::size_t place = hosts.size(); place-- > 0;) {
     const actors::HostId& host = hosts[place];
-    redis::Endpoint endpoint = access.endpoint;
-    endpoint.user = redis::agent_user(host);
-    endpoint.password_file = access.secrets + "/" + endpoint.user;
-    lines_.emplace(host, std::make_shared<Line>(loop, endpoint, keys_.orders(host),
-                                                [on_command, place](const auto& command) {
-                                                  on_command(place, command);
-                                                }));
+    const std::string user = redis::agent_user(host);
+    const auto endpoint =
+        redis::parse_url(to_string(access.proxy), user, access.secrets + "/" + user);
+    const auto heard = [&caller, on_command, place](const agent::ReceivedCommand& command) {
+      caller.post([=] { on_command(place, command); });
+    };
+    lines_[host] = std::make_unique<Line>(endpoint.value(), keys_.orders(host), heard);
+    unconnected_.push_back(lines_[host].get());
   }
+  connect_next();
+  connect_next();
+  thread_ = std::thread{[this] { loop_.run(); }};
+  pthread_setname_np(thread_.native_handle(), "agents");
+}
+
+RedisAgents::~RedisAgents() {
+  loop_.post([this] { loop_.stop(); });
+  thread_.join();
+}
+
+// All agents have one address, and the proxy lets only a few connections of an address log in at
+// once.
+void RedisAgents::connect_next() {
+  if (unconnected_.empty()) return;
+  unconnected_.back()->connect(loop_, [this] { connect_next(); });
+  unconnected_.pop_back();
 }
 
 void RedisAgents::add(actors::ports::HostSample sample) {
-  lines_.at(sample.host)->outbox().put_sample(agent::write_sample(keys_, sample));
+  loop_.post([this, sample = std::move(sample)] {
+    lines_.at(sample.host)->outbox().put_sample(agent::write_sample(keys_, sample));
+  });
 }
 
 void RedisAgents::reply(actors::ports::Reply reply) {
-  lines_.at(reply.host)->outbox().put_reply(agent::write_reply(keys_, reply));
+  loop_.post([this, reply = std::move(reply)] {
+    lines_.at(reply.host)->outbox().put_reply(agent::write_reply(keys_, reply));
+  });
 }
 
 void RedisAgents::write(actors::ports::HostInfo info) {
-  lines_.at(info.host)->outbox().put_info(agent::write_info(keys_, info));
+  loop_.post([this, info = std::move(info)] {
+    lines_.at(info.host)->outbox().put_info(agent::write_info(keys_, info));
+  });
 }
 
 }  // namespace drivers::sim_live

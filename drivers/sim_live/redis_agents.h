@@ -1,11 +1,15 @@
-// Connects simulated agents to a real Redis. Each has its own user, and uses the outbox and the
-// command reader of the real agent.
+// Connects simulated agents to the controller's proxy. Each has its own password and connections,
+// and uses the outbox and the command reader of the real agent.
+//
+// The connections have their own thread, so that a benchmark can tell their cost from the
+// controller's.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "drivers/agent/command_receiver.h"
@@ -17,8 +21,8 @@
 namespace drivers::sim_live {
 
 struct RedisAccess {
-  redis::Endpoint endpoint;  ///< each agent uses its own user and password file
-  std::string secrets;       ///< the folder of the password files
+  redis::HostPort proxy;
+  std::string secrets;  ///< the folder of the password files
   std::string pool;
 };
 
@@ -26,9 +30,13 @@ class RedisAgents final : public sim::AgentOutlet {
  public:
   using OnCommand = std::function<void(std::size_t host, const agent::ReceivedCommand& command)>;
 
-  /// Begins to connect at once. `hosts`: the scenario's hosts, in its order.
-  RedisAgents(reactor::Loop& loop, const RedisAccess& access,
+  /// Begins to connect at once. `hosts`: the scenario's hosts, in its order. `on_command` runs on
+  /// `caller`.
+  RedisAgents(reactor::Loop& caller, const RedisAccess& access,
               const std::vector<actors::HostId>& hosts, const OnCommand& on_command);
+  ~RedisAgents() override;
+  RedisAgents(const RedisAgents&) = delete;
+  RedisAgents& operator=(const RedisAgents&) = delete;
 
   void add(actors::ports::HostSample sample) override;
   void reply(actors::ports::Reply reply) override;
@@ -37,8 +45,13 @@ class RedisAgents final : public sim::AgentOutlet {
  private:
   class Line;
 
+  void connect_next();
+
   const redis::Keys keys_;
-  std::map<actors::HostId, std::shared_ptr<Line>> lines_;
+  reactor::Loop loop_;
+  std::map<actors::HostId, std::unique_ptr<Line>> lines_;
+  std::vector<Line*> unconnected_;
+  std::thread thread_;
 };
 
 }  // namespace drivers::sim_live

@@ -32,6 +32,7 @@ struct RunOptions {
   bool check = false;
   std::string simulate;   ///< a scenario that replaces the real hosts; empty: real hosts
   std::string state_dir;  ///< for a simulation; empty: a temporary folder
+  std::string redis;      ///< for a simulation; empty: nemuri's own
 };
 int run_controller(const RunOptions& options);
 

@@ -7,6 +7,7 @@
 #include "actors/host/power_profile.h"
 #include "drivers/config/members.h"
 #include "drivers/log.h"
+#include "drivers/redis/sentinels.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
@@ -76,9 +77,26 @@ std::vector<std::string> advice_on_setup(const Loaded& config) {
   return out;
 }
 
+// The pool still works with these faults, but it would not survive the next one.
+void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out) {
+  const auto answer = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  const actors::Json status = answer.ok() ? answer.value() : actors::Json::object();
+  for (const actors::Json& one : status.value("controllers", actors::Json::array()))
+    if (!one.value("ready", true))
+      out.push_back("The controller at " + one.value("address", "") +
+                    " is not ready to take over\n  fix: " + one.value("why", ""));
+  const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
+  if (!redis.ok()) return;
+  if (const auto failing = failing_sentinels(redis.value()); !failing.empty())
+    out.push_back("These Sentinels name no working Redis: " + to_string(failing) +
+                  "\n  fix: check their machines, and the units redis-sentinel@nemuri and "
+                  "redis-server@nemuri there");
+}
+
 PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {
   reactor::Loop loop;
-  doctor::Examination examination{loop, config, drivers::redis::endpoint_of(config.drivers), limit};
+  doctor::Examination examination{
+      loop, config, drivers::redis::endpoint_of(config.drivers, config.settings.pool), limit};
   PoolSeen out;
   examination.begin(subjects, [&](PoolSeen seen) {
     out = std::move(seen);
@@ -86,6 +104,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   });
   loop.run();
   out.advice = advice_on_setup(config);
+  add_advice_on_failover(config, out.advice);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)
       out.hosts[i].sleep =

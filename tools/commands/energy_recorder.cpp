@@ -32,19 +32,19 @@ Duration midnight_before(Duration now) {
   return std::mktime(&parts) * kSecond;
 }
 
-EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
-                               actors::ports::Meter& meter, Pool pool, Calibrated calibrated)
+EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::EnergySettings& settings,
+                               EnergyLog& log, actors::ports::Meter& meter, Pool pool,
+                               Calibrated calibrated)
     : loop_(loop),
       pool_(std::move(pool)),
       calibrated_(std::move(calibrated)),
-      files_(settings.state_dir + "/energy"),
-      files_of_vms_(settings.state_dir + "/energy/vms"),
-      books_(settings.energy.watts.model()),
+      log_(log),
+      books_(settings.watts.model()),
       minute_(start_of(kMinute)),
       hour_(start_of(kHour)),
       midnight_(midnight_before(minute_)),
       timer_(loop, [this] { second(); }) {
-  files_.read(minute_ - kRecalled, [this](const auto& minute) {
+  log_.files(EnergyLog::Of::hosts).read(minute_ - kRecalled, [this](const auto& minute) {
     if (minute.at >= midnight_) earlier_ += minute.joules;
     fits_[minute.name].add(minute.joules);
   });
@@ -52,7 +52,8 @@ EnergyRecorder::EnergyRecorder(reactor::Loop& loop, const drivers::DriverSetting
   timer_.start(kSecond, kSecond);
 }
 
-EnergyRecorder::~EnergyRecorder() {
+void EnergyRecorder::stop() {
+  timer_.stop();
   close_minute();
   close_hour();
 }
@@ -100,7 +101,7 @@ void EnergyRecorder::second() {
 void EnergyRecorder::close_minute() {
   const auto minutes = books_.close(minute_);
   minute_ = start_of(kMinute);
-  say_if_new(files_.append(minutes));
+  say_if_new(log_.append(EnergyLog::Of::hosts, minutes));
   for (const auto& minute : minutes)
     fits_[minute.name].add(minute.joules);
   if (const Duration midnight = midnight_before(minute_);
@@ -111,7 +112,7 @@ void EnergyRecorder::close_minute() {
 }
 
 void EnergyRecorder::close_hour() {
-  say_if_new(files_of_vms_.append(books_.close_vms(hour_, pool_())));
+  say_if_new(log_.append(EnergyLog::Of::vms, books_.close_vms(hour_, pool_())));
   hour_ = start_of(kHour);
 }
 

@@ -6,9 +6,9 @@
 #include <functional>
 
 #include "actors/energy/books.h"
-#include "drivers/energy/minute_files.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
+#include "tools/commands/energy_log.h"
 #include "tools/commands/power_fit.h"
 
 namespace commands {
@@ -19,14 +19,11 @@ class EnergyRecorder {
   /// Gets a host's measured power, if the pool's figures for it are wrong by a few per cent.
   using Calibrated = std::function<void(const actors::HostId&, const actors::ports::Watts&)>;
 
-  EnergyRecorder(reactor::Loop& loop, const drivers::DriverSettings& settings,
+  EnergyRecorder(reactor::Loop& loop, const drivers::EnergySettings& settings, EnergyLog& log,
                  actors::ports::Meter& meter, Pool pool, Calibrated calibrated);
-  /// Writes the last, incomplete minute and hour.
-  ~EnergyRecorder();
-  EnergyRecorder(const EnergyRecorder&) = delete;
-  EnergyRecorder& operator=(const EnergyRecorder&) = delete;
-
   void configure(const drivers::EnergySettings& settings);
+  /// Writes the last, incomplete minute and hour, and records no more.
+  void stop();
 
   const actors::EnergyBooks& books() const { return books_; }
   /// Energy since midnight, including the time before this controller started.
@@ -48,7 +45,7 @@ class EnergyRecorder {
   reactor::Loop& loop_;
   Pool pool_;
   Calibrated calibrated_;
-  drivers::energy::MinuteFiles files_, files_of_vms_;
+  EnergyLog& log_;
   actors::EnergyBooks books_;
   std::map<std::string, PowerFit> fits_;  ///< by host
   reactor::Instant calibrate_at_{};

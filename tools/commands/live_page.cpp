@@ -23,12 +23,13 @@ constexpr reactor::Duration kBetweenViews{1'000};
 
 LivePage::LivePage(reactor::Loop& loop, const std::string& listen,
                    const actors::Controller& controller, const EnergyRecorder& energy,
-                   const DryRun& dry_run, bool simulated)
+                   const DryRun& dry_run, const Peers& peers, bool simulated)
     : loop_(loop),
       listen_(listen),
       controller_(controller),
       energy_(energy),
       dry_run_(dry_run),
+      peers_(peers),
       simulated_(simulated),
       server_(loop, listen, "/events", [this](const std::string& path) { return answer(path); }),
       timer_(loop, [this] {
@@ -56,7 +57,7 @@ std::optional<Page> LivePage::answer(const std::string& path) {
   if (path == "/history") return Page{"application/json", history()};
   if (path == "/metrics")
     return Page{"text/plain; version=0.0.4; charset=utf-8",
-                actors::metrics_of(controller_, energy_.books(), turns_)};
+                actors::metrics_of(controller_, energy_.books(), turns_) + peers_.metrics()};
   constexpr std::string_view kExplain = "/explain/";
   return path.starts_with(kExplain) ? explain(path.substr(kExplain.size())) : std::nullopt;
 }

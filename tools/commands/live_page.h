@@ -8,13 +8,14 @@
 #include "drivers/web/http_server.h"
 #include "tools/commands/dry_run.h"
 #include "tools/commands/energy_recorder.h"
+#include "tools/commands/peers.h"
 
 namespace commands {
 
 class LivePage {
  public:
   LivePage(reactor::Loop& loop, const std::string& listen, const actors::Controller& controller,
-           const EnergyRecorder& energy, const DryRun& dry_run, bool simulated);
+           const EnergyRecorder& energy, const DryRun& dry_run, const Peers& peers, bool simulated);
 
   /// If the address cannot be used, the pool runs without a page.
   void open();
@@ -22,6 +23,7 @@ class LivePage {
   void publish(const std::string& line);
   void count_turn(std::chrono::nanoseconds took) {
     ++turns_.count;
+    if (took >= std::chrono::milliseconds{50}) ++turns_.slow;
     turns_.nanoseconds += took.count();
   }
 
@@ -36,6 +38,7 @@ class LivePage {
   const actors::Controller& controller_;
   const EnergyRecorder& energy_;
   const DryRun& dry_run_;
+  const Peers& peers_;
   const bool simulated_;
   actors::TurnTimes turns_;
   std::deque<std::string> lines_;  ///< the last lines, for viewers that connect later

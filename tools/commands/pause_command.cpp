@@ -25,6 +25,9 @@ reactor::Result<Json> ask_for_pause(const PauseOptions& options, bool on) {
   for (int second = 0; second < kSecondsToWait; ++second) {
     const auto status = ask(socket, {{"op", "status"}, {"hosts", Json::array()}});
     if (!status.ok() || status.value().value("state", "") != "blind") break;
+    if (second == 2)
+      fmt::print(stderr, "waiting up to {} s for the controller: {}\n", kSecondsToWait,
+                 status.value().value("why", ""));
     std::this_thread::sleep_for(std::chrono::seconds{1});
   }
   Json request{{"op", "pause"}, {"on", on}};

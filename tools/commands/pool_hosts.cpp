@@ -54,10 +54,10 @@ class RealHosts final : public PoolHosts {
 class SimulatedHosts final : public PoolHosts {
  public:
   SimulatedHosts(reactor::Loop& loop, const Loaded& config, const drivers::sim::Scenario& scenario,
-                 const drivers::redis::Endpoint& redis, actors::ports::HypervisorListener& domains)
+                 const drivers::redis::HostPort& proxy, actors::ports::HypervisorListener& domains)
       : clock_(loop),
         agents_(loop,
-                {.endpoint = redis,
+                {.proxy = proxy,
                  .secrets = config.drivers.state_dir + "/secrets",
                  .pool = config.settings.pool},
                 host_names(config),
@@ -88,9 +88,9 @@ std::unique_ptr<PoolHosts> real_hosts(reactor::Loop& loop, const Loaded& config,
 
 std::unique_ptr<PoolHosts> simulated_hosts(reactor::Loop& loop, const Loaded& config,
                                            const drivers::sim::Scenario& scenario,
-                                           const drivers::redis::Endpoint& redis,
+                                           const drivers::redis::HostPort& proxy,
                                            actors::ports::HypervisorListener& domains) {
-  return std::make_unique<SimulatedHosts>(loop, config, scenario, redis, domains);
+  return std::make_unique<SimulatedHosts>(loop, config, scenario, proxy, domains);
 }
 
 }  // namespace commands

@@ -26,11 +26,11 @@ class PoolHosts {
 std::unique_ptr<PoolHosts> real_hosts(reactor::Loop& loop, const drivers::config::Loaded& config,
                                       actors::ports::HypervisorListener& domains);
 
-/// Starts simulated hosts in real time. Their agents write to nemuri's own Redis at `redis`.
+/// Starts simulated hosts in real time. Their agents connect to `proxy`.
 std::unique_ptr<PoolHosts> simulated_hosts(reactor::Loop& loop,
                                            const drivers::config::Loaded& config,
                                            const drivers::sim::Scenario& scenario,
-                                           const drivers::redis::Endpoint& redis,
+                                           const drivers::redis::HostPort& proxy,
                                            actors::ports::HypervisorListener& domains);
 
 }  // namespace commands

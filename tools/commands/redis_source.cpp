@@ -112,7 +112,7 @@ Result<std::unique_ptr<JournalSource>> open_copy(const drivers::config::Loaded& 
 }  // namespace
 
 Result<std::unique_ptr<JournalSource>> open_redis(const drivers::config::Loaded& config) {
-  auto endpoint = drivers::redis::endpoint_of(config.drivers);
+  auto endpoint = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
   if (!endpoint.ok()) return endpoint.error();
   if (config.drivers.redis.url.empty()) {
     const auto own = SocketClient::connect(endpoint.value().unix_path, std::chrono::seconds{2});

@@ -18,6 +18,7 @@
 #include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/commands/line_text.h"
+#include "tools/commands/peers.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -62,17 +63,23 @@ bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Insta
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   const actors::EnergyBooks& books, std::string pause_file)
-    : loop_(loop), controller_(controller), books_(books), pause_file_(std::move(pause_file)) {
+                   const actors::EnergyBooks& books, const Peers& peers, std::string pause_file)
+    : loop_(loop),
+      controller_(controller),
+      books_(books),
+      peers_(peers),
+      pause_file_(std::move(pause_file)) {
   continue_pause();
 }
 
 std::string Requests::answer(const std::string& text, bool may_act) {
+  changed_ = false;
   Request request;
   const Answer out = actors::from_json_text(text, request)
                          ? answer(request, may_act)
                          : reactor::Error{reactor::Errc::malformed,
                                           "the request does not parse: " + text.substr(0, 200)};
+  changed_ = changed_ && out.ok();
   return actors::print_json(out.ok() ? out.value()
                                      : Json{{"type", "error"}, {"error", out.error().detail}});
 }
@@ -84,13 +91,14 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (request.op == "status" && request.hosts)
     return actors::status_of(loop_.now(), reconciler, *request.hosts,
                              request.vms.value_or(std::set<actors::VmId>{}));
-  if (request.op == "status") return actors::status_of(loop_.now(), reconciler);
+  if (request.op == "status") return status();
   if (request.op == "meters") return actors::meters_view(loop_.now(), books_);
   if (request.op == "explain")
     return actors::explanation_of(loop_.now(), reconciler, request.name.value_or(""));
   if (!may_act)
     return Error{Errc::refused,
                  "op must be tail, status, meters or explain; commands have a socket of their own"};
+  changed_ = request.op != "place";
   if (request.op == "pause") return pause(request);
   if (request.op == "want") return want(request);
   const auto acts = {
@@ -105,6 +113,12 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
     return (this->*act)(request);
   }
   return Error{Errc::refused, "there is no op " + actors::in_quotes(request.op)};
+}
+
+Requests::Answer Requests::status() const {
+  Json out = actors::status_of(loop_.now(), controller_.reconciler());
+  out.update(peers_.view());
+  return out;
 }
 
 Requests::Answer Requests::maintain(const Request& request) {

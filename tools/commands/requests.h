@@ -2,26 +2,32 @@
 #pragma once
 
 #include <string>
+#include <utility>
 
 #include "actors/controller/controller.h"
 #include "actors/energy/books.h"
 
 namespace commands {
 
+class Peers;
+
 class Requests {
  public:
   /// `pause_file`: where earlier versions saved the pause.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyBooks& books, std::string pause_file);
+           const actors::EnergyBooks& books, const Peers& peers, std::string pause_file);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
+  /// True if the last request was a command that the controller has accepted. Resets this.
+  bool take_changed() { return std::exchange(changed_, false); }
 
  private:
   struct Request;
   using Answer = reactor::Result<actors::Json>;
 
   Answer answer(const Request& request, bool may_act);
+  Answer status() const;
   Answer place(const Request& request);
   Answer maintain(const Request& request);
   Answer wake_test(const Request& request);
@@ -36,7 +42,9 @@ class Requests {
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyBooks& books_;
+  const Peers& peers_;
   std::string pause_file_;
+  bool changed_ = false;
 };
 
 }  // namespace commands

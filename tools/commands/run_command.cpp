@@ -13,12 +13,14 @@
 #include "tools/commands/load_config.h"
 #include "tools/commands/running.h"
 #include "tools/commands/simulation_setup.h"
+#include "tools/commands/standby.h"
 
 namespace commands {
 
 using drivers::config::Loaded;
 using drivers::redis::Endpoint;
 using drivers::redis::Holder;
+using drivers::redis::Proxy;
 using drivers::redis::Server;
 using reactor::Result;
 
@@ -29,9 +31,7 @@ drivers::redis::ServerSettings server_settings(const Loaded& config) {
   return {.state_dir = config.drivers.state_dir,
           .pool = config.settings.pool,
           .user = redis.user,
-          .listen = redis.listen,
-          .hosts = host_names(config),
-          .stream_bytes = 2 * redis.keep_bytes + redis.journal_bytes()};
+          .most_bytes = drivers::redis::memory_limit(redis, config.settings.hosts.size())};
 }
 
 Result<Endpoint> start(reactor::Loop& loop, Server& server) {
@@ -59,7 +59,7 @@ void stop(reactor::Loop& loop, Server& server) {
 struct Job {
   RunOptions options;
   Loaded config;
-  std::function<std::unique_ptr<PoolHosts>(reactor::Loop&, const Loaded&, const Endpoint&,
+  std::function<std::unique_ptr<PoolHosts>(reactor::Loop&, const Loaded&, const Proxy*,
                                            actors::ports::Relay&)>
       make_hosts;
   std::optional<reactor::Duration> length;  ///< stop after this time; none: run until a signal
@@ -71,23 +71,48 @@ void leave_note(const Job& job) {
   if (!left.ok()) drivers::log::warn("{}", left.error().detail);
 }
 
-// Stops our Redis before `running` is destroyed, because stop() runs the loop, and the loop calls
-// `running` in every turn.
+/// Null: no agent connects to this controller. The agents of a simulation use a free port.
+Result<std::unique_ptr<Proxy>> open_proxy(const Job& job, const Endpoint& redis) {
+  using namespace drivers::redis;
+  const drivers::DriverSettings& settings = job.config.drivers;
+  ProxySettings proxy{{{"127.0.0.1", 0}}, Keys{job.config.settings.pool}, redis};
+  if (job.options.simulate.empty()) {
+    if (settings.redis.listen.empty()) return std::unique_ptr<Proxy>{};
+    const auto listed = parse_url(settings.redis.listen);
+    if (!listed.ok()) return listed.error();
+    proxy.proxies = listed.value().servers;
+  }
+  auto credentials = read_credentials(settings.state_dir, host_names(job.config),
+                                      settings.redis.url.empty() ? Missing::create : Missing::skip);
+  if (!credentials.ok()) return credentials.error();
+  return Proxy::open(std::move(proxy), std::move(credentials).value());
+}
+
+// Stops our Redis before anything is destroyed, because stop() runs the loop.
+int end_run(reactor::Loop& loop, Server* server, const std::string& failure) {
+  if (server != nullptr) stop(loop, *server);
+  return failure.empty() ? 0 : fail("run", failure);
+}
+
 int serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* server,
           const Result<Endpoint>& redis) {
   if (!redis.ok()) return fail("run", redis.error().detail);
+  const auto proxy = open_proxy(job, redis.value());
+  if (!proxy.ok()) return end_run(loop, server, proxy.error().detail);
+  Node node{
+      loop, job.config, job.options.config, {holder, server, redis.value(), proxy.value().get()}};
+  leave_note(job);
   actors::ports::Relay relay;
-  const auto hosts = job.make_hosts(loop, job.config, redis.value(), relay);
-  Running running{loop, job.options, job.config, holder, server, redis.value(), *hosts, relay};
+  const auto hosts = job.make_hosts(loop, job.config, proxy.value().get(), relay);
+  loop.on_tick([&] { node.wake_all_if_blind(hosts->wake()); });
+  const auto may_lead = Standby::wait(loop, node, job.options.config);
+  if (!may_lead.ok()) return end_run(loop, server, may_lead.error().detail);
+  if (!may_lead.value()) return end_run(loop, server, {});
+  Running running{loop, job.options, node, *hosts, relay};
   if (job.length) loop.after(*job.length, [&running] { running.wind_down(); });
   const auto opened = running.open();
-  if (opened.ok()) {
-    leave_note(job);
-    drivers::process::report_ready(loop);
-    loop.run();
-  }
-  if (server) stop(loop, *server);
-  return opened.ok() ? 0 : fail("run", opened.error().detail);
+  if (opened.ok()) loop.run();
+  return end_run(loop, server, opened.ok() ? "" : opened.error().detail);
 }
 
 int serve_with_own_redis(reactor::Loop& loop, const Job& job, const Holder& holder) {
@@ -101,7 +126,7 @@ int run(const Job& job) {
   if (!holder.ok()) return fail("run", holder.error().detail);
   reactor::Loop loop;
   if (job.config.drivers.redis.url.empty()) return serve_with_own_redis(loop, job, holder.value());
-  const auto redis = drivers::redis::endpoint_of(job.config.drivers);
+  const auto redis = drivers::redis::endpoint_of(job.config.drivers, job.config.settings.pool);
   return serve(loop, job, holder.value(), nullptr, redis);
 }
 
@@ -126,7 +151,7 @@ int run_real(const RunOptions& options) {
     drivers::log::warn("{}", fault);
   return run({.options = options,
               .config = *std::move(config),
-              .make_hosts = [](auto& loop, const auto& with, const auto& /*redis*/,
+              .make_hosts = [](auto& loop, const auto& with, const Proxy* /*proxy*/,
                                auto& relay) { return real_hosts(loop, with, relay); },
               .length = {}});
 }
@@ -142,12 +167,13 @@ int run_simulated(const RunOptions& options) {
   config.settings = scenario->settings;
   config.settings.dry_run = options.dry_run;
   config.drivers.state_dir = folder.value()->path();
+  config.drivers.redis.url = options.redis;
   config.drivers.web_listen = "127.0.0.1:0";
   return run({.options = options,
               .config = std::move(config),
               .make_hosts =
-                  [&](auto& loop, const auto& with, const auto& redis, auto& relay) {
-                    return simulated_hosts(loop, with, *scenario, redis, relay);
+                  [&](auto& loop, const auto& with, const Proxy* proxy, auto& relay) {
+                    return simulated_hosts(loop, with, *scenario, proxy->address(), relay);
                   },
               .length = scenario->length});
 }

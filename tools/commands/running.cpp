@@ -1,13 +1,11 @@
 #include "tools/commands/running.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
-#include <csignal>
 #include <utility>
 
 #include "actors/ports/text.h"
 #include "drivers/log.h"
+#include "drivers/process/service.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/wall_clock.h"
 
@@ -19,20 +17,6 @@ namespace {
 
 constexpr std::size_t kLongestFaults = 4'000;
 constexpr reactor::Duration kLongestFarewell{60'000};  // longest wait for running migrations
-
-drivers::local::LineServer::Options tail_options(const drivers::DriverSettings& settings) {
-  const auto& tail = settings.tail;
-  return {.path = settings.tail_socket(),
-          .group = tail.group,
-          .history_bytes = static_cast<std::size_t>(tail.history_bytes)};
-}
-
-drivers::local::LineServer::Options command_options(const drivers::DriverSettings& settings) {
-  return {.path = settings.tail_socket() + drivers::kCommandSocketEnd,
-          .group = settings.tail.operators,
-          .history_bytes = 0,
-          .longest_request = 1UL << 20};  // it may contain the definition of a VM
-}
 
 reactor::Duration utc_offset() {
   const std::time_t now = std::time(nullptr);
@@ -51,52 +35,46 @@ bool changes_policy(const actors::Settings& before, const actors::Settings& afte
   return before.policy != after.policy || std::ranges::any_of(after.hosts, has_other_role);
 }
 
-drivers::redis::StoreSettings store_settings(const Loaded& config,
-                                             const drivers::redis::Holder& holder,
-                                             drivers::redis::Endpoint redis) {
-  return {.endpoint = std::move(redis),
+drivers::redis::StoreSettings store_settings(const Loaded& config, const NodeParts& parts,
+                                             std::function<void()> replaced) {
+  return {.endpoint = parts.redis,
           .keys = drivers::redis::Keys{config.settings.pool},
-          .lease_value = holder.lease_value(),
+          .lease_value = parts.holder.lease_value(),
           .redis = config.drivers.redis,
           .hosts = host_names(config),
-          .window = config.settings.window};
+          .window = config.settings.window,
+          .replaced = std::move(replaced)};
 }
 
 }  // namespace
 
-Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
-                 const drivers::redis::Holder& holder, drivers::redis::Server* own_redis,
-                 const drivers::redis::Endpoint& redis, PoolHosts& hosts,
+Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts& hosts,
                  actors::ports::Relay& relay)
     : loop_(loop),
       options_(std::move(options)),
-      config_(std::move(config)),
-      own_redis_(own_redis),
-      tail_(loop, tail_options(config_.drivers),
-            [this](const auto& request) { return requests_.answer(request, false); }),
-      commands_(loop, command_options(config_.drivers),
-                [this](const auto& request) {
-                  const auto answer = recover_.answer(request);
-                  return answer ? *answer : requests_.answer(request, true);
-                }),
+      node_(node),
+      config_(node.config()),
       hosts_(hosts),
       relay_(relay),
-      stream_(loop, store_settings(config_, holder, redis), relay_),
+      stream_(loop, store_settings(config_, node.parts(), [this] { step_down(); }), relay_),
       alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
       recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
                config_.drivers.state_dir + "/definitions"),
       energy_(
-          loop, config_.drivers, hosts_.meter(),
+          loop, config_.drivers.energy, node.peers().energy(), hosts_.meter(),
           [this]() -> const actors::Pool& { return controller_.reconciler().pool(); },
           [this](const auto& host, const auto& watts) { controller_.calibrated(host, watts); }),
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
-      page_(loop, config_.drivers.web_listen, controller_, energy_, dry_run_,
+      page_(loop, node.web_address(), controller_, energy_, dry_run_, node.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.books(), config_.drivers.state_dir + "/pause") {
+      requests_(loop, controller_, energy_.books(), node.peers(),
+                config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
-    enrolment_.emplace(loop, redis, config_, [this] { read_config_again(); });
+    enrolment_.emplace(loop, node.parts().redis, config_, [this] { reload(); });
+  node_.set_role(this);
+  node_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });
   loop_.on_tick([this] { recover_.tick(wall_clock()); });
   loop_.on_tick([this] { leave_when_done(); });
@@ -104,13 +82,11 @@ Running::Running(reactor::Loop& loop, RunOptions options, Loaded config,
     const std::uint64_t began = uv_hrtime();
     if (controller_.end_turn()) page_.count_turn(std::chrono::nanoseconds{uv_hrtime() - began});
   });
-  loop_.on_signal(SIGHUP, [this] { read_config_again(); });
-  for (const int signal : {SIGTERM, SIGINT})
-    loop_.on_signal(signal, [this] { wind_down(); });
 }
 
 Running::~Running() {
   relay_.set(nullptr, nullptr);
+  node_.set_role(nullptr);
 }
 
 actors::ControllerSetup Running::setup() {
@@ -125,23 +101,47 @@ actors::ControllerSetup Running::setup() {
 }
 
 void Running::publish(const std::string& line) {
-  tail_.publish(line);
-  commands_.publish(line);
+  node_.publish(line);
   page_.publish(line);
 }
 
-// If the sockets are in the state folder, the groups in `socket` need the right to enter it. All
-// other files there are private.
 reactor::Result<reactor::Unit> Running::open() {
-  const drivers::SocketSettings& tail = config_.drivers.tail;
-  const bool shared = tail.socket.empty() && !(tail.group.empty() && tail.operators.empty());
-  chmod(config_.drivers.state_dir.c_str(), shared ? 0711 : 0700);
   page_.open();
-  const auto opened = commands_.open();
-  return opened.ok() ? tail_.open() : opened;
+  const auto admitted = node_.admit_hosts(drivers::redis::Missing::create);
+  return admitted.ok() ? node_.open() : admitted;
 }
 
-void Running::read_config_again() {
+std::string Running::answer(const std::string& request, bool may_act) {
+  const auto answer = may_act ? recover_.answer(request) : std::nullopt;
+  return answer ? *answer : requests_.answer(request, may_act);
+}
+
+// Redis confirms writes in their order, so an empty one confirms all before it. A blind controller
+// has refused every command that it would have to save.
+void Running::confirm(std::string answer, std::function<void(const std::string&)> send) {
+  constexpr const char* kUnconfirmed =
+      R"({"type":"error","error":"Redis has not confirmed this command, so it may be forgotten; check with nemuri status"})";
+  if (!requests_.take_changed() || controller_.reconciler().blind())
+    return loop_.post([=] { send(answer); });
+  stream_.commit({}, [=](const auto& saved) { send(saved.ok() ? answer : kUnconfirmed); });
+}
+
+Peers::Hosts Running::hosts_to_keep_off() const {
+  Peers::Hosts out;
+  for (const auto& [id, host] : controller_.reconciler().pool().hosts)
+    if (host.actor.in_maintenance() || host.actor.record().switched_off()) out.push_back(id);
+  return out;
+}
+
+// All that this process knows may be outdated, and its threads may still hold calls for libvirt.
+// Only a new start is sure to drop all of that.
+void Running::step_down() {
+  if (leaving_at_) return leave();
+  drivers::log::warn("another controller has taken the pool over; this one starts again");
+  drivers::process::start_again();
+}
+
+void Running::reload() {
   if (!options_.simulate.empty())
     return keep_settings(" is not read: a simulation has its own settings");
   auto read = drivers::config::load(options_.config);
@@ -181,15 +181,14 @@ void Running::take(Loaded config) {
     said += "; " + actors::clean(to_text(config.warnings, options_.config, "; "), kLongestFaults);
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;
+  config.drivers.state_dir = config_.drivers.state_dir;
+  config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
   hosts_.configure(config_);
   alert_.configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
-  if (own_redis_)
-    own_redis_->set_hosts(host_names(config_), [](const auto& result) {
-      if (!result.ok())
-        drivers::log::error("cannot update the users of our Redis: {}", result.error().detail);
-    });
+  if (const auto admitted = node_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
+    drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);
   drivers::log::info("{} read again: {}", options_.config, said);
   pass_settings(said);
 }
@@ -197,8 +196,10 @@ void Running::take(Loaded config) {
 void Running::wind_down() {
   if (leaving_at_) return leave();
   leaving_at_ = loop_.now() + kLongestFarewell;
+  const auto next_settings = reactor::read_file(options_.config, SIZE_MAX);
+  hands_over_ = next_settings.ok() && node_.peers().has_standby_with(next_settings.value());
   controller_.wind_down();
-  if (controller_.migrations() > 0)
+  if (controller_.migrations() > 0 && !hands_over_)
     drivers::log::info(
         "nemuri ends when the running migrations are over ({} left); a second signal ends it at "
         "once",
@@ -207,12 +208,18 @@ void Running::wind_down() {
 
 void Running::leave_when_done() {
   if (!leaving_at_ || left_) return;
-  if (controller_.migrations() == 0 || loop_.now() >= *leaving_at_) leave();
+  if (hands_over_ || controller_.migrations() == 0 || loop_.now() >= *leaving_at_) leave();
 }
 
+// After a change of conf.yaml, a restart must not pass the pool to a standby with the old settings.
+// So we keep the lease. If this is no restart, the standby takes over when the lease runs out.
 void Running::leave() {
   if (std::exchange(left_, true)) return loop_.stop();
-  stream_.stop([this] { loop_.stop(); });
+  energy_.stop();
+  node_.peers().flush([this] {
+    if (node_.peers().has_standby() && !hands_over_) return loop_.stop();
+    stream_.stop([this] { loop_.stop(); });
+  });
 }
 
 }  // namespace commands

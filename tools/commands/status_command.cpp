@@ -193,10 +193,33 @@ void print_meters(const Json& status) {
   }
 }
 
+// A pool with a single controller and its own Redis has nothing to say here.
+void print_controllers(const Json& status) {
+  if (status.contains("redis")) {
+    const int replicas = status["redis"].value("replicas", 0);
+    fmt::print("redis   {} with {}\n", status["redis"].value("master", ""),
+               replicas > 1 ? std::to_string(replicas) + " replicas"
+                            : "ONLY 1 REPLICA; check the unit redis-server@nemuri on each machine");
+  }
+  const Json all = status.value("controllers", Json::array());
+  if (all.size() < 2) return;
+  for (const Json& one : all) {
+    const std::string name = one.value("name", ""), why = one.value("why", "");
+    fmt::print("{:<8}{}{}{}{}\n", one.value("role", ""), name.empty() ? "" : name + " ",
+               one.value("address", ""), one.value("this", false) ? " (this machine)" : "",
+               !why.empty()                         ? ", NOT READY: " + why
+               : one.value("role", "") == "standby" ? ", ready"
+                                                    : "");
+  }
+}
+
 void print(const Json& status) {
-  fmt::print("pool {}: {}{}{}\n\n", status.value("pool", ""), status.value("state", ""),
+  fmt::print("pool {}: {}{}{}\n", status.value("pool", ""), status.value("state", ""),
              status.contains("why") ? ": " + reason_text(status) : "",
              status.value("dry_run", false) ? " (dry run)" : "");
+  print_controllers(status);
+  if (!status.contains("hosts")) return;
+  fmt::print("\n");
   print_hosts(status);
   fmt::print("\n");
   print_vms(status);
@@ -223,7 +246,9 @@ int print_as_json(const Json& answer) {
 }  // namespace
 
 int status(const StatusOptions& options) {
-  const auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
+  auto status = ask(options.socket, {{"op", options.meters ? "meters" : "status"}});
+  if (!status.ok() && !options.meters && !options.power)
+    if (auto standby = ask(options.socket, {{"op", "controllers"}}); standby.ok()) status = standby;
   if (!status.ok()) return fail("status", status.error().detail);
   if (options.json) return print_as_json(status.value());
   (options.meters ? print_meters : options.power ? print_power : print)(status.value());

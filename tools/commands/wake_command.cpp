@@ -162,6 +162,15 @@ std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSetting
   return answer.value().value("maintenance", std::vector<std::string>{});
 }
 
+/// What a standby says about the leader. None: there is no standby here, or it knows no leader.
+std::optional<std::string> leader_elsewhere(const drivers::DriverSettings& settings) {
+  auto client = SocketClient::connect(settings.tail_socket(), std::chrono::seconds{2});
+  if (!client.ok()) return std::nullopt;
+  const auto answer = std::move(client).value().ask({{"op", "controllers"}});
+  if (!answer.ok() || answer.value().value("state", "") != "standby") return std::nullopt;
+  return answer.value().value("why", "");
+}
+
 }  // namespace
 
 int wake_them(const WakeOptions& options) {
@@ -170,6 +179,8 @@ int wake_them(const WakeOptions& options) {
   const auto config = load_config_as_service(options.config);
   if (!config) return kBadUsage;
   if (const int code = check_named_hosts(options, *config); code != 0) return code;
+  if (const auto leader = leader_elsewhere(config->drivers))
+    return fail("wake", "type this on the leader; " + *leader);
   auto hosts = chosen(options, *config);
   const auto in_maintenance = leave_awake(config->drivers, hosts);
   if (options.all && in_maintenance)
