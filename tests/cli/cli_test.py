@@ -131,13 +131,13 @@ class Usage(unittest.TestCase):
                 self.assertEqual(done.returncode, 2)
                 self.assertRegex(done.stderr, rf"{file.name}: .*{fault}")
 
-    def test_join_with_another_redis_says_what_to_do_instead(self):
+    def test_join_without_a_port_says_what_to_do(self):
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
             file.write('redis: {url: "unix:/nonexistent"}\nhosts: [{name: h1, may_sleep: false}]\n')
             file.flush()
             done = nemuri("host", "add", "h1", "--config", file.name)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("set up each agent manually", done.stderr)
+        self.assertIn("as redis.listen", done.stderr)
 
     def test_nobody_listens_is_1_and_says_what_to_do(self):
         for command in ("tail", "status"):
@@ -432,12 +432,6 @@ class Controller(WithController):
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
         resource.setrlimit(resource.RLIMIT_NOFILE, (512, limits[1]))
         self.assertGreater(resource.prlimit(self.start().pid, resource.RLIMIT_NOFILE)[0], 512)
-
-    def test_an_outdated_join_command_says_how_to_get_a_new_one(self):
-        self.start()
-        joined = nemuri("agent", "--join", input=f"unix:{self.state}/redis/redis.sock/cli/{96 * '0'}")
-        self.assertEqual(joined.returncode, 1)
-        self.assertIn("does not know this line", joined.stderr)
 
     def test_the_socket_is_for_owner_and_group(self):
         self.start()

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs the commands of the quick start in README.md on three machines with systemd, until a VM has moved and its old host
-# sleeps. Then upgrades, removes and purges the packages of `srv1`, while the VM runs. The machines are containers.
+# sleeps. Then upgrades, removes and purges the packages of `srv1`, while the VM runs.
+# At last, types docs/standby.md for a new pool, and switches its leader off. The machines are containers.
 # sleep_stand_in.py imitates their sleep: it stops all processes, and continues them after a Wake-on-LAN packet.
 # Prints each check; exit 0 or 1. Needs root.
 # shellcheck disable=SC2016 # much is for the shell of the machines
@@ -84,7 +85,7 @@ make_disk() {
   cp -r "$SCRATCH/first" "$disk/root/nemuri/build/packages"
   cp -r "$SCRATCH/second" "$disk/root/"
   chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 &&
-    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb || return 1
+    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb redis-sentinel || return 1
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
   printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
   cat >"$disk/usr/local/bin/ethtool" <<'END'
@@ -221,6 +222,24 @@ make_server() {
 is_off() { ! pgrep -f -- "--machine $1 --boot" && ! kill -0 "${INIT[$1]}"; }
 boot_server() { power_on srv3 && on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'; }
 
+new_pool() {
+  local name
+  on_all 'apt-get install -y ./build/packages/nemuri-agent.deb; nemuri-agent --leave' || return 1
+  for name in srv1 srv2; do on $name 'apt-get install -y ./build/packages/nemuri.deb' || return 1; done
+  add_hosts && adapt_agents || return 1
+  for name in "${MACHINES[@]}"; do on "$name" "$(line_of "$name")" || return 1; done
+}
+# The machines have no SSH.
+type_standby_page() (
+  # shellcheck disable=SC2317 # the page calls them
+  nemuri() { on srv1 "nemuri $*"; }
+  # shellcheck disable=SC2317
+  ssh() { nsenter -t "${INIT[srv${1##*.}]}" -a env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "${@:2}"; }
+  set -o pipefail
+  eval "$(awk '/^```/ { inside = !inside; next } inside { print $0 " || exit 1" }' "$REPO/docs/standby.md")"
+)
+standby_shows() { on srv2 'nemuri status' | grep -E "$1"; }
+
 check "two versions of the packages" make_packages
 check "lintian finds no error" lintian --allow-root --fail-on error "$SCRATCH"/first/*.deb
 check "three machines with systemd" make_machines
@@ -287,3 +306,14 @@ check "no process stays" on srv1 '! grep -s nemuri /proc/[0-9]*/comm && ! ls -l 
 check "purge" on srv1 'apt-get purge -y nemuri nemuri-agent'
 check "no file stays" on srv1 '! ls -d /var/lib/nemuri /etc/nemuri'
 check "the VM still runs" vm_still_runs
+check "a new pool" new_pool
+check "it has a host in maintenance" soon on srv1 'nemuri maintenance srv3 --no-wait'
+check "docs/standby.md" type_standby_page
+check "the standby is ready" soon shows '^standby srv2 .*, ready'
+check "Debian's open Sentinel does not run" on_all '! ss -ltn | grep :26379'
+check "srv3 never sleeps, because of its Redis" soon on srv1 'nemuri status --power | grep "^srv3 .*redis-sentinel"'
+check "a second pool has its own unit" on srv1 'nemuri init --config /etc/nemuri/lab.yaml; systemctl is-active nemuri@lab nemuri
+  nemuri status --config /etc/nemuri/lab.yaml | grep "^pool lab"'
+kill -KILL "${INIT[srv1]}"
+check "srv1 loses power, and the standby leads" soon standby_shows '^pool default: leading'
+check "it reaches srv3, and knows of the maintenance" soon standby_shows '^srv3 .* awake .*maintenance'

@@ -34,6 +34,10 @@ void add_run(CLI::App& app, int& exit_code) {
       .add_option("--state-dir", options->state_dir,
                   "Folder for the Redis and the socket of a simulation; default: a temporary one")
       ->needs(simulate);
+  command
+      .add_option("--redis", options->redis,
+                  "Let a simulation try this Redis, which needs no login; see redis.url")
+      ->needs(simulate);
   command.callback([options, &exit_code] { exit_code = commands::run_controller(*options); });
 }
 
@@ -81,6 +85,49 @@ void add_members(CLI::App& host, int& exit_code) {
                                  "maintenance` moves its VMs away first.");
   remove.add_option("host", options->hosts, "Name of the host")->required()->expected(1);
   on_pool(remove, exit_code, Needs::hosts, options, commands::remove_host);
+}
+
+void add_redis(CLI::App& app, int& exit_code) {
+  CLI::App& redis = add_command(
+      app, kSetUp, "redis", "Moves the pool to a Redis that survives the loss of a machine",
+      "Example: all='10.0.0.1 10.0.0.2 10.0.0.3'\n"
+      "         for machine in $all; do nemuri redis script $all | ssh $machine sh; done\n"
+      "The script then prints the line for `nemuri redis use`.");
+  redis.require_subcommand(1);
+  auto options = std::make_shared<commands::RedisOptions>();
+  CLI::App& script = add_command(
+      redis, kSetUp, "script", "Prints a script that sets up Redis and Sentinel on three machines",
+      "Example: nemuri redis script 10.0.0.1 10.0.0.2 10.0.0.3 | ssh 10.0.0.3 sh\n"
+      "Run the same script on each of the three. Such a machine never sleeps.");
+  script.add_option("machine", options->machines, "Their three IP addresses")->required();
+  on_pool(script, exit_code, Needs::hosts, options, commands::print_redis_script);
+  CLI::App& use = add_command(
+      redis, kSetUp, "use", "Copies the pool's state to another Redis, and uses that from now on",
+      "Examples: nemuri redis use sentinel://10.0.0.1:7382,10.0.0.2:7382,10.0.0.3:7382/nemuri\n"
+      "          nemuri redis use rediss://r1:6379,r2:6379 --user lab --password-file "
+      "/etc/nemuri/lab.secret\n"
+      "Changes conf.yaml, and restarts the controller. The journal is not copied.");
+  use.add_option("url", options->url, "Its address; see redis.url in `nemuri settings`")
+      ->required();
+  use.add_option("--user", options->user, "User in that Redis; default: nemuri-controller");
+  use.add_option("--password-file", options->password_file,
+                 "File with the password, for the user nemuri; mode 0600");
+  on_pool(use, exit_code, Needs::hosts, options, commands::use_redis);
+}
+
+void add_standby(CLI::App& app, int& exit_code) {
+  CLI::App& standby =
+      add_command(app, kSetUp, "standby", "Adds a controller that takes over if this one fails",
+                  "Example: nemuri standby add 10.0.0.2 | ssh 10.0.0.2 sh");
+  standby.require_subcommand(1);
+  auto options = std::make_shared<commands::StandbyOptions>();
+  CLI::App& add = add_command(
+      standby, kSetUp, "add", "Prints a script that gives a machine the settings, CA and secrets",
+      "Example: nemuri standby add 10.0.0.2 | ssh 10.0.0.2 sh\n"
+      "That machine needs the package nemuri. Repeat this after each change of conf.yaml.");
+  add.add_option("address", options->address, "IP address at which the hosts reach the standby")
+      ->required();
+  on_pool(add, exit_code, Needs::hosts, options, commands::add_standby);
 }
 
 void add_dry_run(CLI::App& pool, int& exit_code) {
@@ -147,6 +194,8 @@ void add_set_up_commands(CLI::App& app, int& exit_code) {
   add_dry_run(*app.get_subcommand("pool"), exit_code);
   add_doctor(app, exit_code);
   add_power_test(app, exit_code);
+  add_redis(app, exit_code);
+  add_standby(app, exit_code);
   add_settings(app, exit_code);
   add_run(app, exit_code);
   add_agent(app, exit_code);

@@ -3,40 +3,60 @@
 #include <fmt/format.h>
 #include <ifaddrs.h>
 #include <net/if.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include <cstring>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
+#include <nlohmann/json.hpp>
 
 #include "actors/ports/json_text.h"
+#include "drivers/config/edit.h"
 #include "drivers/config/wake_method_rules.h"
-#include "drivers/process/child.h"
-#include "drivers/process/service.h"
 #include "drivers/redis/private_files.h"
 #include "tools/commands/enrolment.h"
+#include "tools/commands/installation.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/setup.h"
+#include "tools/commands/socket_client.h"
 
 namespace commands {
 
 namespace {
 
+using drivers::config::without_key;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 
 constexpr const char* kFirstSettings =
-    R"(# `nemuri settings` explains all settings. After a change, type `systemctl reload nemuri`.
+    R"(# `nemuri settings` explains all settings. After a change, type `systemctl reload {}`.
 # Hosts that joined by `nemuri host add` need no entry here.
 dry_run: true
 redis:
-  listen: "{}:7379"  # the agents report here
+  listen: "{}:{}"  # the agents report here
 )";
+
+constexpr const char* kFurtherPool = R"(pool: {0}
+state_dir: {2}{0}
+web:
+  listen: "127.0.0.1:{1}"
+)";
+constexpr const char* kPools = "/var/lib/nemuri/pools/";
+constexpr int kFirstPort = 7379;
+
+// Each pool of this machine has ten ports.
+int free_port(const std::string& config) {
+  std::string all;
+  std::error_code none;
+  for (const auto& file :
+       std::filesystem::directory_iterator{std::filesystem::path{config}.parent_path(), none})
+    if (const auto text = reactor::read_file(file.path()); text.ok()) all += text.value();
+  int port = kFirstPort + 10;
+  while (all.find(":" + std::to_string(port)) != std::string::npos)
+    port += 10;
+  return port;
+}
 
 std::string device_of_default_route() {
   std::ifstream routes{"/proc/net/route"};
@@ -61,59 +81,6 @@ Result<std::string> own_address() {
   if (found.size() == 1 || (!found.empty() && !wanted.empty())) return found.front();
   return Error{Errc::refused,
                "add --address with the address at which the hosts reach this machine"};
-}
-
-/// Replaces conf.yaml at once, and only by a text without faults. Keeps its owner and mode.
-Result<Unit> write_settings(const std::string& path, const std::string& text) {
-  std::error_code error;
-  const std::string real = std::filesystem::weakly_canonical(path, error), next = real + ".new";
-  struct stat old{};
-  if (stat(real.c_str(), &old) != 0)
-    old.st_mode = 0644, old.st_uid = geteuid(), old.st_gid = getegid();
-  if (auto written = drivers::redis::write_private_file(next, text); !written.ok()) return written;
-  const auto read = drivers::config::load(next);
-  const auto* faults = std::get_if<drivers::config::Faults>(&read);
-  if (!faults && chown(next.c_str(), old.st_uid, old.st_gid) == 0 &&
-      chmod(next.c_str(), old.st_mode & 0777) == 0 && rename(next.c_str(), real.c_str()) == 0)
-    return Unit{};
-  const std::string why = faults ? to_text(*faults, path, "; ") : std::strerror(errno);
-  unlink(next.c_str());
-  return Error{Errc::refused, "cannot change " + path + ", so nothing was done: " + why};
-}
-
-/// Removes a key of the top level, with the indented lines after it.
-std::string without_key(const std::string& text, const std::string& key) {
-  std::istringstream lines{text};
-  std::string out;
-  bool inside = false;
-  for (std::string line; std::getline(lines, line);) {
-    inside = line.starts_with(key + ":") || (inside && line.starts_with(' '));
-    if (!inside) out += line + "\n";
-  }
-  return out;
-}
-
-// Only the controller of the package is ours to restart.
-bool is_service(const std::string& config) {
-  return config == kConfigFile && access("/run/systemd/system", F_OK) == 0;
-}
-
-int restart_controller(const char* command, const std::string& config) {
-  if (!is_service(config))
-    return std::puts("This is not yet in effect. Start the controller, or restart it: nemuri run") <
-                   0
-               ? kFailed
-               : 0;
-  reactor::Loop loop;
-  drivers::process::Children children{loop};
-  bool good = false;
-  children.run({{"systemctl", "restart", "nemuri"}, reactor::Duration{360'000}},
-               [&](const auto& result) {
-                 good = result.good();
-                 loop.stop();
-               });
-  loop.run();
-  return good ? 0 : fail(command, "the controller did not start; see: journalctl -u nemuri");
 }
 
 Result<std::string> with_bmc_login(const std::string& text, const InitOptions& options,
@@ -148,26 +115,16 @@ Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std:
   return create_authority(folder, config.settings.pool);
 }
 
-// A child does it, because root must give up its rights for that, and needs them afterwards.
-bool as_service_user(const std::string& state_dir, const std::function<Result<Unit>()>& work) {
-  std::fflush(stdout);
-  const pid_t child = fork();
-  if (child == 0) {
-    auto done = drivers::process::become_service_user(state_dir);
-    if (done.ok()) done = work();
-    std::fflush(stdout);
-    _exit(done.ok() ? 0 : fail("init", done.error().detail));
-  }
-  int status = 1;
-  return child > 0 && waitpid(child, &status, 0) == child && status == 0;
-}
-
 Result<std::string> first_settings(const InitOptions& options) {
   const auto address =
       options.address.empty() ? own_address() : Result<std::string>{options.address};
   if (!address.ok()) return address;
   const bool is_ipv6 = address.value().find(':') != std::string::npos;
-  return fmt::format(kFirstSettings, is_ipv6 ? "[" + address.value() + "]" : address.value());
+  const std::string pool = instance_of(options.config);
+  const int port = pool.empty() ? kFirstPort : free_port(options.config);
+  return fmt::format(kFirstSettings, pool.empty() ? "nemuri" : "nemuri@" + pool,
+                     is_ipv6 ? "[" + address.value() + "]" : address.value(), port) +
+         (pool.empty() ? "" : fmt::format(kFurtherPool, pool, port + 1, kPools));
 }
 
 }  // namespace
@@ -185,8 +142,10 @@ int init(const InitOptions& options) {
   if (!password.ok())
     return fail("init", options.bmc_password_file + ": " + password.error().detail, kBadUsage);
   auto text = exists ? reactor::read_file(options.config) : first_settings(options);
-  if (text.ok())
-    text = with_bmc_login(text.value(), options, known->drivers.state_dir + "/bmc.secret");
+  const std::string state_dir = exists || instance_of(options.config).empty()
+                                    ? known->drivers.state_dir
+                                    : kPools + instance_of(options.config);
+  if (text.ok()) text = with_bmc_login(text.value(), options, state_dir + "/bmc.secret");
   if (!text.ok()) return fail("init", text.error().detail, kBadUsage);
   if (const auto written = write_settings(options.config, text.value()); !written.ok())
     return fail("init", written.error().detail);
@@ -194,9 +153,12 @@ int init(const InitOptions& options) {
   if (!config) return kBadUsage;
   fmt::print("{} {}. Hosts reach this machine at {}\n", exists ? "Keeping" : "Wrote",
              options.config, config->drivers.redis.listen);
-  if (!as_service_user(config->drivers.state_dir,
+  if (!as_service_user("init", config->drivers.state_dir,
                        [&] { return fill_state_folder(*config, password.value()); }))
     return kFailed;
+  if (const std::string unit = unit_of(options.config); unit.starts_with("nemuri@"))
+    if (const auto done = control_unit("enable", unit); !done.ok())
+      return fail("init", done.error().detail);
   if (const int code = restart_controller("init", options.config); code != 0) return code;
   if (!config->settings.libvirt_uri.starts_with("qemu+tls:"))
     std::puts(
@@ -214,10 +176,21 @@ int set_dry_run(const std::string& config, bool on) {
   if (!text.ok())
     return fail("pool dry-run", config + ": " + text.error().detail + "; type nemuri init first",
                 kBadUsage);
+  const auto read = drivers::config::read(text.value());
+  const auto* known = std::get_if<drivers::config::Loaded>(&read);
+  if (known != nullptr)
+    if (const auto standby = ask(known->drivers.tail_socket(), {{"op", "controllers"}});
+        standby.ok())
+      return fail("pool dry-run", "type this on the leader; " + standby.value().value("why", ""));
   const auto written = write_settings(
       config, without_key(text.value(), "dry_run") + (on ? "dry_run: true\n" : "dry_run: false\n"));
   if (!written.ok()) return fail("pool dry-run", written.error().detail);
-  if (const int code = restart_controller("pool dry-run", config); code != 0 || !is_service(config))
+  if (known != nullptr && known->drivers.redis.listen.find(',') != std::string::npos)
+    std::puts(
+        "The standby needs this change, too: repeat `nemuri standby add ADDRESS | ssh ADDRESS "
+        "sh`.");
+  if (const int code = restart_controller("pool dry-run", config);
+      code != 0 || unit_of(config).empty())
     return code;
   std::puts(
       on ? "nemuri only shows what it would do. `nemuri wake --all` wakes the hosts that sleep."

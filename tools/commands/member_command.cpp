@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "actors/ports/json.h"
 #include "drivers/config/text_rules.h"
@@ -23,13 +24,23 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
+Result<drivers::redis::Value> ask_redis(const Loaded& config, const Words& words) {
+  const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
+  return redis.ok() ? drivers::redis::ask_once(redis.value(), words) : redis.error();
+}
+
+// A standby's own answer names the leader.
+Result<actors::Json> ask_controller(const Loaded& config, const char* op) {
+  auto answer = ask(config.drivers.tail_socket(), {{"op", op}});
+  if (answer.ok() || answer.error().code == Errc::refused) return answer;
+  return Error{Errc::unreachable, "the controller does not run; type: systemctl start nemuri"};
+}
+
 std::optional<std::string> why_none_can_join(const MemberOptions& options, const Loaded& config) {
   const std::string& listen = config.drivers.redis.listen;
   for (const std::string& host : options.hosts)
     if (auto fault = drivers::config::bad_name(host)) return fault;
   if (!options.address.empty() && options.hosts.size() > 1) return "--address is for a single host";
-  if (!config.drivers.redis.url.empty())
-    return "it does not work with redis.url; set up each agent manually: see nemuri agent --help";
   if (listen.empty() || listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:"))
     return "hosts cannot reach the controller; write an address of this machine as redis.listen "
            "in " +
@@ -42,24 +53,20 @@ std::optional<std::string> why_none_can_join(const MemberOptions& options, const
 Result<std::string> invite(const Loaded& config, const drivers::Invitation& invitation) {
   constexpr const char* kSeconds = "3600";
   const std::string& state_dir = config.drivers.state_dir;
-  const auto redis = drivers::redis::endpoint_of_own(state_dir, config.drivers.redis.user);
-  if (!ask(config.drivers.tail_socket(), {{"op", "meters"}}).ok())
-    return Error{Errc::unreachable, "the controller does not run; type: systemctl start nemuri"};
+  if (const auto leads = ask_controller(config, "meters"); !leads.ok()) return leads.error();
   const auto digest = drivers::redis::own_certificate(state_dir + drivers::redis::kCertificate);
   if (!digest.ok()) return digest;
   const std::string token = drivers::redis::random_hex(16) + digest.value();
   const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
-  for (const Words& words :
-       {Words{"ACL", "SETUSER", drivers::redis::kNewcomer, drivers::redis::password_rule(token)},
-        Words{"SET", key, actors::json_text(invitation), "EX", kSeconds}})
-    if (const auto done = drivers::redis::ask_once(redis, words); !done.ok()) return done.error();
+  const auto saved = ask_redis(config, {"SET", key, actors::json_text(invitation), "EX", kSeconds});
+  if (!saved.ok()) return saved.error();
   return fmt::format("{}/{}/{}", config.drivers.redis.listen, config.settings.pool, token);
 }
 
 // Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
 std::optional<std::string> why_host_must_stay(const Loaded& config, const std::string& name) {
-  const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
-  if (!status.ok()) return "the controller does not run; type: systemctl start nemuri";
+  const auto status = ask_controller(config, "status");
+  if (!status.ok()) return status.error().detail;
   std::string state;
   for (const actors::Json& host : status.value().value("hosts", actors::Json::array()))
     if (host.value("name", "") == name) state = host.value("state", "");
@@ -93,30 +100,34 @@ std::optional<std::string> why_settings_need(const std::string& path, const std:
 
 /// Returns whether the host had a line that was still valid.
 bool cancel_invitations(const Loaded& config, const std::string& host) {
-  const auto redis =
-      drivers::redis::endpoint_of_own(config.drivers.state_dir, config.drivers.redis.user);
-  const auto keys = drivers::redis::ask_once(
-      redis, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
+  const auto keys =
+      ask_redis(config, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
   if (!keys.ok()) return false;
   bool found = false;
   for (const drivers::redis::Value& key : keys.value().items) {
-    const auto saved = drivers::redis::ask_once(redis, {"GET", key.text});
+    const auto saved = ask_redis(config, {"GET", key.text});
     drivers::Invitation invitation;
     if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
         invitation.host == host)
-      found = drivers::redis::ask_once(redis, {"DEL", key.text}).ok();
+      found = ask_redis(config, {"DEL", key.text}).ok();
   }
   return found;
 }
 
+// Waits until a standby can know of the removal, too.
 void forget_in_redis(const Loaded& config, const actors::HostId& host) {
+  constexpr int kTries = 50;
   const drivers::redis::Keys keys{config.settings.pool};
-  const auto redis = drivers::redis::endpoint_of(config.drivers);
-  if (!redis.ok()) return;
-  for (const Words& words : {Words{"ACL", "DELUSER", drivers::redis::agent_user(host)},
-                             Words{"UNLINK", keys.host(host), keys.stats(host), keys.orders(host),
-                                   keys.replies(host), keys.wakes(host), keys.certificate(host)}})
-    static_cast<void>(drivers::redis::ask_once(redis.value(), words));
+  const Words is_member{"HEXISTS", keys.files() + ":digests", "hosts/" + host.text + ".json"};
+  for (int tries = 0; tries < kTries; ++tries) {
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds{300});  // the proxy closes its connections
+    if (const auto found = ask_redis(config, is_member); !found.ok() || found.value().integer == 0)
+      break;
+  }
+  static_cast<void>(
+      ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.orders(host),
+                         keys.replies(host), keys.wakes(host), keys.certificate(host)}));
 }
 
 }  // namespace

@@ -21,4 +21,18 @@ struct MemberOptions {
 int add_hosts(const MemberOptions& options);
 int remove_host(const MemberOptions& options);
 
+struct RedisOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> machines;  ///< IP addresses
+  std::string url, user, password_file;
+};
+int print_redis_script(const RedisOptions& options);
+int use_redis(const RedisOptions& options);
+
+struct StandbyOptions {
+  std::string config = kConfigFile;
+  std::string address;
+};
+int add_standby(const StandbyOptions& options);
+
 }  // namespace commands
