@@ -30,7 +30,7 @@ SETTINGS = {
     "paper2011": {"overload_threshold": "50%", "min_relief": "15%", "return_threshold": "25%"},
     "hold": {"default": "4s", "warehouse": "4s", "manual": "0s"},
     "admission": {"max_cpu": "45%", "memory_reserve": "128MiB"},
-    "libvirt": {"uri": "qemu+tcp://ADDRESS/system", "reconnect_longest": "1s"},
+    "libvirt": {"uri": "qemu+tcp://ADDRESS/system"},
     # They have no clock of their own, and see the terminals of the machine; tests wake them by hand.
     "power": {"wake_test": {"mode": "off"}, "max_sleep": "0s", "manual_grace": "0s"},
 }

@@ -83,16 +83,15 @@ class Controller:
 
 
 class Redis:
-    """The pool's Redis, by redis-cli as a user of it."""
+    """The pool's Redis, by redis-cli as the controller."""
 
-    def __init__(self, lab, user="nemuri-controller", secret="controller"):
-        self.user = user
-        self.secret = f"{lab.folder}/nemuri/secrets/{secret}"
+    def __init__(self, lab):
+        self.secret = f"{lab.folder}/nemuri/secrets/controller"
         self.socket = f"{lab.folder}/nemuri/redis/redis.sock"
 
     def __call__(self, *words, check=True, text=None):
         password = content_of(self.secret).strip()
-        return run(f"{REDIS}-cli", "-s", self.socket, "--user", self.user, *words, check=check,
+        return run(f"{REDIS}-cli", "-s", self.socket, "--user", "nemuri-controller", *words, check=check,
                    env=dict(os.environ, REDISCLI_AUTH=password), input=text,
                    limit=20).stdout.strip()
 

@@ -47,7 +47,7 @@ agent_in_host() {
     cat /proc/sys/kernel/random/uuid >"$home/run/nemuri/boot_id" || return 1
   # shellcheck disable=SC2016 # $$, $0 and $@ are for the shell inside
   in_host "$host" env "PATH=/run/bin:$PATH" setsid sh -c 'echo $$ >/run/nemuri/agent.pid; exec "$0" "$@"' "$NEMURI" agent \
-    --host "$name" --pool lab --redis "${LAB_REDIS:-$SUBNET.254:7379}" --redis-user "agent-$name" \
+    --host "$name" --pool lab --redis "$(controller_address):7379" --redis-user "agent-$name" \
     --redis-password-file "$LAB/nemuri/secrets/agent-$name" --libvirt qemu:///system \
     --address "$address" --migration-address "$address" --capacity-cores "$(cat "$home/capacity")" \
     --boot-id-file /run/nemuri/boot_id --cgroup /run/nemuri/cgroup --state-dir "$AGENT_STATE" "${suspend[@]}"

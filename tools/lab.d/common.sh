@@ -16,7 +16,14 @@ bad_usage() {
 
 need_root() { [ "$(id -u)" = 0 ] || die "must be root: namespaces, cgroups and bridges are made"; }
 
-number_of() { if [ "$1" = storage ]; then echo 60; else echo "${1#h}"; fi; }
+number_of() {
+  case $1 in
+    storage) echo 60 ;;
+    c?) echo "7${1#c}" ;;
+    r?) echo "8${1#r}" ;;
+    *) echo "${1#h}" ;;
+  esac
+}
 address_of() { echo "$SUBNET.$(number_of "$1")"; }
 uri_of() { echo "qemu+tcp://$(address_of "$1")/system"; }
 home_of() { echo "$LAB/hosts/$1"; }

@@ -8,6 +8,7 @@ lab_down() {
   [ -z "$owner" ] || [ "$owner" = "$LAB" ] ||
     die "the lab on this machine is that in $owner: NEMURI_LAB=$owner tools/lab down"
   stop_up
+  end_nodes
   stop_powerd
   stop_redis
   end_hosts

@@ -97,7 +97,7 @@ keep_capabilities() {
 lab_conf() {
   local host
   [ -n "$(hosts)" ] || die "no lab is up in $LAB"
-  printf 'pool: lab\nstate_dir: %s\nredis:\n  listen: %s\n' "$LAB/nemuri" "$SUBNET.254:7379"
+  printf 'pool: lab\nstate_dir: %s\nredis:\n  listen: %s\n' "$LAB/nemuri" "$(controller_address):7379"
   printf 'libvirt:\n  uri: qemu+tcp://ADDRESS/system\nhosts:\n'
   for host in $(hosts); do
     printf '  - name: %s\n    wake:\n      - exec: [%s, wake, %s]\n' "$host" "$LAB_TOOL" "$host"
