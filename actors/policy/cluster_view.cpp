@@ -137,11 +137,11 @@ VmViews ClusterView::vms_on(const HostView& host) {
   return out;
 }
 
-VmViews ClusterView::group_of(VmView& view) {
-  if (pool_.rules.all().empty()) return {&view};
+VmViews ClusterView::group_of(VmView& vm) {
+  if (pool_.rules.all().empty()) return {&vm};
   VmViews out;
-  for (const VmId& id : with_partners(pool_, view.id, planned_))
-    out.push_back(&vm(id));
+  for (const VmId& id : with_partners(pool_, vm.id, planned_))
+    out.push_back(&this->vm(id));
   return out;
 }
 

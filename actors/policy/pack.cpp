@@ -270,16 +270,16 @@ std::vector<Reason> Pack::explain(ClusterView& cluster, const Host& host) const 
   return out;
 }
 
-std::optional<Reason> Pack::explain(ClusterView& cluster, const VmId& id, const Host& to) const {
-  VmView& vm = cluster.vm(id);
+std::optional<Reason> Pack::explain(ClusterView& cluster, const VmId& vm, const Host& to) const {
+  VmView& view = cluster.vm(vm);
   const HostView* target = cluster.find(to);
-  if (!vm.host || !target || vm.host == target) return std::nullopt;
+  if (!view.host || !target || view.host == target) return std::nullopt;
   const CostModel model{cluster, Shortage::expected};
-  const VmViews vms{&vm};
-  const Cost cost =
-      model.of(*target, vms) - model.of(*target) + model.of(*vm.host, vms, -1) - model.of(*vm.host);
+  const VmViews vms{&view};
+  const Cost cost = model.of(*target, vms) - model.of(*target) + model.of(*view.host, vms, -1) -
+                    model.of(*view.host);
   const std::int64_t wakes = target->is_in_use() ? 0 : CostModel::to_keep_on(*target);
-  return Reason{ReasonCode::move_costs, {cost.power + wakes, cost.shortage, model.migration(vm)}};
+  return Reason{ReasonCode::move_costs, {cost.power + wakes, cost.shortage, model.migration(view)}};
 }
 
 }  // namespace actors

@@ -298,6 +298,7 @@ std::vector<HostView*> Packer::spare_kinds() const {
     if (rotate && actor.record().sleeps() < best->host->actor.record().sleeps()) best = &host;
   }
   std::vector<HostView*> out;
+  out.reserve(kinds.size());
   for (const auto& [kind, host] : kinds)
     out.push_back(host);
   return out;

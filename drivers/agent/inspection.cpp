@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 
 #include "drivers/agent/incoming.h"
 #include "drivers/xml/domain_resources.h"

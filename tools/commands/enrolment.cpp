@@ -1,5 +1,7 @@
 #include "tools/commands/enrolment.h"
 
+#include <fmt/format.h>
+
 #include "actors/host/power_profile.h"
 #include "actors/ports/json.h"
 #include "drivers/log.h"
@@ -171,8 +173,9 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
   for (const auto& [name, other] : members_) {
     if (name == host) continue;
     if (other.address == member.address || other.public_key == member.public_key)
-      return refuse(name + " has the address " + member.address +
-                    ", or the same key; first type there: nemuri host remove " + name);
+      return refuse(fmt::format(
+          "{0} has the address {1}, or the same key; first type there: nemuri host remove {0}",
+          name, member.address));
     if (member.bmc == other.bmc || member.bmc == other.address) member.bmc.clear();
   }
   const auto known = members_.find(host);

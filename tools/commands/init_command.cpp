@@ -116,8 +116,7 @@ Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std:
 }
 
 Result<std::string> first_settings(const InitOptions& options) {
-  const auto address =
-      options.address.empty() ? own_address() : Result<std::string>{options.address};
+  auto address = options.address.empty() ? own_address() : Result<std::string>{options.address};
   if (!address.ok()) return address;
   const bool is_ipv6 = address.value().find(':') != std::string::npos;
   const std::string pool = instance_of(options.config);

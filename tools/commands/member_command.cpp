@@ -54,7 +54,7 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
   constexpr const char* kSeconds = "3600";
   const std::string& state_dir = config.drivers.state_dir;
   if (const auto leads = ask_controller(config, "meters"); !leads.ok()) return leads.error();
-  const auto digest = drivers::redis::own_certificate(state_dir + drivers::redis::kCertificate);
+  auto digest = drivers::redis::own_certificate(state_dir + drivers::redis::kCertificate);
   if (!digest.ok()) return digest;
   const std::string token = drivers::redis::random_hex(16) + digest.value();
   const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
@@ -74,8 +74,8 @@ std::optional<std::string> why_host_must_stay(const Loaded& config, const std::s
     return name + " is " + state + "; first type: nemuri maintenance " + name;
   for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
     if (vm.value("host", "") == name || vm.value("target", "") == name)
-      return name + " has VMs; first type: nemuri " +
-             (state == "awake" ? "maintenance " : "recover ") + name;
+      return fmt::format("{0} has VMs; first type: nemuri {1} {0}", name,
+                         state == "awake" ? "maintenance" : "recover");
   if (state != "awake")
     fmt::print(stderr, "{} does not answer, so nemuri cannot check that it has no VMs.\n", name);
   for (const actors::Json& vm : status.value().value("shut_off", actors::Json::array()))

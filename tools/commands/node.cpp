@@ -48,8 +48,8 @@ Node::Node(reactor::Loop& loop, drivers::config::Loaded config, const std::strin
       commands_(
           loop, command_options(config_.drivers),
           [this](const auto& request) { return role_ ? role_->answer(request, true) : kEnding; },
-          [this](std::string answer, auto send) {
-            if (role_) role_->confirm(std::move(answer), std::move(send));
+          [this](const std::string& answer, auto send) {
+            if (role_) role_->confirm(answer, std::move(send));
           }) {
   for (const int signal : {SIGHUP, SIGTERM, SIGINT})
     loop_.on_signal(signal, [this, signal] {

@@ -56,7 +56,7 @@ settings() {{ cat <<END
 std::vector<std::string> in_folder(const std::string& folder, const std::set<std::string>& paths) {
   std::vector<std::string> out{"-C", folder, "--files-from=/dev/null"};
   for (const std::string& path : paths)
-    if (std::error_code none; !path.empty() && fs::exists(folder + "/" + path, none))
+    if (std::error_code none; !path.empty() && fs::exists(fmt::format("{}/{}", folder, path), none))
       out.push_back(path.starts_with('/') ? path.substr(1) : path);
   return out;
 }

@@ -26,7 +26,7 @@ class Evolution {
       for (std::size_t i = 0; i < kPopulation; ++i)
         population_.push_back(rated(child()));
       std::ranges::sort(population_);
-      population_.erase(std::ranges::unique(population_).begin(), population_.end());
+      population_.erase(std::unique(population_.begin(), population_.end()), population_.end());
       population_.resize(std::min(population_.size(), kPopulation));
     }
     return without_needless_moves(population_.front());

@@ -116,7 +116,7 @@ reactor::Result<reactor::Unit> Definitions::put(const VmId& vm, Definition defin
                           "the definitions of " + definition.host.text + " exceed 32 MiB"};
   const auto made = drivers::redis::make_private_folder(folder_);
   if (!made.ok()) return made.error();
-  const auto written = drivers::redis::write_private_file(
+  auto written = drivers::redis::write_private_file(
       folder_ + "/" + vm.text(), actors::json_text(definition) + "\n" + definition.xml);
   if (written.ok()) all_[vm] = std::move(definition);
   return written;

@@ -69,8 +69,8 @@ void Executor::begin(Question question, Findings confirmed, Progress& progress) 
              });
 }
 
-void Executor::wait_until(std::function<bool()> is_so, std::string what, reactor::Instant limit,
-                          Done done) {
+void Executor::wait_until(const std::function<bool()>& is_so, const std::string& what,
+                          reactor::Instant limit, const Done& done) {
   if (is_so()) return done(Unit{});
   if (tools_.loop.now() >= limit) return done(Error{Errc::unreachable, what + "; see nemuri tail"});
   tools_.loop.after(reactor::Duration{100}, [=, this] { wait_until(is_so, what, limit, done); });

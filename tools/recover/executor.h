@@ -26,7 +26,8 @@ class Executor {
   using Outcome = reactor::Result<reactor::Unit>;
   using Done = actors::ports::Done<reactor::Unit>;
 
-  void wait_until(std::function<bool()> is_so, std::string what, reactor::Instant limit, Done done);
+  void wait_until(const std::function<bool()>& is_so, const std::string& what,
+                  reactor::Instant limit, const Done& done);
   void look_again();
   void declare_dead();
   bool back_up(const Case& one);

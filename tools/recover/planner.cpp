@@ -66,8 +66,10 @@ Copies Planner::candidates() const {
   Copies out;
   for (const Seen* copy : all_)
     if (!copy->old && (is_gone(copy->state) || copy->definition)) out.push_back(copy);
-  std::ranges::stable_partition(out, [&](auto* copy) { return copy->host == vm_.kept_from; });
-  std::ranges::stable_partition(out, [&](auto* copy) { return copy->host != vm_.leaving; });
+  std::stable_partition(out.begin(), out.end(),
+                        [&](auto* copy) { return copy->host == vm_.kept_from; });
+  std::stable_partition(out.begin(), out.end(),
+                        [&](auto* copy) { return copy->host != vm_.leaving; });
   return out;
 }
 

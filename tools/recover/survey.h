@@ -71,7 +71,7 @@ class Surveyor {
 };
 
 // These are in facts.cpp.
-HostPicture picture_of(const Tools& tools, const HostId& host,
+HostPicture picture_of(const Tools& tools, const HostId& id,
                        std::optional<actors::ports::Power> power);
 /// Adds what the controller knows to what the hosts have answered, and judges each VM.
 void judge_all(const Tools& tools, const Question& question, Findings& findings);
