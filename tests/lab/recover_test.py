@@ -171,6 +171,8 @@ class Recover(PoolTest):
         self.virsh(dead, "autostart", "vm0")
         self.controller.end()
         self.begin_at_rest(bmc=False)  # a new controller reads all definitions at once
+        kept = pathlib.Path(self.controller.state_dir, "definitions")
+        until(lambda: any('"autostart":true' in file.read_text() for file in kept.glob("*-*-*-*-????????????")), 30, "the flag is kept")
         self.recover(dead, "--host-is-off", "--yes", code=1, says="is not off")
         self.lab.let_wakes_fail(dead)
         self.lab("crash", dead)
