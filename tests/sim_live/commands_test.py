@@ -2,6 +2,7 @@
 import json
 import os
 import subprocess
+import time
 import unittest
 
 from live_test import LIMIT, NEMURI, WithSimulation
@@ -47,6 +48,7 @@ class Commands(WithSimulation):
         self.assertEqual(json.loads(self.typed("place", "--json", path).stdout)["host"], "hot")
         self.assertIn("simulated hosts run only the VMs of their scenario", self.typed("create", path).stdout)
         self.assertIn("identical", self.typed("replay").stdout)
+        time.sleep(3)  # energy is counted between two whole seconds
         self.run.terminate()
         self.end()  # the second signal does not wait for migrations
         for words in (["energy"], ["report", "--out", os.path.join(self.folder.name, "report.html")], ["replay"]):
