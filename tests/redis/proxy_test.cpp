@@ -242,7 +242,8 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: a host that does not read its answers is di
   ask_redis({"XADD", keys.orders(kHost), "*", "a", std::string(4'000'000, 'x')});
   Caller h1 = agent("h1");
   h1.limit_buffer();
-  for (int i = 0; i < 50; ++i)
+  // More than the proxy reads at once. Only unread bytes turn its close into a reset that we see.
+  for (int i = 0; i < 400; ++i)
     h1.send(in_protocol({"XREVRANGE", keys.orders(kHost), "+", "-", "COUNT", "1"}));
   CHECK(h1.gets_closed());
 }
