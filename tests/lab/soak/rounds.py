@@ -2,6 +2,7 @@
 import collections
 import random
 import signal
+import threading
 import time
 
 from lab import BUSY, IDLE, until
@@ -31,7 +32,7 @@ class Rounds:
         self.spares_switch = asked.spare_switch
         self.faults = faults   # all that were begun
         self.drawn, self.not_begun = collections.Counter(), collections.Counter()
-        self.to_undo = []
+        self.to_undo, self.undoing = [], threading.Lock()
         self.kill_at = None  # monotonic time, of the controller, besides the fault of the round
 
     def start_controller(self):
@@ -74,17 +75,21 @@ class Rounds:
             return self.kill_controller(lasts)
         self.to_undo.append(this)
         fault.KINDS[this.kind][0](self.pool.lab, this.host)
-        return self.go_on(lasts)
+        end = threading.Timer(lasts, self.undo)  # the operator may wait for a host that the fault has cut off
+        end.start()
+        self.go_on(lasts)
+        return end.join()
 
     def undo(self):
         """What can't be undone now (its host fell asleep, say) is undone later."""
-        for this in list(self.to_undo):
-            try:
-                fault.KINDS[this.kind][1](self.pool.lab, this.host)
-                this.ended = time.monotonic()
-                self.to_undo.remove(this)
-            except fault.Broken as error:
-                say(f"  undone later: {error}")
+        with self.undoing:
+            for this in list(self.to_undo):
+                try:
+                    fault.KINDS[this.kind][1](self.pool.lab, this.host)
+                    this.ended = time.monotonic()
+                    self.to_undo.remove(this)
+                except fault.Broken as error:
+                    say(f"  undone later: {error}")
 
     def all_undone(self):
         for host in {this.host for this in self.to_undo}:
