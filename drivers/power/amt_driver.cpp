@@ -4,7 +4,7 @@
 // The ME may sleep. The first packets then only wake it and get no answer. So a call makes
 // kAttempts attempts, spread evenly over the driver's time limit. After a refused login there is no
 // other attempt, so that the log of the ME does not fill. Source: docs/power.md, "AMT".
-#include "drivers/power/http_client.h"
+#include "drivers/http/client.h"
 #include "drivers/power/secret.h"
 #include "drivers/power/threaded_driver.h"
 #include "drivers/power/wsman.h"
@@ -23,28 +23,28 @@ using std::chrono::steady_clock;
 constexpr int kAttempts = 6;
 constexpr int kUnauthorized = 401, kBusy = 503;
 
-bool worth_another(const Result<HttpAnswer>& result) {
+bool worth_another(const Result<http::Answer>& result) {
   if (result.ok()) return result.value().status == kBusy;
   return result.error().code == Errc::unreachable || result.error().code == Errc::outcome_unknown;
 }
 
 /// Sends the message, with retries, and returns the last result. Sets `may_have_worked` if an
 /// attempt was sent and got no answer.
-Result<HttpAnswer> ask(const AmtSettings& settings, const std::string& message, const Stop& stop,
-                       bool& may_have_worked) {
+Result<http::Answer> ask(const AmtSettings& settings, const std::string& message, const Stop& stop,
+                         bool& may_have_worked) {
   const auto password = read_secret(settings.password_file);
   if (!password.ok()) return password.error();
-  HttpRequest request;
-  request.method = HttpRequest::Method::post;
+  http::Request request;
+  request.method = http::Request::Method::post;
   request.url = settings.url + "/wsman";
   request.body = message;
   request.headers = {"Content-Type: application/soap+xml;charset=UTF-8"};
-  request.login = {HttpLogin::Kind::digest, settings.user, password.value()};
+  request.login = {http::Login::Kind::digest, settings.user, password.value()};
   request.trust = {settings.ca_file, settings.pin};
   request.limit = settings.limit / kAttempts;
   for (int attempt = 1;; ++attempt) {
     const auto next = steady_clock::now() + request.limit;
-    auto result = HttpClient{stop}.ask(request);
+    auto result = http::Client{stop}.ask(request);
     if (!result.ok() && result.error().code == Errc::outcome_unknown) may_have_worked = true;
     if (!worth_another(result) || attempt == kAttempts || stop.stop_requested()) return result;
     sleep_for(std::chrono::ceil<Duration>(next - steady_clock::now()), stop);
@@ -62,13 +62,13 @@ Error error_of_status(int status) {
 // Parses the answer with `read`. A SOAP fault has HTTP status 400 or 500, but we report its text,
 // which says more than the status.
 template <class T>
-Result<T> judge(const std::string& url, const Result<HttpAnswer>& result,
+Result<T> judge(const std::string& url, const Result<http::Answer>& result,
                 Result<T> (*read)(std::string_view)) {
   const auto named = [&](const Error& error) {
     return Error{error.code, "AMT " + url + ": " + error.detail};
   };
   if (!result.ok()) return named(result.error());
-  const HttpAnswer& answer = result.value();
+  const http::Answer& answer = result.value();
   const Result<T> said = read(answer.body);
   if (answer.good() || (!said.ok() && said.error().code == Errc::refused))
     return said.ok() ? said : Result<T>{named(said.error())};

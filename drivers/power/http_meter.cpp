@@ -1,7 +1,7 @@
 // Reads watts from a URL: of a smart plug, a PDU, or an exporter for Prometheus.
 #include <utility>
 
-#include "drivers/power/http_client.h"
+#include "drivers/http/client.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/power/secret.h"
 #include "drivers/power/threaded_driver.h"
@@ -35,13 +35,13 @@ class HttpSource final : public MeterSource {
  private:
   void read_all(const Stop& stop) {
     http_.stop_by(stop);
-    const Result<HttpAnswer> answer = fetch(meters_[0]);
+    const Result<http::Answer> answer = fetch(meters_[0]);
     for (const MeterSettings& meter : meters_)
       readings_.emplace_back(meter.target(),
                              answer.ok() ? read(answer.value(), meter) : answer.error());
   }
 
-  static Result<Milliwatts> read(const HttpAnswer& answer, const MeterSettings& meter) {
+  static Result<Milliwatts> read(const http::Answer& answer, const MeterSettings& meter) {
     if (!answer.good())
       return Error{Errc::refused, "HTTP status " + std::to_string(answer.status) +
                                       "; check url, user and password_file"};
@@ -50,8 +50,8 @@ class HttpSource final : public MeterSource {
                         "the answer has no number at '" + meter.json + meter.metric + "'"});
   }
 
-  Result<HttpAnswer> fetch(const MeterSettings& meter) {
-    HttpRequest request;
+  Result<http::Answer> fetch(const MeterSettings& meter) {
+    http::Request request;
     request.url = meter.url;
     request.trust.pin = meter.pin;
     request.limit = limit_;
@@ -59,7 +59,7 @@ class HttpSource final : public MeterSource {
     if (meter.user.empty()) return http_.ask(request);
     const auto password = read_secret(meter.password_file);
     if (!password.ok()) return password.error();
-    request.login = {HttpLogin::Kind::either, meter.user, password.value()};
+    request.login = {http::Login::Kind::either, meter.user, password.value()};
     return http_.ask(request);
   }
 
@@ -67,7 +67,7 @@ class HttpSource final : public MeterSource {
   const reactor::Duration limit_;
   const Tell tell_;
   bool busy_ = false;
-  HttpClient http_{{}};
+  http::Client http_{{}};
   std::vector<std::pair<std::string, Result<Milliwatts>>> readings_;
   ThreadCall call_;  ///< last member: its thread uses the others
 };

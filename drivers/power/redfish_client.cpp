@@ -14,7 +14,7 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 using std::chrono::steady_clock;
-using Method = HttpRequest::Method;
+using Method = http::Request::Method;
 
 constexpr const char* kRoot = "/redfish/v1/";
 constexpr int kMostRedirects = 3;
@@ -23,7 +23,7 @@ bool is_login_refused(int status) {
   return status == 401 || status == 403;
 }
 
-bool has_no_sessions(const HttpAnswer& answer) {
+bool has_no_sessions(const http::Answer& answer) {
   return answer.status == 404 || answer.status == 405 || answer.status == 501 ||
          redfish::is_session_limit(answer.body);
 }
@@ -35,7 +35,7 @@ bool is_busy(int status) {
 
 /// The path at which to repeat a request. Empty: the answer is no redirect that we follow.
 std::string redirected(Method method, const std::string& url, const std::string& path,
-                       const HttpAnswer& answer) {
+                       const http::Answer& answer) {
   const bool keeps_method = answer.status == 307 || answer.status == 308;
   if (!keeps_method && answer.status != 301 && answer.status != 302) return {};
   std::string to = redfish::path_of(answer.location);
@@ -48,9 +48,9 @@ std::string redirected(Method method, const std::string& url, const std::string&
 
 }  // namespace
 
-std::optional<Error> fault_of(const Result<HttpAnswer>& result) {
+std::optional<Error> fault_of(const Result<http::Answer>& result) {
   if (!result.ok()) return result.error();
-  const HttpAnswer& answer = result.value();
+  const http::Answer& answer = result.value();
   if (answer.good()) return std::nullopt;
   if (answer.status / 100 == 3)
     return Error{Errc::refused, "the BMC redirects to '" + answer.location.substr(0, 200) +
@@ -84,18 +84,18 @@ std::optional<Error> RedfishClient::log_in() {
 std::optional<Error> RedfishClient::log_in_without_session() {
   const auto password = read_secret(settings_.password_file);
   if (!password.ok()) return password.error();
-  login_ = {HttpLogin::Kind::basic, settings_.user, password.value()};
+  login_ = {http::Login::Kind::basic, settings_.user, password.value()};
   return std::nullopt;
 }
 
-std::optional<Error> RedfishClient::take_session(const HttpAnswer& answer,
+std::optional<Error> RedfishClient::take_session(const http::Answer& answer,
                                                  const std::string& password) {
   if (is_login_refused(answer.status) && !has_no_sessions(answer)) return fault_of(answer);
   if (answer.good() && !answer.auth_token.empty()) {
     token_ = answer.auth_token;
     session_ = redfish::path_of(answer.location);
   } else {
-    login_ = {HttpLogin::Kind::basic, settings_.user, password};
+    login_ = {http::Login::Kind::basic, settings_.user, password};
     sends_password_again_ = !answer.good() && !has_no_sessions(answer);
   }
   return std::nullopt;
@@ -122,8 +122,8 @@ void RedfishClient::log_out() {
   static_cast<void>(ask(Method::del, session_));
 }
 
-Result<HttpAnswer> RedfishClient::ask(Method method, const std::string& path,
-                                      const std::string& body) {
+Result<http::Answer> RedfishClient::ask(Method method, const std::string& path,
+                                        const std::string& body) {
   std::string at = path;
   for (int redirects = 0;; ++redirects) {
     auto result = ask_once(method, at, body);
@@ -133,9 +133,9 @@ Result<HttpAnswer> RedfishClient::ask(Method method, const std::string& path,
   }
 }
 
-Result<HttpAnswer> RedfishClient::ask_once(Method method, const std::string& path,
-                                           const std::string& body) {
-  HttpRequest request;
+Result<http::Answer> RedfishClient::ask_once(Method method, const std::string& path,
+                                             const std::string& body) {
+  http::Request request;
   request.method = method;
   request.url = settings_.url + path;
   request.body = body;

@@ -7,20 +7,20 @@
 #include <chrono>
 #include <optional>
 
-#include "drivers/power/http_client.h"
+#include "drivers/http/client.h"
 #include "drivers/power/redfish.h"
 #include "drivers/settings.h"
 
 namespace drivers::power {
 
 /// None: the BMC accepted the request.
-std::optional<reactor::Error> fault_of(const reactor::Result<HttpAnswer>& result);
+std::optional<reactor::Error> fault_of(const reactor::Result<http::Answer>& result);
 /// Turns outcome_unknown into unreachable, because a login or a read cannot change the host.
 reactor::Error fault_of_a_look(reactor::Error error);
 
 class RedfishClient {
  public:
-  RedfishClient(const RedfishSettings& settings, HttpClient& http, const std::stop_token& stop)
+  RedfishClient(const RedfishSettings& settings, http::Client& http, const std::stop_token& stop)
       : settings_(settings),
         stop_(stop),
         http_(http),
@@ -37,30 +37,31 @@ class RedfishClient {
   /// True if the BMC may have checked the password for a session, and now gets it again by Basic.
   bool sends_password_again() const { return sends_password_again_; }
   /// Follows a few redirects within the BMC.
-  reactor::Result<HttpAnswer> ask(HttpRequest::Method method, const std::string& path,
-                                  const std::string& body = {});
+  reactor::Result<http::Answer> ask(http::Request::Method method, const std::string& path,
+                                    const std::string& body = {});
   /// Reads the host. Without `system` in the settings, the host is the only system of the BMC.
   reactor::Result<redfish::System> look();
   /// The time until the deadline. Zero if a stop was requested.
   reactor::Duration time_left() const;
 
  private:
-  std::optional<reactor::Error> take_session(const HttpAnswer& answer, const std::string& password);
+  std::optional<reactor::Error> take_session(const http::Answer& answer,
+                                             const std::string& password);
   reactor::Result<redfish::Root> root();
   reactor::Result<std::string> find_system();
-  reactor::Result<HttpAnswer> ask_once(HttpRequest::Method method, const std::string& path,
-                                       const std::string& body);
+  reactor::Result<http::Answer> ask_once(http::Request::Method method, const std::string& path,
+                                         const std::string& body);
   void log_out();
   reactor::Duration logout_limit() const { return settings_.limit / 10; }
 
   const RedfishSettings& settings_;
   const std::stop_token& stop_;
-  HttpClient& http_;
+  http::Client& http_;
   std::string system_;  ///< path of the host; empty: not found yet
   std::optional<redfish::Root> root_;
   std::chrono::steady_clock::time_point deadline_;  ///< only the logout may end later
   std::string token_, session_;                     ///< token and path of the session
-  HttpLogin login_;                                 ///< for BMCs that give us no session
+  http::Login login_;                               ///< for BMCs that give us no session
   bool sends_password_again_ = false;
 };
 

@@ -20,7 +20,7 @@ using reactor::Error;
 using reactor::Result;
 using reactor::Unit;
 using std::chrono::steady_clock;
-using Method = HttpRequest::Method;
+using Method = http::Request::Method;
 
 /// Sends a request to a host that is not on, and reads the state until it is on.
 class PowerOn {
@@ -113,7 +113,7 @@ Unit wake_from_s3(RedfishClient& bmc, const redfish::System& system) {
 }
 
 /// As RedfishClient::ask(), but 401 is an error: more requests could lock the account.
-Result<HttpAnswer> fetch(RedfishClient& bmc, const std::string& path) {
+Result<http::Answer> fetch(RedfishClient& bmc, const std::string& path) {
   auto answer = bmc.ask(Method::get, path);
   const auto fault = fault_of(answer);
   if (fault && (!answer.ok() || answer.value().status == 401)) return fault_of_a_look(*fault);
@@ -167,7 +167,7 @@ Result<redfish::System> RedfishDriver::log_in_and_look(RedfishClient& bmc) {
 }
 
 Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
-  HttpClient http{stop};
+  http::Client http{stop};
   RedfishClient bmc{settings_, http, stop};
   const auto looked = log_in_and_look(bmc);
   if (!looked.ok()) return looked.error();
@@ -180,7 +180,7 @@ Result<Unit> RedfishDriver::wake_host(const Stop& stop) {
 }
 
 Result<Power> RedfishDriver::read_power(const Stop& stop) {
-  HttpClient http{stop};
+  http::Client http{stop};
   RedfishClient bmc{settings_, http, stop};
   const auto system = log_in_and_look(bmc);
   if (!system.ok()) return system.error();

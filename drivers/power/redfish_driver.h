@@ -28,7 +28,7 @@ class RedfishDriver final : public PowerDriver {
   const RedfishSettings settings_;
   std::optional<reactor::Error> refusal_;  ///< the answer to the next wake or read
   /// This connection stays open, because a TLS handshake costs much more than a reading.
-  std::optional<HttpClient> meter_http_;
+  std::optional<http::Client> meter_http_;
   std::vector<std::string> meters_;  ///< paths that may give watts, best first; empty: not known
   reactor::Result<reactor::Unit> woken_ = no_thread();
   reactor::Result<Power> power_ = no_thread();

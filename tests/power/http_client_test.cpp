@@ -1,9 +1,8 @@
 // The HTTP client against small servers of ours: good, dead, silent, stalled, lying, endless.
-#include "drivers/power/http_client.h"
-
 #include <cstdlib>
 #include <thread>
 
+#include "drivers/http/client.h"
 #include "tests/power/double.h"
 
 using namespace drivers::power;
@@ -11,22 +10,23 @@ using namespace std::chrono_literals;
 using reactor::Duration;
 using reactor::Errc;
 using reactor::Result;
-using Method = HttpRequest::Method;
+using Method = drivers::http::Request::Method;
 
 namespace {
 
 constexpr const char* kRoot = "/redfish/v1";
 constexpr const char* kDeadUrl = "http://127.0.0.1:1";  // nobody listens there
 
-HttpRequest get(const std::string& url, Duration limit = 10s) {
-  HttpRequest out;
+drivers::http::Request get(const std::string& url, Duration limit = 10s) {
+  drivers::http::Request out;
   out.url = url;
   out.limit = limit;
   return out;
 }
 
-HttpRequest post(const std::string& url, HttpLogin::Kind login, Duration limit = 10s) {
-  HttpRequest out = get(url, limit);
+drivers::http::Request post(const std::string& url, drivers::http::Login::Kind login,
+                            Duration limit = 10s) {
+  drivers::http::Request out = get(url, limit);
   out.method = Method::post;
   out.body = "<Envelope/>";
   out.login = {login, "admin", "secret"};
@@ -34,17 +34,19 @@ HttpRequest post(const std::string& url, HttpLogin::Kind login, Duration limit =
 }
 
 struct Fixture {
-  Result<HttpAnswer> ask(const HttpRequest& request) { return client.ask(request); }
+  Result<drivers::http::Answer> ask(const drivers::http::Request& request) {
+    return client.ask(request);
+  }
   /// The TLS answer to one who shows `shown`, and is trusted by `trust`.
-  Result<HttpAnswer> tls(const std::string& shown, HttpTrust trust) {
+  Result<drivers::http::Answer> tls(const std::string& shown, drivers::http::Trust trust) {
     const Double server{"redfish_double.py", Certificates::get().shown(shown)};
-    HttpRequest request = get(server.url() + kRoot);
+    drivers::http::Request request = get(server.url() + kRoot);
     request.trust = std::move(trust);
     return ask(request);
   }
 
   std::stop_source stop;
-  HttpClient client{stop.get_token()};
+  drivers::http::Client client{stop.get_token()};
 };
 
 std::string ca() {
@@ -52,7 +54,7 @@ std::string ca() {
 }
 
 /// Error text, or nothing.
-std::string refusal(const Result<HttpAnswer>& result) {
+std::string refusal(const Result<drivers::http::Answer>& result) {
   if (result.ok() || result.error().code != Errc::refused) return {};
   return result.error().detail;
 }
@@ -70,7 +72,7 @@ TEST_CASE("http: an answer: status, body, the headers that count") {
   REQUIRE(root.ok());
   CHECK(root.value().status == 200);
   CHECK(has(root.value().body, "RedfishVersion"));
-  HttpRequest login = get(server.url() + "/redfish/v1/SessionService/Sessions");
+  drivers::http::Request login = get(server.url() + "/redfish/v1/SessionService/Sessions");
   login.method = Method::post;
   login.body = R"({"UserName":"admin","Password":"secret"})";
   const auto session = fixture.ask(login);
@@ -87,11 +89,13 @@ TEST_CASE("http: an answer: status, body, the headers that count") {
 TEST_CASE("http: digest: two rounds, the body in the second; a wrong password is tried once") {
   const Double server{"amt_double.py"};
   Fixture fixture;
-  CHECK(fixture.ask(post(server.url() + "/wsman", HttpLogin::Kind::digest)).value().status == 400);
+  CHECK(fixture.ask(post(server.url() + "/wsman", drivers::http::Login::Kind::digest))
+            .value()
+            .status == 400);
   CHECK(server.log("request").front()["body"] == "<Envelope/>");
   REQUIRE(server.log("unauthorized").size() == 1);
   CHECK(server.log("unauthorized").front()["size"] == 0);
-  HttpRequest wrong = post(server.url() + "/wsman", HttpLogin::Kind::digest);
+  drivers::http::Request wrong = post(server.url() + "/wsman", drivers::http::Login::Kind::digest);
   wrong.login.password = "wrong";
   const auto refused = fixture.ask(wrong);
   REQUIRE(refused.ok());
@@ -103,15 +107,15 @@ TEST_CASE("http: digest: two rounds, the body in the second; a wrong password is
 TEST_CASE("http: basic: sent at once") {
   const Double server{"redfish_double.py"};
   Fixture fixture;
-  HttpRequest request = get(server.url() + "/redfish/v1/Systems/1");
-  request.login = {HttpLogin::Kind::basic, "admin", "secret"};
+  drivers::http::Request request = get(server.url() + "/redfish/v1/Systems/1");
+  request.login = {drivers::http::Login::Kind::basic, "admin", "secret"};
   CHECK(fixture.ask(request).value().status == 200);
   CHECK(server.log("basic").size() == 1);
 }
 
 TEST_CASE("http: nobody there: unreachable at once") {
   Fixture fixture;
-  const auto result = fixture.ask(post(kDeadUrl, HttpLogin::Kind::basic));
+  const auto result = fixture.ask(post(kDeadUrl, drivers::http::Login::Kind::basic));
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::unreachable);
   CHECK(has(result.error().detail, "POST http://127.0.0.1:1: "));
@@ -123,7 +127,8 @@ TEST_CASE("http: silent, before the body could go out: unreachable at the limit"
   Fixture fixture;
   const Stopwatch watch;
   const auto begin = uv_hrtime();
-  const auto result = fixture.ask(post(server.url() + "/wsman", HttpLogin::Kind::digest, 300ms));
+  const auto result =
+      fixture.ask(post(server.url() + "/wsman", drivers::http::Login::Kind::digest, 300ms));
   CHECK((uv_hrtime() - begin) / 1'000'000 >= 290);
   CHECK(watch.had() < 3s);
   REQUIRE_FALSE(result.ok());
@@ -133,7 +138,8 @@ TEST_CASE("http: silent, before the body could go out: unreachable at the limit"
 TEST_CASE("http: silent once it has the body: the outcome is unknown") {
   const Double server{"amt_double.py", {"--fault", "hang_after_body"}};
   Fixture fixture;
-  const auto result = fixture.ask(post(server.url() + "/wsman", HttpLogin::Kind::digest, 3s));
+  const auto result =
+      fixture.ask(post(server.url() + "/wsman", drivers::http::Login::Kind::digest, 3s));
   REQUIRE_FALSE(result.ok());
   CHECK(result.error().code == Errc::outcome_unknown);
 }
@@ -236,7 +242,7 @@ TEST_CASE("http: TLS: CA and key given: both count") {
 TEST_CASE("http: TLS: one who is trusted by key is no reason to trust him without") {
   const Double server{"redfish_double.py", Certificates::get().shown("selfsigned")};
   Fixture fixture;
-  HttpRequest request = get(server.url() + kRoot);
+  drivers::http::Request request = get(server.url() + kRoot);
   request.trust.pin = Certificates::get().pin("selfsigned");
   CHECK(fixture.ask(request).ok());  // its connection is kept
   request.trust = {};

@@ -1,7 +1,7 @@
-// An HTTP(S) client for the small web servers in BMCs and firmware. It blocks: use a thread.
+// An HTTP(S) client for BMCs, meters and clouds. It blocks: use a thread.
 //
-// It checks the server's certificate (HttpTrust) and follows no redirects. Requests have a time
-// limit, and answers a size limit, because such servers may be slow or never stop. It uses HTTP/1.1
+// It checks the server's certificate (Trust) and follows no redirects. Requests have a time
+// limit, and answers a size limit, because a server may be slow or never stop. It uses HTTP/1.1
 // only, and ignores proxies, cookies and .netrc. No error text contains a password. Source:
 // libcurl 7.88.
 #pragma once
@@ -18,54 +18,57 @@
 #include "reactor/result.h"
 #include "reactor/time.h"
 
-namespace drivers::power {
+namespace drivers::http {
 
 /// Which certificates to accept. Both empty: those that a CA of the system has signed.
-struct HttpTrust {
+struct Trust {
   /// PEM file. Only these CAs count, and the certificate must match the URL's host.
   std::string ca_file;
   /// sha256//BASE64 of the server's public key. Without `ca_file`, the rest of the certificate is
   /// ignored: it may be self-signed, expired, or for another name.
   std::string pin;
+  bool any = false;  ///< accepts every certificate
+  /// For the error text: how an operator makes nemuri accept a certificate.
+  std::string advice = "give it a `pin` of its key, or a `ca_file` (docs/power.md)";
 };
 
-struct HttpLogin {
+struct Login {
   enum class Kind { none, basic, digest, either };
   Kind kind = Kind::none;
   std::string user, password;
 };
 
-struct HttpRequest {
-  enum class Method { get, post, del };
+struct Request {
+  enum class Method { get, post, put, del };
   Method method = Method::get;
   std::string url;                   ///< http:// or https://, without user and password
-  std::string body;                  ///< only for POST
+  std::string body;                  ///< only for POST and PUT
   std::vector<std::string> headers;  ///< "Name: value"
-  HttpLogin login;
-  HttpTrust trust;
+  Login login;
+  Trust trust;
   reactor::Duration limit{5'000};  ///< for everything: name lookup, connection, login, answer
   std::size_t longest_answer = 64UL * 1024;  ///< bytes of the body
 };
 
-struct HttpAnswer {
+struct Answer {
   int status = 0;  ///< any status: 401 and 500 are answers, too
   std::string body;
-  std::string location, auth_token;  ///< headers Location and X-Auth-Token
+  std::string location, auth_token;  ///< headers Location, and X-Auth-Token or X-Subject-Token
   bool good() const { return status >= 200 && status < 300; }
 };
 
 /// Sends requests one after the other, on one connection if the server keeps it open.
-class HttpClient {
+class Client {
  public:
   /// Once `stop` is requested, every request fails at once. The error code then means nothing.
-  explicit HttpClient(std::stop_token stop);
+  explicit Client(std::stop_token stop);
   /// Sets a new stop token, for a client that continues in another thread.
   void stop_by(std::stop_token stop) { stop_ = std::move(stop); }
 
   /// Errors: unreachable (no answer, and nothing of the body was sent), outcome_unknown (no answer,
   /// but some of the body was sent), refused (bad certificate), malformed (not HTTP, too
   /// long).
-  reactor::Result<HttpAnswer> ask(const HttpRequest& request);
+  reactor::Result<Answer> ask(const Request& request);
 
  private:
   struct Close {
@@ -78,4 +81,4 @@ class HttpClient {
   std::unique_ptr<CURLM, Close> multi_;  ///< because curl_easy_perform() cannot be stopped
 };
 
-}  // namespace drivers::power
+}  // namespace drivers::http

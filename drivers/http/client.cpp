@@ -1,11 +1,11 @@
-#include "drivers/power/http_client.h"
+#include "drivers/http/client.h"
 
 #include <algorithm>
 #include <array>
 
 #include "reactor/invariant.h"
 
-namespace drivers::power {
+namespace drivers::http {
 
 namespace {
 
@@ -13,17 +13,18 @@ using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
 
-const char* name_of(HttpRequest::Method method) {
+const char* name_of(Request::Method method) {
   switch (method) {
-    case HttpRequest::Method::get: return "GET";
-    case HttpRequest::Method::post: return "POST";
-    case HttpRequest::Method::del: return "DELETE";
+    case Request::Method::get: return "GET";
+    case Request::Method::post: return "POST";
+    case Request::Method::put: return "PUT";
+    case Request::Method::del: return "DELETE";
   }
   INVARIANT(false);
 }
 
 /// For error texts: "POST https://10.0.1.11/redfish/v1/SessionService/Sessions".
-std::string describe(const HttpRequest& request) {
+std::string describe(const Request& request) {
   std::string url = request.url.substr(0, request.url.find('?'));  // may hold a password
   const std::size_t host = url.find("//");
   const std::size_t at = url.find('@');
@@ -32,10 +33,9 @@ std::string describe(const HttpRequest& request) {
 }
 
 /// What an operator can do if nemuri does not accept the certificate. Empty: another error.
-std::string advice(CURLcode code) {
+std::string advice(CURLcode code, const std::string& how_to_trust) {
   switch (code) {
-    case CURLE_PEER_FAILED_VERIFICATION:
-      return "; if it is the right one give it a `pin` of its key, or a `ca_file` (docs/power.md)";
+    case CURLE_PEER_FAILED_VERIFICATION: return "; if it is the right one " + how_to_trust;
     case CURLE_SSL_PINNEDPUBKEYNOTMATCH:
       return "; another machine answers there, or its key was renewed: then renew `pin`";
     case CURLE_SSL_CACERT_BADFILE: return "; `ca_file` must be a file of PEM certificates";
@@ -54,7 +54,7 @@ bool is_nonsense(CURLcode code) {
 /// One request and its answer.
 class Transfer {
  public:
-  explicit Transfer(const HttpRequest& request);
+  explicit Transfer(const Request& request);
   ~Transfer() {
     curl_easy_cleanup(easy_);
     curl_slist_free_all(headers_);
@@ -63,18 +63,18 @@ class Transfer {
   Transfer& operator=(const Transfer&) = delete;
 
   CURL* easy() const { return easy_; }
-  Result<HttpAnswer> result(CURLcode code);
+  Result<Answer> result(CURLcode code);
 
  private:
   template <class Value>
   void set(CURLoption option, Value value) {
     INVARIANT(curl_easy_setopt(easy_, option, value) == CURLE_OK);
   }
-  void set_method(const HttpRequest& request);
-  void set_headers(const HttpRequest& request);
-  void set_login(const HttpLogin& login);
-  void set_trust(const HttpTrust& trust);
-  void set_bounds(const HttpRequest& request);
+  void set_method(const Request& request);
+  void set_headers(const Request& request);
+  void set_login(const Login& login);
+  void set_trust(const Trust& trust);
+  void set_bounds(const Request& request);
 
   static std::size_t on_body(char* text, std::size_t size, std::size_t count, void* self);
   std::string header(const char* name) const;
@@ -82,6 +82,7 @@ class Transfer {
 
   CURL* easy_ = curl_easy_init();
   std::string what_;  ///< describe(request)
+  std::string how_to_trust_;
   std::size_t longest_;
   curl_slist* headers_ = nullptr;
   std::array<char, CURL_ERROR_SIZE> error_{};
@@ -89,8 +90,10 @@ class Transfer {
   bool too_long_ = false;
 };
 
-Transfer::Transfer(const HttpRequest& request)
-    : what_(describe(request)), longest_(request.longest_answer) {
+Transfer::Transfer(const Request& request)
+    : what_(describe(request)),
+      how_to_trust_(request.trust.advice),
+      longest_(request.longest_answer) {
   INVARIANT(easy_ != nullptr);
   set(CURLOPT_URL, request.url.c_str());
   set_method(request);
@@ -103,40 +106,42 @@ Transfer::Transfer(const HttpRequest& request)
   set(CURLOPT_WRITEDATA, this);
 }
 
-void Transfer::set_method(const HttpRequest& request) {
-  if (request.method == HttpRequest::Method::del) set(CURLOPT_CUSTOMREQUEST, "DELETE");
-  if (request.method != HttpRequest::Method::post) return;
+void Transfer::set_method(const Request& request) {
+  const bool put = request.method == Request::Method::put;
+  if (put || request.method == Request::Method::del)
+    set(CURLOPT_CUSTOMREQUEST, name_of(request.method));
+  if (!put && request.method != Request::Method::post) return;
   set(CURLOPT_POSTFIELDSIZE, static_cast<long>(request.body.size()));
   set(CURLOPT_POSTFIELDS, request.body.c_str());
 }
 
-void Transfer::set_headers(const HttpRequest& request) {
+void Transfer::set_headers(const Request& request) {
   headers_ = curl_slist_append(nullptr, "Expect:");  // embedded servers ignore "100-continue"
   for (const std::string& header : request.headers)
     headers_ = curl_slist_append(headers_, header.c_str());
   set(CURLOPT_HTTPHEADER, headers_);
 }
 
-void Transfer::set_login(const HttpLogin& login) {
-  if (login.kind == HttpLogin::Kind::none) return;
-  const auto basic = login.kind == HttpLogin::Kind::digest ? 0 : CURLAUTH_BASIC;
-  const auto digest = login.kind == HttpLogin::Kind::basic ? 0 : CURLAUTH_DIGEST;
+void Transfer::set_login(const Login& login) {
+  if (login.kind == Login::Kind::none) return;
+  const auto basic = login.kind == Login::Kind::digest ? 0 : CURLAUTH_BASIC;
+  const auto digest = login.kind == Login::Kind::basic ? 0 : CURLAUTH_DIGEST;
   set(CURLOPT_HTTPAUTH, static_cast<long>(basic | digest));
   set(CURLOPT_USERNAME, login.user.c_str());
   set(CURLOPT_PASSWORD, login.password.c_str());
 }
 
-void Transfer::set_trust(const HttpTrust& trust) {
-  const bool by_key_alone = !trust.pin.empty() && trust.ca_file.empty();
-  set(CURLOPT_SSL_VERIFYPEER, by_key_alone ? 0L : 1L);
-  set(CURLOPT_SSL_VERIFYHOST, by_key_alone ? 0L : 2L);
+void Transfer::set_trust(const Trust& trust) {
+  const bool unsigned_will_do = trust.any || (!trust.pin.empty() && trust.ca_file.empty());
+  set(CURLOPT_SSL_VERIFYPEER, unsigned_will_do ? 0L : 1L);
+  set(CURLOPT_SSL_VERIFYHOST, unsigned_will_do ? 0L : 2L);
   if (!trust.pin.empty()) set(CURLOPT_PINNEDPUBLICKEY, trust.pin.c_str());
   if (trust.ca_file.empty()) return;
   set(CURLOPT_CAINFO, trust.ca_file.c_str());
   set<const char*>(CURLOPT_CAPATH, nullptr);  // otherwise the CAs of the system count, too
 }
 
-void Transfer::set_bounds(const HttpRequest& request) {
+void Transfer::set_bounds(const Request& request) {
   set(CURLOPT_TIMEOUT_MS, std::max(1L, static_cast<long>(request.limit.count())));
   set(CURLOPT_HTTP_VERSION, static_cast<long>(CURL_HTTP_VERSION_1_1));
   set(CURLOPT_PROTOCOLS_STR, "http,https");
@@ -168,33 +173,34 @@ bool Transfer::body_went_out() const {
   return sent > 0;
 }
 
-Result<HttpAnswer> Transfer::result(CURLcode code) {
+Result<Answer> Transfer::result(CURLcode code) {
   if (code == CURLE_OK) {
     long status = 0;
     curl_easy_getinfo(easy_, CURLINFO_RESPONSE_CODE, &status);
-    return HttpAnswer{static_cast<int>(status), std::move(body_), header("Location"),
-                      header("X-Auth-Token")};
+    const std::string token = header("X-Auth-Token");
+    return Answer{static_cast<int>(status), std::move(body_), header("Location"),
+                  token.empty() ? header("X-Subject-Token") : token};
   }
   if (too_long_)
     return Error{Errc::malformed,
                  what_ + ": the answer is longer than " + std::to_string(longest_) + " bytes"};
   const char* said = error_[0] != '\0' ? error_.data() : curl_easy_strerror(code);
-  const std::string text = what_ + ": " + said + advice(code);
-  if (!advice(code).empty()) return Error{Errc::refused, text};
+  const std::string text = what_ + ": " + said + advice(code, how_to_trust_);
+  if (!advice(code, how_to_trust_).empty()) return Error{Errc::refused, text};
   if (is_nonsense(code)) return Error{Errc::malformed, text};
   return Error{body_went_out() ? Errc::outcome_unknown : Errc::unreachable, text};
 }
 
 }  // namespace
 
-HttpClient::HttpClient(std::stop_token stop) : stop_(std::move(stop)) {
+Client::Client(std::stop_token stop) : stop_(std::move(stop)) {
   static const CURLcode once = curl_global_init(CURL_GLOBAL_DEFAULT);
   INVARIANT(once == CURLE_OK);
   multi_.reset(curl_multi_init());
   INVARIANT(multi_ != nullptr);
 }
 
-Result<HttpAnswer> HttpClient::ask(const HttpRequest& request) {
+Result<Answer> Client::ask(const Request& request) {
   Transfer transfer{request};
   INVARIANT(curl_multi_add_handle(multi_.get(), transfer.easy()) == CURLM_OK);
   auto result = transfer.result(perform());
@@ -202,7 +208,7 @@ Result<HttpAnswer> HttpClient::ask(const HttpRequest& request) {
   return result;
 }
 
-CURLcode HttpClient::perform() {
+CURLcode Client::perform() {
   constexpr int kLongestWait_ms = 1'000;  // libcurl's own timers can end a wait earlier
   const std::stop_callback wake{stop_, [this] { curl_multi_wakeup(multi_.get()); }};
   while (!stop_.stop_requested()) {
@@ -214,4 +220,4 @@ CURLcode HttpClient::perform() {
   return CURLE_ABORTED_BY_CALLBACK;
 }
 
-}  // namespace drivers::power
+}  // namespace drivers::http
