@@ -82,6 +82,7 @@ class Lab(RunningLab):
         self.names = [f"h{n + 1}" for n in range(hosts)]
         remove_lab_of_killed_test()
         until(lambda: not owner_of_bridge(), LAB_IS_FREE_WITHIN, "the machine's lab is free")
+        self.limit = 1800 if "--cloud" in host_options else self.limit
         self("up", str(hosts), *host_options)
         starts = [subprocess.Popen([LAB_TOOL, "guest", "h1", name, *guest_options], env=self.environment)
                   for name in guests]

@@ -19,6 +19,7 @@ need_root() { [ "$(id -u)" = 0 ] || die "must be root: namespaces, cgroups and b
 number_of() {
   case $1 in
     storage) echo 60 ;;
+    cloud) echo 61 ;;
     c?) echo "7${1#c}" ;;
     r?) echo "8${1#r}" ;;
     *) echo "${1#h}" ;;

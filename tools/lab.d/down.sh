@@ -44,7 +44,7 @@ end_hosts() {
 
 remove_links() {
   local link
-  for link in /sys/class/net/lab-{h*,storage}; do remove_link "${link##*/lab-}"; done
+  for link in /sys/class/net/lab-{h*,storage,cloud}; do remove_link "${link##*/lab-}"; done
   has_bridge && ip link del "$BRIDGE"
 }
 

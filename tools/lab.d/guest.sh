@@ -153,10 +153,12 @@ lab_where() {
 
 # order VM LINE: one order to the guest; prints "HOST REPLY".
 order() {
-  local name=$1 host reply
+  local name=$1 host port reply
   need_guest_name "$name"
   host=$(need_running "$name") || exit 1
-  reply=$(/usr/bin/python3 "$LAB_PARTS/order.py" "$(home_of "$host")/run/$name.ctl" "$2") ||
+  port=$(home_of "$host")/run/$name.ctl
+  ! has_cloud || port=$(order_port_of "$host" "$name")
+  reply=$(/usr/bin/python3 "$LAB_PARTS/order.py" "$port" "$2") ||
     die "$name on $host: $reply"
   echo "host=$host $reply"
 }

@@ -42,7 +42,7 @@ in_host() (
 
 lab_in() {
   [ $# -ge 2 ] || bad_usage
-  { [ "$1" = storage ] && has_storage; } || need_host "$1"
+  [[ "$1" =~ ^(storage|cloud)$ && -d $(home_of "$1") ]] || need_host "$1"
   need_awake "$1"
   in_host "$@"
 }
@@ -101,5 +101,6 @@ finish_boot() {
   local host=$1
   wait_until 30 libvirtd_answers "$host" ||
     { say "$host: libvirtd does not answer, see $(home_of "$host")/log"; return 1; }
+  ! has_cloud || start_compute "$host"
   [ ! -x "$NEMURI" ] || start_agent "$host"
 }

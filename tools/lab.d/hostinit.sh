@@ -8,6 +8,7 @@ HOST=$1 HOME_DIR=$2 ACCELERATOR=$3 USAGE=$4 MEMORY=$5
 read -r ROOT_PID _ </proc/self/stat
 
 has_storage() { [ -d "$HOME_DIR/srv" ]; }
+CLOUD=${HOME_DIR%/hosts/*}/cloud
 
 # What the host uses, to be read from inside; bound before the cgroups go out of sight. v1 has CPU and
 # memory in two folders.
@@ -105,6 +106,15 @@ equip_for_storage() {
   mount --bind "$HOME_DIR/srv" /srv
 }
 
+# Nova asks for root by sudo, but here it is root already.
+equip_for_cloud() {
+  mount -t overlay -o "lowerdir=$(readlink "$CLOUD/usr"):/usr" cloud /usr
+  cp -r "$CLOUD"/etc/* /etc/
+  echo "10.77.0.61 cloud" >>/etc/hosts
+  mkdir /run/nova
+  printf '#!/bin/sh\nexec "$@"\n' >/run/bin/sudo && chmod +x /run/bin/sudo
+}
+
 set_up_storage_server() {
   cp -r /var/lib/glusterd/groups "$HOME_DIR/var/"
   mount --bind "$HOME_DIR/var" /var/lib/glusterd
@@ -130,7 +140,11 @@ mount_kernel_folders
 make_dev
 make_etc
 ! has_storage || equip_for_storage
-if [ "$HOST" = storage ]; then set_up_storage_server; else set_up_hypervisor; fi
+[ ! -d "$CLOUD" ] || equip_for_cloud
+case $HOST in
+  storage) set_up_storage_server ;;
+  h*) set_up_hypervisor ;;
+esac
 echo "$ROOT_PID" >"$HOME_DIR/init.pid.new" && mv "$HOME_DIR/init.pid.new" "$HOME_DIR/init.pid"
 
 trap 'exit 0' TERM

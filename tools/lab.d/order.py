@@ -1,4 +1,4 @@
-"""order.py SOCKET LINE: gives one order to a guest by its serial port and prints the reply.
+"""order.py PORT LINE: gives one order to a guest by its serial port (a socket, or ADDRESS:NUMBER) and prints the reply.
 
 The connection stays open until the reply is there: QEMU drops one that is shut for writing. A ping
 goes first, as the answer to a predecessor's order may still be on its way.
@@ -21,11 +21,18 @@ def replies(connection):
         yield from (line.decode(errors="replace") for line in lines if line)
 
 
-def main(path, line):
+def connect(path):
+    if not path.startswith("/"):
+        return socket.create_connection(path.split(":"), LIMIT_S)
     os.chdir(os.path.dirname(path))  # a socket's path may be 107 bytes at most
     connection = socket.socket(socket.AF_UNIX)
     connection.settimeout(LIMIT_S)
     connection.connect(os.path.basename(path))
+    return connection
+
+
+def main(port, line):
+    connection = connect(port)
     word = f"{os.getpid()}.{time.monotonic_ns()}"
     connection.sendall(f"\nping {word}\n{line}\n".encode())
     answers = replies(connection)
