@@ -281,6 +281,12 @@ std::string why_not(virDomainPtr domain, const ActCall& wanted) {
   const DomainAct act = wanted.act;
   const std::string name = actors::clean_name(virDomainGetName(domain));
   if (wanted.name && name != *wanted.name) return "the VM's name is now " + actors::as_name(name);
+  const bool steers =
+      act == DomainAct::abort || act == DomainAct::pause_postcopy || act == DomainAct::suspend;
+  if (std::string why =
+          steers ? "" : why_not_ours(take_text(virDomainGetXMLDesc(domain, 0)).value_or(""));
+      !why.empty())
+    return why;
   if (act == DomainAct::abort && reported_job(domain) == Job::other)
     return "its job is no migration";  // libvirt would abort any job, for example a save
   if (act == DomainAct::pause_postcopy && job_is_about_to_end(domain))
@@ -354,6 +360,11 @@ Result<Unit> act(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
   if (!result.ok()) return result.error();
   if (result.value() == Switch::begun) return Unit{};
   return Error{Errc::refused, "not switched to postcopy: somebody paused the VM"};
+}
+
+std::string why_not_ours(const std::string& xml) {
+  const auto manager = xml::other_manager(xml);
+  return manager ? "the VM is " + *manager + "; use that software" : "";
 }
 
 Result<Unit> start(const Conn& conn, const std::string& xml) {

@@ -78,4 +78,7 @@ enum class Switch { begun, paused_by_somebody };
 /// Errors: refused (file-backed memory, or QEMU does not run the migration), unreachable.
 reactor::Result<Switch> start_postcopy(const Conn& conn, const actors::VmId& vm, const OwnJob* job);
 
+/// Why nemuri must not start, define or destroy the VM of this definition. Empty: it may.
+std::string why_not_ours(const std::string& xml);
+
 }  // namespace drivers::libvirt

@@ -189,8 +189,10 @@ void Hypervisor::start(const HostId& host, const std::string& xml,
                        actors::ports::Definition definition, Done<Unit> done) {
   call<Unit>(
       host, "starting a VM", Errc::outcome_unknown,
-      [xml, definition](const Conn& conn) {
+      [xml, definition](const Conn& conn) -> reactor::Result<Unit> {
         using actors::ports::Definition;
+        if (const std::string why = why_not_ours(xml); !why.empty())
+          return reactor::Error{Errc::refused, why};
         if (definition == Definition::only) return libvirt::define(conn, xml);
         return definition == Definition::add ? libvirt::create(conn, xml)
                                              : libvirt::start(conn, xml);

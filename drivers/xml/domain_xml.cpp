@@ -301,6 +301,13 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   return out;
 }
 
+std::optional<std::string> other_manager(std::string_view xml) {
+  pugi::xml_document document;
+  document.load_buffer(xml.data(), xml.size());
+  const auto manager = manager_of(document.child("domain"));
+  return manager ? std::optional{manager->what} : std::nullopt;
+}
+
 std::string with_uuid(const std::string& xml, const std::string& uuid) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());

@@ -26,6 +26,9 @@ inline constexpr std::size_t kLongestDefinition = 256 << 10;
 /// mode host-passthrough.
 std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& host_cpu = {});
 
+/// Says which other software manages the VM: "managed by OpenStack". None: no such software.
+std::optional<std::string> other_manager(std::string_view xml);
+
 /// Adds this UUID to the XML of a domain that has none.
 std::string with_uuid(const std::string& xml, const std::string& uuid);
 

@@ -317,6 +317,34 @@ TEST_CASE_FIXTURE(Connected, "hypervisor: a VM is stopped or started only under 
   Operator{}.on_vm(virDomainCreate);
 }
 
+TEST_CASE_FIXTURE(Connected,
+                  "hypervisor: a VM of other software is never stopped, started or defined") {
+  constexpr auto kSpace = "http://openstack.org/xmlns/libvirt/nova/1.1";
+  const auto set_metadata = [&](const char* xml) {
+    Operator{}.on_vm([&](virDomainPtr domain) {
+      return virDomainSetMetadata(domain, VIR_DOMAIN_METADATA_ELEMENT, xml, "nova", kSpace, 0);
+    });
+  };
+  using actors::ports::DomainAct;
+  set_metadata("<instance/>");
+  for (const DomainAct act :
+       {DomainAct::switch_off, DomainAct::discard, DomainAct::start, DomainAct::undefine}) {
+    const auto result =
+        world.answer<Unit>([&](auto done) { hypervisor.act({kHost, kTestVm, act}, done); });
+    CHECK(result->error().detail.ends_with("managed by OpenStack; use that software"));
+  }
+  set_metadata(nullptr);
+  const std::string xml =
+      std::string{
+          "<domain "
+          "type='test'><name>n</name><memory>1</memory><os><type>hvm</type></os><metadata><n:i "
+          "xmlns:n='"} +
+      kSpace + "'/></metadata></domain>";
+  const auto defined = world.answer<Unit>(
+      [&](auto done) { hypervisor.start(kHost, xml, actors::ports::Definition::only, done); });
+  CHECK(defined->error().detail.ends_with("use that software"));
+}
+
 TEST_CASE("hypervisor: any call to a host without a link: unreachable") {
   World world;
   Heard heard;
