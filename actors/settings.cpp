@@ -34,6 +34,14 @@ bool never_sleeps(const HostConfig& config, const PowerSettings& settings) {
   return is_named(settings.never_sleep, config.name.text, config.labels);
 }
 
+ports::MigrationMode usual_mode(const Settings& settings,
+                                const std::optional<ports::HostInfo>& source) {
+  if (!settings.cloud) return settings.migration.mode;
+  const bool forbidden = source && source->facts && source->facts->cloud_postcopy == false;
+  return settings.cloud->postcopy && !forbidden ? settings.migration.mode
+                                                : ports::MigrationMode::precopy;
+}
+
 std::string libvirt_uri(const Settings& settings, const HostConfig& config,
                         const std::string& address) {
   if (!config.libvirt_uri.empty()) return config.libvirt_uri;

@@ -175,6 +175,12 @@ struct GuardSettings {
   }
 };
 
+/// For a pool whose VMs belong to a cloud (ports/cloud.h).
+struct CloudSettings {
+  bool postcopy = false;  ///< the operator says that the cloud permits it
+  static void fields(auto& archive, auto& self) { archive("postcopy", self.postcopy); }
+};
+
 /// What an operator demands of some VMs (`rules` in conf.yaml).
 struct VmRule {
   std::vector<std::string> vms;      ///< by name or label, with * and ?
@@ -229,6 +235,7 @@ struct Settings {
   std::vector<std::string> managed;   ///< VMs by name, label or UUID; empty: all
   std::vector<std::string> excluded;  ///< VMs that nemuri leaves alone, named as in `managed`
   std::vector<VmRule> rules;
+  std::optional<CloudSettings> cloud;  ///< none: libvirt migrates the VMs
   static void fields(auto& archive, auto& self) {
     archive("pool", self.pool)("policy", self.policy)("window_ms", self.window);
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
@@ -249,9 +256,13 @@ struct Settings {
     archive("migration", self.migration)("power", self.power)("guard", self.guard);
     archive("flapping", self.flapping)("alerts", self.alerts);
     archive("hosts", self.hosts)("managed", self.managed);
-    archive("excluded", self.excluded)("rules", self.rules);
+    archive("excluded", self.excluded)("rules", self.rules)("cloud", self.cloud);
   }
 };
+
+/// `migration.mode`, or precopy if a cloud does not permit postcopy from this host.
+ports::MigrationMode usual_mode(const Settings& settings,
+                                const std::optional<ports::HostInfo>& source);
 
 /// The URI of a host's libvirtd, for the controller and for the other hosts. Only conf.yaml decides
 /// what kind of URI it is; `address` comes from the host's agent.

@@ -278,9 +278,9 @@ void Controller::carry(const Effect& effect) {
   const Overloaded calls{
       [&](const effect::Connect& it) { hypervisor.open(it.host, it.uri); },
       [&](const effect::Disconnect& it) { hypervisor.close(it.host); },
-      [&](const effect::Migrate& it) { hypervisor.migrate(it.call, reporter(it)); },
+      [&](const effect::Migrate& it) { ports_.migrator().migrate(it.call, reporter(it)); },
       [&](const effect::ResumePostcopy& it) { hypervisor.resume_postcopy(it.call, reporter(it)); },
-      [&](const effect::Act& it) { hypervisor.act(it, reporter(it)); },
+      [&](const effect::Cordon& it) { ports_.cloud->cordon(it.host, it.on, reporter(it)); },
       [&](const effect::Create& it) {
         hypervisor.start(it.host, definitions_[it.vm], ports::Definition::add, reporter(it));
       },
@@ -357,6 +357,34 @@ void Controller::carry_out(const effect::ReadPower& effect) {
   ports_.wake.read(effect.host, done);
 }
 
+// The journal gets only the hosts that have changed, because a cloud is read every few seconds.
+void Controller::carry_out(const effect::ReadCloud& /*effect*/) {
+  if (!ports_.cloud)
+    return put(input::CloudRead{{}, input::Failure{Errc::refused, "it is not simulated"}});
+  const auto done = [this](const Result<std::vector<ports::CloudHost>>& result) {
+    input::CloudRead read{value_of(result).value_or(std::vector<ports::CloudHost>{}),
+                          failure_of(result)};
+    const auto& hosts = reconciler().pool().hosts;
+    std::erase_if(read.changed, [&](const ports::CloudHost& next) {
+      const auto host = hosts.find(next.host);
+      return host == hosts.end() || host->second.cloud->last() == next;
+    });
+    put(std::move(read));
+  };
+  std::vector<HostId> names;
+  for (const auto& [id, host] : reconciler().pool().hosts)
+    names.push_back(id);
+  ports_.cloud->read(std::move(names), done);
+}
+
+void Controller::carry_out(const effect::Act& effect) {
+  if (effect.act == ports::DomainAct::abort)
+    return ports_.migrator().abort(effect.host, effect.vm, reporter(effect));
+  if (effect.act == ports::DomainAct::switch_over)
+    return ports_.migrator().switch_over(effect.host, effect.vm, reporter(effect));
+  ports_.hypervisor.act(effect, reporter(effect));
+}
+
 // A failure of libvirt is never final: `refused` would mean that the VM has no definition, but
 // somebody may just have destroyed the domain. The next poll of the host tells.
 void Controller::carry_out(const effect::SaveDefinition& effect) {
@@ -422,7 +450,8 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
   } else if (const auto* restore = std::get_if<effect::RestoreSnapshots>(&effect)) {
     put(input::SnapshotsRestored{restore->host, restore->vm, failure});
   } else if (const auto* migrate = std::get_if<effect::Migrate>(&effect)) {
-    put(input::MigrateDone{migrate->migration, failure});
+    put(input::MigrateDone{{migrate->migration, failure},
+                           ports_.cloud ? std::optional{migrate->call.vm} : std::nullopt});
   } else if (const auto* resume = std::get_if<effect::ResumePostcopy>(&effect)) {
     put(input::ResumeDone{resume->migration, failure});
   } else if (const auto* act = std::get_if<effect::Act>(&effect)) {
@@ -436,6 +465,8 @@ void Controller::report(const Effect& effect, const std::optional<input::Failure
     put(input::ActDone{create->host, create->vm, ports::DomainAct::start, failure});
   } else if (const auto* wake = std::get_if<effect::WakeHost>(&effect)) {
     put(input::WakeDone{wake->host, wake->attempt, failure});
+  } else if (const auto* cordon = std::get_if<effect::Cordon>(&effect)) {
+    put(input::CordonDone{cordon->host, failure});
   } else if (std::holds_alternative<effect::SendAlert>(effect)) {
     put(input::AlertDone{failure});
   } else if (const auto* command = std::get_if<effect::SendCommand>(&effect); command && failure) {

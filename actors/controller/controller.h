@@ -19,6 +19,12 @@ struct Ports {
   ports::HostWake& wake;
   ports::AgentCommands& orders;
   ports::Store& store;
+  ports::Cloud* cloud = nullptr;  ///< for Settings::cloud
+
+  ports::Migrator& migrator() const {
+    if (cloud) return *cloud;
+    return hypervisor;
+  }
 };
 
 struct ControllerSetup {
@@ -97,6 +103,8 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void search(const VmId& vm, std::list<input::Searched>::iterator result, std::size_t next);
   void carry_out(const effect::Inspection& effect);
   void carry_out(const effect::ReadPower& effect);
+  void carry_out(const effect::ReadCloud& effect);
+  void carry_out(const effect::Act& effect);
   void carry_out(const effect::SaveDefinition& effect);
   void carry_out(const effect::DropDefinition& effect);
   void carry_out(const effect::RestoreSnapshots& effect);

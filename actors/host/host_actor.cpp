@@ -107,7 +107,7 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
   const bool too_early =
       (since() == turn.now && (power.reserve != 0 || power.failover_hosts != 0)) ||
       turn.now < rejections_.awake_until(since());
-  const bool free = act && connected() && !too_early;
+  const bool free = act && connected() && !too_early && demand.may_sleep;
   if (demand.may_test && demand.vms == 0 && (free || (act && state() == asleep)) &&
       may_begin_test(turn))
     begin_test(turn);

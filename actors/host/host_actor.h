@@ -32,6 +32,7 @@ struct Demand {
   bool reserve = false;        ///< the host stays awake for the next busy VM
   bool may_test = false;       ///< no other host is in a wake test
   std::int64_t watched = 0;    ///< of `vms`: those that nemuri only looks for here
+  bool may_sleep = true;       ///< false: a cloud could still start a VM here
 };
 
 /// The connection to a host's libvirt. It is closed while the host sleeps.
@@ -94,6 +95,11 @@ class HostActor {
   /// Why the host stays awake although no VM needs it: see PowerMachine::left_awake().
   std::optional<Reason> left_awake(reactor::Instant now, const PowerSettings& settings) const {
     return power_.left_awake(now, profile_, settings);
+  }
+  /// True if only the pool's demand keeps the awake host from going to sleep now.
+  bool would_sleep(reactor::Instant now, const PowerSettings& settings) const {
+    return state() == HostState::awake &&
+           (test_ != WakeTest::none || power_.idle(now, profile_, settings));
   }
   /// The agent refuses an epoch below the one it reports. Ours can be lower after Redis has lost
   /// its data. A false report affects no other host.

@@ -197,6 +197,20 @@ struct WakeHost {
   }
 };
 
+struct ReadCloud {
+  static constexpr auto kKind = "read_cloud"sv;
+  static constexpr bool kConsequences = false;
+  static void fields(auto&, auto&) {}
+};
+
+struct Cordon {
+  static constexpr auto kKind = "cordon"sv;
+  static constexpr bool kConsequences = true;
+  HostId host;
+  bool on = true;
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("on", self.on); }
+};
+
 /// Runs the alert command, also while Redis is away.
 struct SendAlert {
   static constexpr auto kKind = "alert"sv;
@@ -215,7 +229,8 @@ using Effect =
                  effect::UpdateMigration, effect::DropDefinition, effect::Migrate,
                  effect::ResumePostcopy, effect::Act, effect::RestartVm, effect::Create,
                  effect::SaveRecord, effect::SavePause, effect::SendCommand, effect::Probe,
-                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots>;
+                 effect::WakeHost, effect::SendAlert, effect::RestoreSnapshots, effect::ReadCloud,
+                 effect::Cordon>;
 
 /// The result of a turn.
 struct Turn {

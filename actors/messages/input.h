@@ -7,6 +7,7 @@
 #include "actors/history/history.h"
 #include "actors/messages/host_record.h"
 #include "actors/ports/agent_commands.h"
+#include "actors/ports/cloud.h"
 #include "actors/ports/host_wake.h"
 #include "actors/ports/store.h"
 
@@ -139,6 +140,11 @@ struct DefinitionDone : CallDone {
 
 struct MigrateDone : CallDone {
   static constexpr auto kKind = "migrate_returned"sv;
+  std::optional<VmId> vm{};  ///< only from a cloud, whose call outlasts the migration
+  static void fields(auto& archive, auto& self) {
+    CallDone::fields(archive, self);
+    archive("vm", self.vm);
+  }
 };
 
 struct ResumeDone : CallDone {
@@ -314,6 +320,24 @@ struct PowerDone {
   }
 };
 
+struct CloudRead {
+  static constexpr auto kKind = "cloud_read"sv;
+  std::vector<ports::CloudHost> changed{};  ///< since the last reading
+  std::optional<Failure> failure{};
+  static void fields(auto& archive, auto& self) {
+    archive("changed", self.changed)("failure", self.failure);
+  }
+};
+
+struct CordonDone {
+  static constexpr auto kKind = "cordon_done"sv;
+  HostId host;
+  std::optional<Failure> failure;
+  static void fields(auto& archive, auto& self) {
+    archive("host", self.host)("failure", self.failure);
+  }
+};
+
 using HostRecords = std::map<HostId, SavedHost>;
 /// Until when the policy may not move each VM.
 using Holds = std::map<VmId, reactor::Instant>;
@@ -395,6 +419,6 @@ using Input =
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
                  input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
                  input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RecoveryAsked,
-                 input::DefinitionChosen, input::HostDead>;
+                 input::DefinitionChosen, input::HostDead, input::CloudRead, input::CordonDone>;
 
 }  // namespace actors

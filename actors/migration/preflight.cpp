@@ -117,8 +117,9 @@ TieText text_of(BlockerKind kind) {
 
 void blockers(const Move& move, Report& report) {
   for (const ports::Blocker& blocker : move.vm.blockers)
-    report.add(allows_precopy(blocker.kind) ? precopy : no, text_of(blocker.kind).check,
-               text_of(blocker.kind).fix, "{}", blocker.what);
+    if (!move.by_cloud || blocker.kind != BlockerKind::other_manager)
+      report.add(allows_precopy(blocker.kind) ? precopy : no, text_of(blocker.kind).check,
+                 text_of(blocker.kind).fix, "{}", blocker.what);
 }
 
 // A taint is only a doubt: nemuri itself asks the monitor whether somebody has paused a VM. So it
@@ -129,6 +130,13 @@ ports::ResourceStatus without_useless_taint(const Move& move, ports::ResourceSta
   return status;
 }
 
+// A cloud connects ports and volumes on the target when the migration begins, and checks the rest
+// itself. But nemuri does not let it copy a local disk, which takes far longer than a plan expects.
+bool is_left_to_cloud(const Move& move, const ports::ResourceStatus& status) {
+  return move.by_cloud && !is_firmware(status.resource.kind) &&
+         status.condition != ports::Condition::local_file;
+}
+
 // A probe has just read the VM's definition. The host info may be older, and has only the blockers.
 void resources(const Move& move, Report& report) {
   const auto add = [&](const std::optional<std::string>& unmovable,
@@ -137,7 +145,8 @@ void resources(const Move& move, Report& report) {
       report.add(no, Check::device, "remove this from the VM, or leave the VM on its host",
                  "its host says: {}", in_quotes(*unmovable));
     for (const ports::ResourceStatus& status : statuses)
-      if (auto finding = examine(move, without_useless_taint(move, status)))
+      if (auto finding = examine(move, without_useless_taint(move, status));
+          finding && !is_left_to_cloud(move, status))
         report.add(*std::move(finding));
   };
   if (const ports::ProbeResult* probe = move.source.probe) {

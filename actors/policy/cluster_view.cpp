@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/pool/doubt.h"
+
 namespace actors {
 
 namespace {
@@ -60,7 +62,7 @@ HostView ClusterView::read(const Host& host) const {
                .free_tickets = host.terms.admission.tickets,
                .wait = actor.info() ? wait_for(host) : std::nullopt,
                .awake = awake,
-               .may_sleep = actor.sleeps_if_empty(),
+               .may_sleep = host.sleeps_if_empty(),
                .refused_sleep = actor.power().refused_sleep()};
   if (actor.profile().powers_off()) out.watts.asleep = out.watts.off;
   out.watts.asleep = std::min(out.watts.asleep, out.watts.idle / 2);  // the defaults fit servers
@@ -120,7 +122,7 @@ VmView& ClusterView::vm(const VmId& id) {
                           .cpu = awake ? host->load.demand(id) : CpuDemand{},
                           .memory = pool_.memory_of(id),
                           .migration_takes = pool_.speed.time_for(pool_.memory_to_copy(id)),
-                          .movable = awake && !known.actor.fixed(now_),
+                          .movable = awake && !known.actor.fixed(now_) && !why_pinned(pool_, id),
                           .from = view,
                           .host = view};
 }

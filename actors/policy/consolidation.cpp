@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/policy/cloud_limits.h"
+
 namespace actors {
 
 using reactor::Instant;
@@ -22,6 +24,21 @@ bool is_quiet(const HostView& view) {
 // 0 if no spares are wanted.
 std::int64_t hosts_with_spares(ClusterView& cluster) {
   return cluster.settings().power.failover_hosts > 0 ? cluster.hosts_needed() : 0;
+}
+
+// False if the emptied host would have to stay awake for the cloud's new VMs. If its zone has no
+// room for them even now, the drain makes that room.
+bool leaves_headroom(ClusterView& cluster, const Host& emptied) {
+  if (!emptied.cloud) return true;
+  bool before = false;
+  for (const HostView& view : cluster.hosts()) {
+    const Host& host = *view.host;
+    if (!view.wait || host.cloud->last().zone != emptied.cloud->last().zone) continue;
+    if (host.reserve && view.vms == 0) return true;
+    if (view.is_in_use() && has_headroom(cluster.pool(), host, cluster.planned())) return true;
+    before |= (host.reserve || !host.use.residents.empty()) && has_headroom(cluster.pool(), host);
+  }
+  return !before;
 }
 
 bool keeps_a_vm(const Pool& pool, const Host& host) {
@@ -108,7 +125,8 @@ bool Consolidation::drain(HostView& host) {
   const std::int64_t needed = hosts_with_spares(cluster_);
   const Packer::Mark before = packer_.mark();
   if (!packer_.drain(host, horizon(host))) return false;
-  if (!keeps_spares(needed - 1)) return packer_.undo(before), false;
+  if (!keeps_spares(needed - 1) || !leaves_headroom(cluster_, *host.host))
+    return packer_.undo(before), false;
   drains_.push_back({host.host->name(), sum(ReasonCode::drain_planned, before)});
   return true;
 }
@@ -131,7 +149,8 @@ void Consolidation::replace_by(HostView& spare) {
     }
   }
   const std::int64_t wake = spare.watts.idle * (2 * spare.host->actor.ready_in() / 1s);
-  if (spare.vms == 0 || packer_.since(before).over(shortest) + wake >= 0 || !keeps_spares(needed))
+  if (spare.vms == 0 || packer_.since(before).over(shortest) + wake >= 0 || !keeps_spares(needed) ||
+      !leaves_headroom(cluster_, *spare.host))
     return packer_.undo(before);
   drains_.insert(drains_.end(), drains.begin(), drains.end());
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/policy/cloud_limits.h"
 #include "actors/pool/doubt.h"
 
 namespace actors {
@@ -34,11 +35,19 @@ Verdict doubt(const Placement& it) {
   return why_in_doubt(it.pool, it.target.name());
 }
 
-Verdict rules(const Placement& it) {
+const Planned& planned_by(const Placement& it) {
   static const Planned kNothing;
+  return it.planned ? *it.planned : kNothing;
+}
+
+Verdict cloud(const Placement& it) {
+  if (it.new_vm || !it.target.cloud) return {};
+  return cloud_against(it.pool, it.vm, it.target, planned_by(it));
+}
+
+Verdict rules(const Placement& it) {
   auto rule = it.new_vm ? rule_against(it.pool, *it.new_vm, it.target)
-                        : rule_against(it.pool, it.vm, it.target, it.partners,
-                                       it.planned ? *it.planned : kNothing);
+                        : rule_against(it.pool, it.vm, it.target, it.partners, planned_by(it));
   return rule ? Verdict{refusal(it, ReasonCode::forbidden, *std::move(rule))} : std::nullopt;
 }
 
@@ -57,7 +66,7 @@ Verdict rejections(const Placement& it) {
   return no ? Verdict{refusal(it, ReasonCode::target_rejected, no->why)} : std::nullopt;
 }
 
-constexpr std::array kFilters{usable, room, source, doubt, rules, capabilities, rejections};
+constexpr std::array kFilters{usable, room, source, doubt, cloud, rules, capabilities, rejections};
 
 }  // namespace
 
@@ -66,6 +75,7 @@ std::optional<int> wait_for(const Host& host) {
   const HostActor& actor = host.actor;
   const HostState state = actor.state();
   if (actor.in_maintenance() || actor.quarantined_until() || !is_usable(state)) return std::nullopt;
+  if (host.cloud && host.cloud->why_closed()) return std::nullopt;
   if (state == HostState::awake) return 0;
   auto step = std::ranges::upper_bound(kStepsS, actor.ready_in().count() / 1'000) - kStepsS.begin();
   if (state != HostState::waking && !actor.record().is_reliable()) step += std::ssize(kStepsS) + 1;

@@ -27,7 +27,13 @@ std::optional<Reason> MoveBudget::spent(Instant now, const Pool& pool) {
 
 // A host can keep its migrations from ending, as source or as target. So it gets at most about 3/4
 // of the slots. Two hosts get about half, so that one cannot use up the share of the other.
+// A cloud would queue a host's second migration, and its VM's owner could do nothing meanwhile.
 bool has_free_slot(const Pool& pool, const VmActor& vm) {
+  const auto holds_slot = [&](const VmId& id) {
+    return pool.vms.at(id).actor.slot() == Slot::held;
+  };
+  if (pool.settings.cloud && std::ranges::any_of(pool.hosts.at(vm.host()).use.leaving, holds_slot))
+    return false;
   constexpr std::int64_t kLeast = 8;
   const std::int64_t usual = std::max(std::ssize(pool.in_order()) / 2, kLeast);
   const auto free = pool.settings.migration.max_parallel.value_or(usual) - pool.slots(Slot::held);

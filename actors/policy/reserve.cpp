@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "actors/policy/cloud_limits.h"
 #include "actors/policy/cluster_view.h"
 
 namespace actors {
@@ -29,6 +30,22 @@ std::int64_t for_failover(Instant now, const Pool& pool) {
     return Pool::needed_by(*host) > 0 && wait_for(*host);
   };
   return ClusterView{now, pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
+}
+
+// A cloud does not wait for a wake: a new VM fails if no awake host has room. If no spare host of a
+// zone is large enough, the first one still takes the smaller VMs.
+void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
+                  std::set<const Host*>& awake) {
+  std::set<std::string> served;
+  for (const Host* host : pool.in_order())
+    if (host->cloud && wait_for(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)) &&
+        has_headroom(pool, *host))
+      served.insert(host->cloud->last().zone);
+  for (const bool large : {true, false})
+    for (const Host* host : spares)
+      if (host->cloud && (!large || has_headroom(pool, *host)) &&
+          served.insert(host->cloud->last().zone).second)
+        awake.insert(host);
 }
 
 /// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
@@ -83,10 +100,12 @@ std::set<const Host*> Reserve::choose(Instant now, const Pool& pool) const {
   const PowerSettings& power = pool.settings.power;
   const std::int64_t most = std::max(
       for_failover(now, pool), wanted(now, power.reserve ? Duration{} : longest_wake(pool), power));
-  if (most <= 0 && planned_.empty()) return {};
+  if (most <= 0 && planned_.empty() && !pool.settings.cloud) return {};
+  const std::vector<const Host*> spares = spare_hosts(pool);
   std::set<const Host*> out;
-  for (const Host* host : spare_hosts(pool))
+  for (const Host* host : spares)
     if (std::ssize(out) < most || planned_.contains(host->name())) out.insert(host);
+  if (pool.settings.cloud) add_headroom(pool, spares, out);
   return out;
 }
 

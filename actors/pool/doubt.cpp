@@ -57,11 +57,19 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
                 .detail = as_name(pool.name_of_vm(*found))};
 }
 
+std::optional<Reason> why_pinned(const Pool& pool, const VmId& vm) {
+  const ports::CloudVm* known = pool.in_cloud(vm);
+  if (!pool.settings.cloud || (known && known->pinned.empty())) return std::nullopt;
+  return Reason{.code = ReasonCode::cloud_pins,
+                .detail = known ? known->pinned : "it has no such VM on this host"};
+}
+
 // Linux would kill a VM on a host that runs out of memory.
 std::optional<Reason> why_must_stay(const Pool& pool, const VmId& vm) {
   const Vm& known = pool.vms.at(vm);
   const HostId& here = known.actor.host();
   if (auto doubt = why_in_doubt(pool, here)) return doubt;
+  if (auto pinned = why_pinned(pool, vm)) return pinned;
   if (!grows(known)) return std::nullopt;
   const auto host = pool.hosts.find(here);
   if (host == pool.hosts.end() || !host->second.actor.info()) return std::nullopt;
@@ -99,7 +107,12 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (!host.actor.may_sleep()) return "it is never put to sleep (may_sleep, power.never_sleep)";
   if (host.actor.in_maintenance()) return "it is in maintenance";
   if (const auto doubt = why_in_doubt(pool, host.name())) return to_text(*doubt);
+  if (const auto why = host.cloud ? host.cloud->why_never_sleeps() : std::nullopt)
+    return to_text(*why);
   if (host.use.moves > 0) return "needed by a migration";
+  if (host.cloud && host.cloud->is_needed() && host.use.residents.empty())
+    return to_text(
+        {.code = ReasonCode::cloud_needs, .detail = "its books have an allocation here"});
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();

@@ -10,6 +10,7 @@
 #include "actors/history/history.h"
 #include "actors/host/admission.h"
 #include "actors/host/capability_cache.h"
+#include "actors/host/cloud_node.h"
 #include "actors/host/host_actor.h"
 #include "actors/inventory/inventory.h"
 #include "actors/migration/migration.h"
@@ -154,6 +155,7 @@ struct Host {
   std::map<VmId, Start> to_start;  ///< VMs that are about to start here
   Autostart autostart;
   Readiness readiness;
+  std::optional<CloudNode> cloud;       ///< set in a pool with a cloud
   std::optional<ports::Watts> metered;  ///< its power, as its meter has shown it
   /// When a VM that fills its memory last failed to leave. Older samples miss its growth.
   std::optional<reactor::Instant> filled_at;
@@ -173,6 +175,13 @@ struct Host {
   const HostId& name() const { return actor.config().name; }
   const ports::Watts& watts() const { return metered ? *metered : actor.config().watts; }
   const std::set<VmId>& watched() const { return copies->watched; }
+  bool sleeps_if_empty() const {
+    return actor.sleeps_if_empty() && !(cloud && cloud->why_never_sleeps());
+  }
+  /// True if the host will take VMs as soon as its cordon has ended.
+  bool waits_for_cloud() const {
+    return cloud && !cloud->is_open() && !cloud->why_closed() && !actor.in_maintenance();
+  }
 
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("load", self.load)("capabilities", self.capabilities);
@@ -180,7 +189,7 @@ struct Host {
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
-    archive("metered", self.metered)("in_recovery", self.in_recovery);
+    archive("metered", self.metered)("in_recovery", self.in_recovery)("cloud", self.cloud);
   }
 };
 
@@ -319,10 +328,13 @@ struct Pool {
   }
   /// VMs that ask for another host now.
   std::set<VmId> asking(reactor::Instant now) const;
-  /// Above 0 if a VM runs there, is coming, will start there, or still has memory there.
+  /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if a
+  /// cloud needs the host.
   static std::int64_t needed_by(const Host& host);
   std::int64_t needed_by(const HostId& host) const;
   const Migration* migration_of(const VmId& vm) const;
+  /// Null: there is no cloud, or it does not have the VM on its present host.
+  const ports::CloudVm* in_cloud(const VmId& vm) const;
 
   /// Memory that the VM needs: its maximum, or with pack.memory_overcommit what it
   /// uses.

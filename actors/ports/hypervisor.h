@@ -8,41 +8,11 @@
 
 #include "actors/ports/done.h"
 #include "actors/ports/facts.h"
+#include "actors/ports/migrator.h"
 #include "actors/ports/preflight.h"
 #include "actors/ports/vm_snapshots.h"
 
 namespace actors::ports {
-
-enum class MigrationMode {
-  /// Switches to postcopy at once. Until the switch it copies slowly, so that it never ends as a
-  /// precopy. After a precopy, libvirt may let the VM run on both hosts (docs/libvirt.md).
-  postcopy,
-  postcopy_after_precopy,  ///< switches to postcopy after one pass over the memory
-  precopy,                 ///< the VM moves when little memory is left to copy, perhaps never
-  precopy_then_postcopy    ///< as precopy, but switches to postcopy at its time limit
-};
-constexpr auto names(MigrationMode) {
-  return std::array{"postcopy"sv, "postcopy_after_precopy"sv, "precopy"sv,
-                    "precopy_then_postcopy"sv};
-}
-/// True if the VM's memory can be on two hosts during the migration.
-constexpr bool may_be_postcopy(MigrationMode mode) {
-  return mode != MigrationMode::precopy;
-}
-/// True if migrate() switches to postcopy by itself.
-constexpr bool is_switched(MigrationMode mode) {
-  return mode == MigrationMode::postcopy || mode == MigrationMode::postcopy_after_precopy;
-}
-
-struct MigrateCall {
-  VmId vm;
-  HostId source, target;
-  MigrationMode mode = MigrationMode::postcopy;
-  std::int64_t bandwidth_mib_s = 0;           ///< 0: no limit; not used in mode `postcopy`
-  std::int64_t postcopy_bandwidth_mib_s = 0;  ///< 0: no limit
-  std::string target_uri;         ///< libvirt of the target, as the source's libvirtd reaches it
-  std::string migration_address;  ///< the target's address for migrations; empty: libvirt chooses
-};
 
 /// What can be done with one domain.
 enum class DomainAct {
@@ -98,10 +68,10 @@ class HypervisorListener {
   virtual void stats(MigrationStats stats) = 0;
 };
 
-class Hypervisor {
+/// Its migrations are peer-to-peer. It never starts, defines or destroys a VM that other software
+/// manages (BlockerKind::other_manager): such calls are refused.
+class Hypervisor : public Migrator {
  public:
-  virtual ~Hypervisor() = default;
-
   /// Connects to the host's libvirt, and again after a loss, until close(). Call it again to change
   /// the URI.
   virtual void open(const HostId& host, const std::string& uri) = 0;
@@ -129,12 +99,12 @@ class Hypervisor {
   /// nothing. Errors: unreachable.
   virtual void inspect(const InspectCall& call, Done<Inspection> done) = 0;
 
-  /// Migrates a VM, peer-to-peer. `done` runs when libvirt's call returns; there is no time limit.
-  /// Errors: busy (nothing was begun: too many calls run, or somebody else works on the VM),
-  /// refused (libvirt said no before anything moved), unreachable, vanished (the target has no copy
-  /// of the VM any more), outcome_unknown (all other errors). After the last two, check the domain
-  /// on both hosts.
-  virtual void migrate(const MigrateCall& call, Done<reactor::Unit> done) = 0;
+  void abort(const HostId& source, const VmId& vm, Done<reactor::Unit> done) final {
+    act({source, vm, DomainAct::abort}, std::move(done));
+  }
+  void switch_over(const HostId& source, const VmId& vm, Done<reactor::Unit> done) final {
+    act({source, vm, DomainAct::switch_over}, std::move(done));
+  }
 
   /// Resumes a postcopy over a new connection, after both hosts have reported the failure. The
   /// result and the errors are those of migrate(). `call` is the migration's original call.

@@ -23,11 +23,12 @@ Presence presence_of(const HostActor& host) {
 
 PoolState PoolGuard::state() const {
   if (blind_) return PoolState::blind;
-  if (held_) return PoolState::held;
+  if (held_ || cloud_silent_) return PoolState::held;
   return paused_ ? PoolState::paused : PoolState::leading;
 }
 
 std::optional<Reason> PoolGuard::why_held() const {
+  if (cloud_silent_) return cloud_silent_;
   if (held_ || !paused_) return held_;
   return Reason{.code = pause_begun, .clears_at = paused_until_};
 }
@@ -39,6 +40,16 @@ void PoolGuard::take(const input::PauseAsked& event) {
   paused_until_ = event.until;
   context_.ask(effect::SavePause{paused_, paused_until_});
   say(from, paused_ ? *why_held() : Reason{.code = pause_over});
+  context_.touch_all();
+}
+
+// The tail gets only the first cause, because the texts of one outage differ.
+void PoolGuard::hold_for_cloud(std::optional<std::string> why_not) {
+  const PoolState from = state();
+  const bool was_silent = std::exchange(cloud_silent_, std::nullopt).has_value();
+  if (why_not) cloud_silent_ = Reason{.code = cloud_silent, .detail = *std::move(why_not)};
+  if (was_silent == cloud_silent_.has_value()) return;
+  say(from, cloud_silent_.value_or(Reason{cloud_back}));
   context_.touch_all();
 }
 

@@ -40,8 +40,8 @@ void Reconciler::route(const auto& input) {
     static_assert((Takes<decltype(parts), decltype(input)> || ...), "no part takes this input");
     (give(parts, input), ...);
   };
-  offer(guard_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, recorder_, moves_,
-        restorer_);
+  offer(guard_, cloud_, hosts_, migrations_, commands_, discovery_, inspector_, checks_, recorder_,
+        moves_, restorer_);
 }
 
 void Reconciler::route(const input::NewSettings& input) {
@@ -78,6 +78,7 @@ void Reconciler::reconcile(bool changed) {
   for (const HostId& host : hosts_.drop_removed())
     alerts_.dropped(host);
   if (ticked_) {
+    cloud_.tick();
     migrations_.tick();
     restorer_.tick();
     vms_.tick();
@@ -103,6 +104,7 @@ void Reconciler::reconcile(Host& host) {
   if (!blind()) checks_.check_after_boot(host);
   if (!blind()) checks_.recheck(host);
   hosts_.reconcile(host);
+  cloud_.reconcile(host);
   if (!blind() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);
   inspector_.refresh(host);

@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "actors/pool/alerts.h"
+#include "actors/reconciler/cloud_nodes.h"
 #include "actors/reconciler/discovery.h"
 #include "actors/reconciler/hosts.h"
 #include "actors/reconciler/moves.h"
@@ -54,6 +55,7 @@ class Reconciler {
   // Each part uses only the parts above it.
   TurnContext context_;
   PoolGuard guard_{context_};
+  CloudNodes cloud_{context_, guard_};
   Vms vms_{context_};
   VmCommands commands_{context_, vms_};
   Inspector inspector_{context_, vms_};

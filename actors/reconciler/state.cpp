@@ -8,6 +8,7 @@ void Reconciler::fields(auto& archive, auto& self) {
   TurnContext::fields(archive, self.context_);
   Migrations::fields(archive, self.migrations_);
   PoolGuard::fields(archive, self.guard_);
+  CloudNodes::fields(archive, self.cloud_);
   TargetChecks::fields(archive, self.checks_);
   Moves::fields(archive, self.moves_);
   Hosts::fields(archive, self.hosts_);

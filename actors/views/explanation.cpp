@@ -56,7 +56,7 @@ class Explanation {
     }
     if (const auto ends = ends_of(pool_.inventory.at(id)))
       say("now", "somebody migrates it from " + ends->source.text + " to " + ends->target.text);
-    else if (const auto why = why_fixed(actor))
+    else if (const auto why = why_fixed(id))
       say("now", *why);
     if (vm.attachments.console_open) say("now", Reason{.code = ReasonCode::console_open});
     if (vm.last_error) say("earlier", *vm.last_error);
@@ -77,7 +77,7 @@ class Explanation {
       return no("nemuri moves no VM now; nemuri status says why");
     const VmActor& actor = pool_.vms.at(id).actor;
     if (actor.state() != VmState::resting) {
-      const auto why = why_fixed(actor);
+      const auto why = why_fixed(id);
       return no(why ? as_name(pool_.name_of_vm(id)) + " cannot move now: " + why->text
                     : "it is not `resting`; try again later");
     }
@@ -148,6 +148,8 @@ class Explanation {
     if (const auto why = host.actor.left_awake(now_, power)) return say("now", *why);
     if (now_ < host.actor.rejections().awake_until(host.actor.since()))
       return say("now", "stays awake for a while, so that you can repair it");
+    if (host.reserve && host.cloud)
+      return say("now", "stays awake as a reserve for the cloud's new VMs, or for growing load");
     if (host.reserve)
       return say(
           "now",
@@ -164,16 +166,18 @@ class Explanation {
     return "; they leave only if enough memory stays awake for power.failover_hosts:";
   }
 
-  std::optional<Why> why_fixed(const VmActor& vm) const {
+  std::optional<Why> why_fixed(const VmId& id) const {
+    const VmActor& vm = pool_.vms.at(id).actor;
     if (const auto why = why_none_leaves(pool_, vm.host())) return to_text(*why);
     if (!vm.target().text.empty() && vm.slot() != Slot::awaited)
       return "moves to " + vm.target().text;
     if (const auto why = vm.waits(now_)) return *why;
-    return vm.fixed(now_);
+    if (const auto why = vm.fixed(now_)) return *why;
+    return why_pinned(pool_, id);
   }
 
   Why why_stays(const VmId& vm) const {
-    if (auto why = why_fixed(pool_.vms.at(vm).actor)) return *std::move(why);
+    if (auto why = why_fixed(vm)) return *std::move(why);
     if (pool_.vms.at(vm).attachments.console_open) return Reason{.code = ReasonCode::console_open};
     if (const HostView* to = cluster_.place(cluster_.vm(vm), Partners::follow))
       return (to->is_in_use() ? "has a place on " : "has a place only on an empty host: ") +
@@ -187,6 +191,7 @@ class Explanation {
     if (host.actor.quarantined_until())
       return Reason{.code = ReasonCode::host_quarantined,
                     .clears_at = host.actor.quarantined_until()};
+    if (const auto why = host.cloud ? host.cloud->why_closed() : std::nullopt) return *why;
     if (!wait_for(host)) return "is " + std::string{name_of(host.actor.state())};
     std::optional<Why> why = why_not({pool_, host, vm, partners});
     const std::string about = host.name().text + " ";  // the line already begins with the name

@@ -81,8 +81,11 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   else if (host.actor.quarantined_until())
     out["waits"] = wait_of(
         now, {.code = ReasonCode::host_quarantined, .clears_at = host.actor.quarantined_until()});
+  else if (const auto cloud = host.cloud ? host.cloud->why_never_sleeps() : std::nullopt)
+    out["waits"] = wait_of(now, *cloud);
   else if (const auto why = host.actor.left_awake(now, pool.settings.power))
     out["waits"] = wait_of(now, *why);
+  if (host.cloud) out["cloud"] = name_of(host.cloud->last().scheduling);
   out["admission"] = admission_status(host);
   return out;
 }

@@ -69,7 +69,7 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
           .labels = model.labels};
 }
 
-SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, Migrator& migrator,
+SimHypervisor::SimHypervisor(reactor::Scheduler& loop, World& world, sim::Migrator& migrator,
                              const Faults& faults)
     : loop_(loop), world_(world), migrator_(migrator), faults_(faults) {
   world.add(*this);

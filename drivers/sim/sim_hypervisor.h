@@ -20,7 +20,8 @@ actors::ports::VmRequirements requirements_of(const VmId& vm, const VmModel& mod
 
 class SimHypervisor final : public actors::ports::Hypervisor, private WorldListener {
  public:
-  SimHypervisor(reactor::Scheduler& loop, World& world, Migrator& migrator, const Faults& faults);
+  SimHypervisor(reactor::Scheduler& loop, World& world, sim::Migrator& migrator,
+                const Faults& faults);
 
   /// Call this before the loop runs.
   void tell(actors::ports::HypervisorListener& listener) { listener_ = &listener; }
@@ -86,7 +87,7 @@ class SimHypervisor final : public actors::ports::Hypervisor, private WorldListe
 
   reactor::Scheduler& loop_;
   World& world_;
-  Migrator& migrator_;
+  sim::Migrator& migrator_;
   const Faults& faults_;
   actors::ports::HypervisorListener* listener_ = nullptr;
   std::set<std::size_t> wanted_, connected_;

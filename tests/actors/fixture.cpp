@@ -104,6 +104,9 @@ struct World::Run final : drivers::sim::AgentOutlet {
 
   void note(const JournalEntry& entry) {
     at_snapshot = entry.state.has_value();
+    for (const Input& input : entry.inputs)
+      if (const auto* read = std::get_if<input::CloudRead>(&input))
+        cloud_hosts += read->changed.size();
     TurnRules{controller->reconciler()}.check({.changes = entry.changes, .effects = entry.effects});
     std::ranges::copy(entry.changes, std::back_inserter(done.changes));
     std::ranges::copy(entry.effects, std::back_inserter(done.effects));
@@ -112,6 +115,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
     for (auto& host : scenario.hosts)
       host.capacity = {host.cores * 1'000};
     models.emplace(loop, scenario, scenario.wall, this);
+    cloud.emplace(loop, models->world(), models->hypervisor());
     referee.emplace(loop, *models, scenario.settings);
     models->store().keep_stats(48h);
     models->store().tell(relay);
@@ -124,8 +128,9 @@ struct World::Run final : drivers::sim::AgentOutlet {
     if (!models) build_models();
     referee->controller_starts();
     const auto wall = [this] { return models->store().wall_clock(); };
-    controller.emplace(loop, ports.emplace(*this, *models).ports(),
-                       ControllerSetup{scenario.settings, "test", wall});
+    Ports all = ports.emplace(*this, *models).ports();
+    if (scenario.settings.cloud) all.cloud = &*cloud;
+    controller.emplace(loop, all, ControllerSetup{scenario.settings, "test", wall});
     relay.set(&*controller, &*controller);
     models->store().tell(relay);
     controller->command(input::Ticked{});  // the first turn creates the hosts
@@ -142,11 +147,13 @@ struct World::Run final : drivers::sim::AgentOutlet {
   reactor::VirtualLoop loop;
   Relay relay;
   std::optional<drivers::sim::Models> models;
+  std::optional<drivers::sim::SimCloud> cloud;
   std::optional<experiments::Referee> referee;
   std::optional<QuirkyPorts> ports;
   std::optional<Controller> controller;
   Turn done;  ///< all changes and effects of this controller
   bool at_snapshot = false;
+  std::size_t cloud_hosts = 0;  ///< in all journaled readings of the cloud
 };
 
 World::World(const Settings& settings, Duration copy_takes) : run_(std::make_unique<Run>()) {
@@ -189,6 +196,14 @@ drivers::sim::Models& World::models() const {
   return *run_->models;
 }
 
+drivers::sim::SimCloud& World::cloud() const {
+  models();
+  return *run_->cloud;
+}
+std::size_t World::cloud_hosts_journaled() const {
+  return run_->cloud_hosts;
+}
+
 bool World::run_until(const std::function<bool()>& reached, Duration limit) {
   if (!run_->controller) run_->start_controller();
   for (const reactor::Instant end = now() + limit; now() < end && !reached();) {
@@ -202,6 +217,7 @@ bool World::run_until(const std::function<bool()>& reached, Duration limit) {
 
 void World::run_without_controller(Duration time) {
   models().hypervisor().client_ended();
+  cloud().client_ended();
   run_->relay.set(nullptr, nullptr);
   run_->controller.reset();
   run_->ports.reset();

@@ -6,6 +6,7 @@
 
 #include "actors/reconciler/reconciler.h"
 #include "drivers/sim/models.h"
+#include "drivers/sim/sim_cloud.h"
 #include "tests/vm_id.h"
 
 using namespace std::chrono_literals;
@@ -86,6 +87,8 @@ class World {
 
   // What is true in the models.
   drivers::sim::Models& models() const;
+  /// The controller uses it only if the settings have a cloud.
+  drivers::sim::SimCloud& cloud() const;
   drivers::sim::World& sim() const { return models().world(); }
   std::size_t host_at(Name host) const { return sim().find(actors::HostId{host}).value(); }
   std::size_t vm_at(Name vm) const { return sim().find(vm_id(vm)).value(); }
@@ -151,6 +154,7 @@ class World {
   auto acts(actors::ports::DomainAct act) const {
     return std::ranges::count(effects<actors::effect::Act>(), act, &actors::effect::Act::act);
   }
+  std::size_t cloud_hosts_journaled() const;
   /// Runs until the next snapshot, and replays the journal of this controller.
   void check_replays();
 

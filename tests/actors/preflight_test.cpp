@@ -280,3 +280,24 @@ TEST_CASE("preflight: nothing is known of the target: no obstacle") {
   move.fit = nullptr;
   CHECK_FALSE(obstacle(move));
 }
+
+TEST_CASE("preflight: a cloud prepares the target for its VM, but needs shared disks") {
+  using ports::Condition;
+  using ports::ResourceKind;
+  Pair pair;
+  pair.vm.blockers = {{BlockerKind::other_manager, "managed by others"}};
+  const auto verdict = [&](bool by_cloud, const ports::ResourceStatus& here) {
+    pair.at_source.resources = {here};
+    pair.at_target.resources = {{here.resource, Condition::missing}};
+    preflight::Move move = pair.move();
+    move.by_cloud = by_cloud;
+    return obstacle(move).value_or(Finding{}).what;
+  };
+  const ports::ResourceStatus port{{ResourceKind::interface, "qbr1"}, Condition::local_network};
+  const ports::Resource disk{ResourceKind::file, "/vms/disk", true};
+  CHECK(verdict(false, port) == "managed by others");
+  CHECK(verdict(true, port).empty());
+
+  CHECK(verdict(true, {disk, Condition::local_file}) == "/vms/disk is a local disk of h1");
+  CHECK(verdict(true, {.resource = disk, .backend = "/vms"}).empty());
+}

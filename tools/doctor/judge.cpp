@@ -56,8 +56,9 @@ Row row_of(const PoolSeen& pool, const actors::Settings& settings, const HostSee
             .source = side_of(source),
             .target = {},
             .cpu = cpu_of(source, vm),
-            .mode = rules.mode_of(vm.vm, vm.labels, settings.migration.mode),
-            .allowed = rules.allowed_for(vm.vm)};
+            .mode = rules.mode_of(vm.vm, vm.labels, usual_mode(settings, source.info)),
+            .allowed = rules.allowed_for(vm.vm),
+            .by_cloud = settings.cloud.has_value()};
   move.source.probe = source.probed_vms.contains(vm.vm) ? &source.probed_vms.at(vm.vm) : nullptr;
   Row row{vm.name, vm.vm, source.host, {}};
   for (const HostSeen& target : pool.hosts)

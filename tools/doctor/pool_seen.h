@@ -34,6 +34,7 @@ struct PoolSeen {
   std::vector<HostSeen> hosts;        ///< in the order of conf.yaml
   std::string why_no_redis;           ///< why Redis did not answer; empty: it answered
   std::vector<std::string> advice{};  ///< about the set-up of the pool
+  bool cloud_works = true;            ///< false: `advice` has a fault of the pool's cloud
 };
 
 /// A definition from a file.

@@ -1,0 +1,75 @@
+#include "actors/host/cloud_node.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace actors {
+
+using ports::Scheduling;
+
+namespace {
+
+// The cloud may have chosen the host just before the cordon. Its books show that a little later.
+constexpr reactor::Duration kRequestsArrive{3'000};
+constexpr std::int64_t kMostUncordons = 4;
+
+}  // namespace
+
+const ports::CloudVm* CloudNode::find(const VmId& vm) const {
+  const auto found = std::ranges::lower_bound(last_.vms, vm, {}, &ports::CloudVm::vm);
+  return found != last_.vms.end() && found->vm == vm ? &*found : nullptr;
+}
+
+bool CloudNode::is_stuck() const {
+  return failures_ >= kMostUncordons;
+}
+
+std::optional<Reason> CloudNode::why_closed() const {
+  if (last_.scheduling < Scheduling::down && !is_stuck()) return std::nullopt;
+  return Reason{.code = ReasonCode::cloud_closed, .detail = is_stuck() ? error_ : last_.why_closed};
+}
+
+// A closed host stays awake, because somebody works on it or has to.
+std::optional<Reason> CloudNode::why_never_sleeps() const {
+  if (last_.duty.empty()) return why_closed();
+  return Reason{.code = ReasonCode::cloud_needs, .detail = last_.duty};
+}
+
+bool CloudNode::may_sleep() const {
+  return is_current() && !is_stuck() && empty_since_ &&
+         read_began_ >= *empty_since_ + kRequestsArrive;
+}
+
+void CloudNode::read(reactor::Instant began, reactor::Instant now,
+                     const ports::CloudHost* changed) {
+  if (changed) last_ = *changed;
+  read_began_ = began;
+  const bool cordoned = last_.scheduling == Scheduling::cordoned;
+  if (!cordoned && !call_) failures_ = 0;
+  const bool empty = is_current() && cordoned && !is_needed();
+  empty_since_ = empty ? std::optional{empty_since_.value_or(now)} : std::nullopt;
+}
+
+bool CloudNode::must_call(bool cordon) {
+  if (cordon) failures_ = 0;
+  const bool cordoned = last_.scheduling == Scheduling::cordoned;
+  if (!is_current() || last_.scheduling == Scheduling::closed || cordon == cordoned) return false;
+  call_ = cordon;
+  empty_since_.reset();
+  return true;
+}
+
+std::optional<Reason> CloudNode::call_ended(reactor::Instant now,
+                                            std::optional<std::string> error) {
+  if (!call_) return std::nullopt;
+  const bool cordon = *std::exchange(call_, std::nullopt);
+  call_ended_ = now;
+  const bool is_new = std::exchange(error_, error.value_or("")) != error_;
+  if (!error) return Reason{cordon ? ReasonCode::cordoned : ReasonCode::uncordoned};
+  if (!cordon) failures_ = std::min(failures_ + 1, kMostUncordons);
+  if (!is_new) return std::nullopt;
+  return Reason{.code = cordon ? ReasonCode::cordon_failed : ReasonCode::uncordon_failed,
+                .detail = *std::move(error)};
+}
+
+}  // namespace actors

@@ -1,0 +1,55 @@
+// One host as the cloud sees it. The host is cordoned before it sleeps, and uncordoned when it is
+// needed again. Only the cloud remembers the cordon, so a new controller continues any step.
+//
+// Pure. Source: design.md §10.
+#pragma once
+
+#include "actors/ports/cloud.h"
+#include "actors/reason.h"
+
+namespace actors {
+
+class CloudNode {
+ public:
+  const ports::CloudHost& last() const { return last_; }
+  /// Null: the cloud does not have this VM here.
+  const ports::CloudVm* find(const VmId& vm) const;
+
+  /// True if the cloud would migrate a VM here now.
+  bool is_open() const { return is_current() && last_.scheduling == ports::Scheduling::open; }
+  /// Why the host gets no VMs, even if it wakes. None: it is open, or nemuri can open it.
+  std::optional<Reason> why_closed() const;
+  /// True if the cloud needs the host awake.
+  bool is_needed() const { return last_.allocated || !last_.duty.empty(); }
+  /// Why the host would stay awake even without its running VMs.
+  std::optional<Reason> why_never_sleeps() const;
+  /// True if no VM can appear on the host any more.
+  bool may_sleep() const;
+
+  /// A reading of the cloud has ended. No `changed`: it says the same about this host as before.
+  void read(reactor::Instant began, reactor::Instant now, const ports::CloudHost* changed);
+  /// Returns true if the caller must now ask the cloud for this cordon, or for its end.
+  bool must_call(bool cordon);
+  /// Returns the line for the tail, if there is something new.
+  std::optional<Reason> call_ended(reactor::Instant now, std::optional<std::string> error);
+
+  static void fields(auto& archive, auto& self) {
+    archive("last", self.last_)("read_began", self.read_began_)("call", self.call_);
+    archive("call_ended", self.call_ended_)("empty_since", self.empty_since_);
+    archive("failures", self.failures_)("error", self.error_);
+  }
+
+ private:
+  /// False from a call until a reading that began after it.
+  bool is_current() const { return !call_ && read_began_ >= call_ended_; }
+  bool is_stuck() const;
+
+  ports::CloudHost last_{.host = {}, .why_closed = "it has not answered yet"};
+  reactor::Instant read_began_{}, call_ended_{};
+  std::optional<bool> call_;                     ///< the cordon that the running call asks for
+  std::optional<reactor::Instant> empty_since_;  ///< first seen cordoned, and not needed
+  std::int64_t failures_ = 0;                    ///< to end the cordon, in a row
+  std::string error_;                            ///< of the last call
+};
+
+}  // namespace actors
