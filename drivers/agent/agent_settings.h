@@ -49,6 +49,7 @@ struct AgentSettings {
   std::string sys = "/sys";
   std::string boot_id_file = "/proc/sys/kernel/random/boot_id";
   std::string qemu_conf = "/etc/libvirt/qemu.conf";
+  std::string nova_folder = "/etc/nova";
   std::string nfs_exports = "/var/lib/nfs/etab";
   std::string terminals = "/dev/pts";
   std::string pid_folder = "/run/libvirt/qemu";  ///< has a file NAME.pid for each domain

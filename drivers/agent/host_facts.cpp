@@ -33,8 +33,9 @@ namespace {
 using namespace std::string_view_literals;
 
 // Process names of storage and cluster servers. Hosts that are only storage clients run others.
-constexpr std::array kServices{"ceph-mds"sv,   "ceph-mon"sv,    "ceph-osd"sv,        "corosync"sv,
-                               "glusterfsd"sv, "iscsi-scstd"sv, "linstor-satelli"sv, "tgtd"sv};
+constexpr std::array kServices{"ceph-mds"sv,        "ceph-mon"sv,        "ceph-osd"sv,
+                               "corosync"sv,        "glusterfsd"sv,      "iscsi-scstd"sv,
+                               "linstor-satelli"sv, "pacemaker-remot"sv, "tgtd"sv};
 
 constexpr std::array kRedisServers{"redis-server"sv, "redis-sentinel"sv, "valkey-server"sv,
                                    "valkey-sentinel"sv};
@@ -113,6 +114,17 @@ std::string_view without(std::string_view text, std::string_view around) {
   return text.substr(first, text.find_last_not_of(around) - first + 1);
 }
 
+// Calls `take(key, value)` for lines of the form `key = value` or `key = "value"`. Does not parse
+// lists, which can span several lines: none of our keys is a list.
+void read_pairs(std::string_view text, const auto& take) {
+  while (!text.empty()) {
+    const std::string_view whole = next_line(text);
+    const std::string_view line = without(whole.substr(0, whole.find('#')), " \t\r");
+    if (const auto equals = line.find('='); equals != line.npos)
+      take(without(line.substr(0, equals), " \t"), without(line.substr(equals + 1), " \t\""));
+  }
+}
+
 }  // namespace
 
 std::optional<bool> is_here(const std::string& address) {
@@ -158,21 +170,31 @@ std::optional<std::string> person_at_work(const std::string& folder, reactor::Du
   return std::nullopt;
 }
 
-// Reads lines of the form `key = value` or `key = "value"`. Does not parse lists, which can span
-// several lines: none of our keys is a list.
 void read_qemu_conf(std::string_view text, HostFacts& facts) {
-  while (!text.empty()) {
-    const std::string_view whole = next_line(text);
-    const std::string_view line = without(whole.substr(0, whole.find('#')), " \t\r");
-    const auto equals = line.find('=');
-    if (equals == line.npos) continue;
-    const std::string_view key = without(line.substr(0, equals), " \t");
-    const std::string_view value = without(line.substr(equals + 1), " \t\"");
+  read_pairs(text, [&](std::string_view key, std::string_view value) {
     const auto port = actors::to_number(value);
     if (key == "user") facts.qemu_user = value;
     if (key == "migration_port_min" && port) facts.first_port = *port;
     if (key == "migration_port_max" && port) facts.last_port = *port;
+  });
+}
+
+// The last file wins, as in oslo.config.
+std::optional<bool> nova_permits_postcopy(const std::string& folder) {
+  std::vector<std::string> files{folder + "/nova.conf", folder + "/nova-compute.conf"};
+  if (!read_file(files.front())) return std::nullopt;
+  for (const char* more : {"/nova.conf.d/", "/nova-compute.conf.d/"}) {
+    const auto names = names_in(folder + more);
+    for (const std::string& name : std::set(names.begin(), names.end()))
+      if (name.ends_with(".conf")) files.push_back(folder + more + name);
   }
+  constexpr std::array kTrue{"true"sv, "True"sv, "TRUE"sv, "yes"sv, "on"sv, "1"sv};
+  bool permits = false;
+  for (const std::string& file : files)
+    read_pairs(read_file(file).value_or(""), [&](std::string_view key, std::string_view value) {
+      if (key == "live_migration_permit_post_copy") permits = std::ranges::count(kTrue, value) > 0;
+    });
+  return permits;
 }
 
 HostFacts read_host_facts(const AgentSettings& settings) {
@@ -182,6 +204,7 @@ HostFacts read_host_facts(const AgentSettings& settings) {
   facts.clock = clock_state();
   facts.duties = other_duties(settings);
   if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
+  facts.cloud_postcopy = nova_permits_postcopy(settings.nova_folder);
   return facts;
 }
 

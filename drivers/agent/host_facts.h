@@ -32,4 +32,7 @@ actors::ports::HostFacts read_host_facts(const AgentSettings& settings);
 /// Takes the user and the ports from the text of a qemu.conf.
 void read_qemu_conf(std::string_view text, actors::ports::HostFacts& facts);
 
+/// Reads the configuration of nova-compute in this folder. None: the folder has no nova.conf.
+std::optional<bool> nova_permits_postcopy(const std::string& folder);
+
 }  // namespace drivers::agent

@@ -16,10 +16,13 @@ namespace {
 
 using actors::ports::Attachments;
 
+// Only the controller knows whether it may ask the VM's manager for a migration.
 std::optional<std::string> first_blocker(const std::string& definition) {
   if (const auto facts = xml::read_domain(definition))
     for (const actors::ports::Blocker& blocker : facts->requirements.blockers)
-      if (!allows_precopy(blocker.kind)) return blocker.what;
+      if (!allows_precopy(blocker.kind) &&
+          blocker.kind != actors::ports::BlockerKind::other_manager)
+        return blocker.what;
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/agent/fake_kernel.h"
+#include "tests/temp_folder.h"
 
 using namespace drivers::agent;
 using actors::ports::HostFacts;
@@ -20,6 +21,18 @@ TEST_CASE("host facts: qemu.conf: user and ports as set, comments and lists pass
   CHECK(facts.qemu_user == "libvirt-qemu");
   CHECK(facts.first_port == 50'000);
   CHECK(facts.last_port == 50'099);
+}
+
+TEST_CASE("host facts: Nova permits postcopy only if its last file says so") {
+  const TempFolder folder;
+  const auto permits = [&](const char* file, const char* text) {
+    std::ofstream{folder.file(file)} << "[libvirt]\n" << text;
+    return nova_permits_postcopy(folder.file(""));
+  };
+  CHECK(permits("other.conf", "") == std::nullopt);
+  CHECK(permits("nova.conf", "#live_migration_permit_post_copy = true") == false);
+  CHECK(permits("nova.conf", "live_migration_permit_post_copy=True") == true);
+  CHECK(permits("nova-compute.conf", "live_migration_permit_post_copy = false") == false);
 }
 
 TEST_CASE("host facts: an empty qemu.conf: libvirt's own ports, user not known") {

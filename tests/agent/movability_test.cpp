@@ -55,11 +55,9 @@ constexpr Row kTable[] = {
     {"memory in a file", "<memoryBacking><source type='file'/></memoryBacking>", ""},
     {"memory in a memfd", "<memoryBacking><source type='memfd'/></memoryBacking>", ""},
     {"SEV", "<launchSecurity type='sev'/>", "encrypted memory"},
-    {"a VM of OpenStack",
+    {"a VM of OpenStack: the controller decides",
      "<metadata><n:instance xmlns:n='http://openstack.org/xmlns/libvirt/nova/1.1'/></metadata>",
-     "managed by OpenStack"},
-    {"a VM of oVirt", "<metadata xmlns:o='http://ovirt.org/vm/tune/1.0'><o:qos/></metadata>",
-     "managed by oVirt"},
+     ""},
     {"metadata of others", "<metadata><a:b xmlns:a='http://libosinfo.org/1.0'/></metadata>", ""},
     {"CPU not migratable", "<cpu mode='host-passthrough' migratable='off'/>", "CPU"},
 };
