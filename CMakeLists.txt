@@ -103,7 +103,7 @@ endfunction()
 
 # Common headers are compiled once. Even then, the JSON library costs each file half a second.
 # So only the targets that use it get it.
-set(WITH_JSON views recover commands journal report sim_tool drivers_local drivers_power actors_tests)
+set(WITH_JSON views recover commands journal report sim_tool drivers_local drivers_power drivers_openstack actors_tests openstack_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(headers headers headers_json)
@@ -154,7 +154,9 @@ nemuri_library(drivers_energy drivers/energy actors)
 nemuri_library(drivers_web drivers/web actors PkgConfig::MICROHTTPD)
 include(drivers/web/embed_page.cmake)
 embed_page(drivers_web drivers::web ${CMAKE_SOURCE_DIR}/drivers/web/page/page.html page.js)
-nemuri_library(drivers_power drivers/power actors drivers_process PkgConfig::CURL PkgConfig::PUGIXML
+nemuri_library(drivers_http drivers/http reactor PkgConfig::CURL)
+nemuri_library(drivers_openstack drivers/openstack actors drivers_http yaml-cpp)
+nemuri_library(drivers_power drivers/power actors drivers_process drivers_http PkgConfig::PUGIXML
                PkgConfig::OPENIPMI)
 nemuri_library(drivers_agent drivers/agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
@@ -172,7 +174,7 @@ nemuri_library(sim_tool tools/sim experiments planners journal report Threads::T
 nemuri_library(doctor tools/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
 nemuri_library(recover tools/recover drivers_redis drivers_xml)
 nemuri_library(commands tools/commands views doctor recover drivers_config drivers_redis drivers_libvirt drivers_local
-               drivers_power drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
+               drivers_power drivers_openstack drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
 nemuri_library(command_line tools/command_line commands CLI11::CLI11)
 
 add_executable(nemuri main.cpp)

@@ -164,6 +164,12 @@ struct EnergySettings {
   std::int64_t co2_g = 0;  ///< grams of CO2 per kWh; 0: not known
 };
 
+struct OpenStackSettings {
+  std::string cloud;  ///< an entry of `clouds_file`; empty: the pool has no cloud
+  std::string clouds_file = "/etc/openstack/clouds.yaml";
+  bool postcopy = false;
+};
+
 struct DriverSettings {
   std::string state_dir = "/var/lib/nemuri";
   std::string tail_socket() const {
@@ -171,6 +177,7 @@ struct DriverSettings {
   }
   RedisSettings redis;
   LibvirtSettings libvirt;
+  OpenStackSettings openstack;
   SocketSettings tail;
   AlertCommand alert;
   WakeSettings wake;

@@ -55,10 +55,10 @@ forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or d
   '^./(tools/command_line/|drivers/log.cpp|tests/|build)'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
   '"drivers/(agent/|redis/|xml/|pki/|process/|member\.h|log\.h|libvirt_objects\.h)'
-for driver in redis libvirt local power energy web process config xml pki; do
+for driver in redis libvirt local power energy web process config xml pki http openstack; do
   forbid drivers/$driver '#include "drivers/' \
-    'drivers do not know one another (xml and pki are pure, process runs commands)' \
-    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|member\.h|xml/|pki/|process/)"
+    'drivers do not know one another (xml and pki are pure, process runs commands, http sends requests)' \
+    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|member\.h|xml/|pki/|process/|http/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)
@@ -70,6 +70,7 @@ done <"$cited"
 rm -f "$cited"
 forbid actors '(system|steady|high_resolution)_clock|time\(nullptr\)|gettimeofday' 'be handed an Instant'
 forbid actors 'std::rand|random_device|_distribution|std::this_thread|std::thread' 'not deterministic'
+forbid actors '[Oo]pen[Ss]tack|[Nn]ova|Keystone' 'actors know a cloud only through its port'
 forbid actors 'unordered_(map|set)' 'its order differs from run to run: use map or a sorted vector'
 forbid actors '(^|[^_[:alnum:]])(float|double)([^_[:alnum:]]|$)' 'integers only: mcores, KiB, ms' \
   ':[0-9]+: *//'

@@ -331,6 +331,18 @@ Table sockets(SocketSettings& t, DriverSettings& d) {
        kRestart}};
 }
 
+Table openstack(OpenStackSettings& o) {
+  return {{"openstack.cloud", Text{&o.cloud, [](const std::string&) { return TextFault{}; }},
+           "An entry of clouds.yaml. With it, [Nova migrates the VMs](openstack.md).", kRestart},
+          {"openstack.clouds_file", Text{&o.clouds_file, bad_path},
+           "The path of clouds.yaml. nemuri reads it for each login, with secure.yaml beside it.",
+           kRestart},
+          {"openstack.postcopy", Flag{&o.postcopy},
+           "Write true only if nova-compute runs with `live_migration_permit_post_copy` on all "
+           "hosts. Otherwise Nova pauses the guest instead.",
+           kRestart}};
+}
+
 Table energy(EnergySettings& e) {
   return {{"energy.idle", power(e.watts.idle),
            "Power of an idle host that has no meter. The default is a guess, so "
@@ -361,8 +373,8 @@ Table settings_table(Loaded& into) {
   Table all;
   for (Table part : {basics(s, d), policies(s), admission(s), migration(s.migration, s.flapping),
                      power(s.power, d), host_health(s), alerts(s.alerts, d.alert), redis(d.redis),
-                     libvirt(s, d.libvirt), bmc_login(d.wake.bmc), sockets(d.tail, d),
-                     energy(d.energy), for_lab_tests(s, d)})
+                     libvirt(s, d.libvirt), openstack(d.openstack), bmc_login(d.wake.bmc),
+                     sockets(d.tail, d), energy(d.energy), for_lab_tests(s, d)})
     all.insert(all.end(), std::make_move_iterator(part.begin()),
                std::make_move_iterator(part.end()));
   return all;

@@ -7,6 +7,7 @@
 #include "actors/host/power_profile.h"
 #include "drivers/config/members.h"
 #include "drivers/log.h"
+#include "drivers/openstack/cloud.h"
 #include "drivers/redis/sentinels.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"
@@ -93,6 +94,17 @@ void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out)
                   "redis-server@nemuri there");
 }
 
+void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
+  std::vector<drivers::openstack::PoolHost> hosts;
+  for (const doctor::HostSeen& host : pool.hosts)
+    hosts.push_back({host.host, host.info && host.info->facts ? host.info->facts->cloud_postcopy
+                                                              : std::nullopt});
+  auto [faults, notes] = drivers::openstack::examine(config.drivers.openstack, hosts);
+  pool.cloud_works = faults.empty();
+  for (const auto& lines : {faults, notes})
+    pool.advice.insert(pool.advice.end(), lines.begin(), lines.end());
+}
+
 PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {
   reactor::Loop loop;
   doctor::Examination examination{
@@ -105,6 +117,7 @@ PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::D
   loop.run();
   out.advice = advice_on_setup(config);
   add_advice_on_failover(config, out.advice);
+  if (config.settings.cloud) add_advice_on_cloud(config, out);
   for (std::size_t i = 0; i < out.hosts.size(); ++i)
     if (const auto& info = out.hosts[i].info; info && info->facts)
       out.hosts[i].sleep =
@@ -153,7 +166,7 @@ int run_doctor(const DoctorOptions& options) {
   const std::string said = options.json ? as_json(pool, rows) : as_text(pool, rows);
   std::fputs(said.c_str(), stdout);
   const bool any = std::ranges::any_of(pool.hosts, &doctor::HostSeen::seen);
-  return any && std::ranges::none_of(rows, cannot_move) ? 0 : kFailed;
+  return any && pool.cloud_works && std::ranges::none_of(rows, cannot_move) ? 0 : kFailed;
 }
 
 }  // namespace commands

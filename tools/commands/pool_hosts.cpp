@@ -1,6 +1,7 @@
 #include "tools/commands/pool_hosts.h"
 
 #include "drivers/libvirt/hypervisor.h"
+#include "drivers/openstack/cloud.h"
 #include "drivers/power/meters.h"
 #include "drivers/power/power_driver_factory.h"
 #include "drivers/sim/models.h"
@@ -22,11 +23,14 @@ class RealHosts final : public PoolHosts {
         wake_(loop, make_ways(config), config.drivers.wake.operations),
         hypervisor_(loop, config.drivers.libvirt, domains) {
     meters_.configure(config.drivers);
+    if (config.settings.cloud)
+      cloud_ = drivers::openstack::make_cloud(loop, config.drivers.openstack);
   }
 
   actors::ports::Hypervisor& hypervisor() override { return hypervisor_; }
   actors::ports::HostWake& wake() override { return wake_; }
   actors::ports::Meter& meter() override { return meters_; }
+  actors::ports::Cloud* cloud() override { return cloud_.get(); }
   void configure(const Loaded& config) override {
     meters_.configure(config.drivers);
     hypervisor_.encrypt_between(config.drivers.libvirt.migration_tls);
@@ -48,6 +52,7 @@ class RealHosts final : public PoolHosts {
   drivers::power::Meters meters_;
   drivers::power::Waker wake_;
   drivers::libvirt::Hypervisor hypervisor_;
+  std::unique_ptr<actors::ports::Cloud> cloud_;
 };
 
 /// The hosts are simulated, but their agents use a real Redis.

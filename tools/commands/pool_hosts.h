@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "actors/ports/cloud.h"
 #include "actors/ports/host_wake.h"
 #include "actors/ports/hypervisor.h"
 #include "actors/ports/meter.h"
@@ -19,6 +20,8 @@ class PoolHosts {
   virtual actors::ports::Hypervisor& hypervisor() = 0;
   virtual actors::ports::HostWake& wake() = 0;
   virtual actors::ports::Meter& meter() = 0;
+  /// Null: the pool has no cloud.
+  virtual actors::ports::Cloud* cloud() { return nullptr; }
   /// Call this after conf.yaml was read again.
   virtual void configure(const drivers::config::Loaded& config) = 0;
 };

@@ -58,7 +58,8 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
       relay_(relay),
       stream_(loop, store_settings(config_, node.parts(), [this] { step_down(); }), relay_),
       alert_(loop, config_.drivers.alert),
-      controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_}, setup()),
+      controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud()},
+                  setup()),
       recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
                config_.drivers.state_dir + "/definitions"),
       energy_(
@@ -181,6 +182,7 @@ void Running::take(Loaded config) {
     said += "; " + actors::clean(to_text(config.warnings, options_.config, "; "), kLongestFaults);
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;
+  config.settings.cloud = config_.settings.cloud;
   config.drivers.state_dir = config_.drivers.state_dir;
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);

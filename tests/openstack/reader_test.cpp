@@ -1,0 +1,187 @@
+#include "drivers/openstack/reader.h"
+
+#include "drivers/openstack/clouds_yaml.h"
+#include "drivers/openstack/doctor.h"
+#include "tests/openstack/recorded.h"
+
+using actors::ports::CloudVm;
+using actors::ports::Scheduling;
+
+namespace {
+
+struct Reading : Recorded {
+  CloudHost read(const std::string& host) { return reader.read(api, {{host}}).at(0); }
+  drivers::openstack::Reader reader;
+};
+
+CloudVm vm_on(const CloudHost& host, const std::string& name) {
+  const auto found = std::ranges::find(host.vms, server(name), &CloudVm::vm);
+  REQUIRE(found != host.vms.end());
+  return *found;
+}
+
+}  // namespace
+
+TEST_CASE_FIXTURE(Reading, "openstack: hosts with their room, zones and servers") {
+  const auto hosts = reader.read(api, {{"h1"}, {"h2"}, {"h3.example.org"}, {"other"}});
+  const CloudHost &h1 = hosts[0], &h2 = hosts[1], &h3 = hosts[2], &other = hosts[3];
+  const Allocation flavor{1, {128 << 10}, 1};
+  CHECK(h1.scheduling == Scheduling::cordoned);
+  CHECK_FALSE(h1.allocated);
+  CHECK(h1.zone == "cellar");
+  CHECK(h1.headroom == flavor);
+  CHECK(h2.scheduling == Scheduling::open);
+  CHECK(h2.free.memory.count == 256 << 10);
+  CHECK(h2.duty.starts_with("the server " + server("db").text() + " is SHUTOFF there"));
+  CHECK(vm_on(h2, "db").pinned == "its status in Nova is SHUTOFF");
+  CHECK(h3.zone == h2.zone);
+  CHECK(h3.duty.empty());
+  CHECK_FALSE(vm_on(h2, "web2").group.empty());
+  CHECK(vm_on(h3, "web1") == CloudVm{server("web1"), flavor, "", vm_on(h2, "web2").group, 1});
+  CHECK(other.scheduling == Scheduling::closed);
+  CHECK(other.why_closed.starts_with("Nova has no compute service on other"));
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: later readings take four requests, and see a deletion") {
+  read("h2");
+  read("h2");
+  requests.clear();
+  replies["/servers/detail"] = {reply(recorded("servers_changed"))};
+  const CloudHost h2 = read("h2");
+  CHECK(requests.size() == 4);
+  CHECK(sent("changes-since=20").size() == 1);
+  CHECK(h2.vms.size() == 1);
+  CHECK(h2.duty.empty());
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: a list of several pages is read to its end") {
+  Json first = recorded("servers"), second = first;
+  first["servers"].erase(first["servers"].begin() + 1, first["servers"].end());
+  first["servers_links"] = Json::array();
+  second["servers"].erase(0);
+  replies["/servers/detail"] = {reply(first), reply(second)};
+  CHECK(read("h2").vms.size() == 2);
+  CHECK(sent("&marker=" + text_at(first["servers"][0], "id")).size() == 1);
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: affinity pins servers, and soft anti-affinity keeps them apart") {
+  for (const std::string policy : {"affinity", "soft-affinity", "soft-anti-affinity"}) {
+    Json groups = recorded("groups");
+    groups["server_groups"][0]["policy"] = policy;
+    replies["/os-server-groups"] = {reply(groups)};
+    reader = {};
+    const CloudVm vm = vm_on(read("h3"), "web1");
+    CHECK(vm.pinned.empty() == has(policy, "anti"));
+    CHECK(vm.at_most == (has(policy, "anti") ? 1 : 0));
+  }
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: a user's endless number in a server group stops no reading") {
+  std::string text = actors::print_json(recorded("groups"));
+  text.insert(text.find(R"("rules":{)") + 9, R"("max_server_per_host":)" + std::string(400, '9'));
+  replies["/os-server-groups"] = {drivers::http::Answer{200, text, "", ""}};
+  CHECK(vm_on(read("h3"), "web1").at_most > 1'000);
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: an allocation without a server becomes a duty after ten minutes") {
+  replies["/servers/detail"] = {reply({{"servers", Json::array()}})};
+  CHECK(read("h3").duty.empty());
+  for (int reading = 0; reading < 120; ++reading)
+    read("h3");
+  CHECK(has(read("h3").duty, "fits no server"));
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: only nemuri's own reason is a cordon") {
+  const auto scheduling = [&](const Json& values) {
+    replies["/os-services?"] = {services_with(values)};
+    return read("h1").scheduling;
+  };
+  CHECK(scheduling({{"state", "down"}}) == Scheduling::cordoned);
+  CHECK(scheduling({{"disabled_reason", "new disks"}}) == Scheduling::closed);
+  CHECK(scheduling({{"disabled_reason", nullptr}}) == Scheduling::closed);
+  CHECK(scheduling({{"forced_down", true}}) == Scheduling::closed);
+  CHECK(scheduling({{"status", "enabled"}}) == Scheduling::down);  // Placement still has its trait
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: a host that Placement does not offer is full") {
+  replies["/allocation_candidates"] = {reply({{"provider_summaries", Json::object()}})};
+  CHECK(read("h1").allocated);
+  CHECK(read("h1").free == Allocation{});
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: routers and DHCP are duties, and a dead agent closes the host") {
+  const auto with = [&](const std::string& agent) {
+    set_agents({R"([{"host": "h3.example.org", )" + agent + "}]"});
+    return read("h3");
+  };
+  CHECK(with(R"("agent_type": "DHCP agent")").duty == "it runs Neutron's DHCP agent");
+  CHECK_FALSE(with(R"("agent_type": "L3 agent")").duty.empty());
+  CHECK(with(R"("agent_type": "L3 agent", "configurations": {"agent_mode": "dvr"})").duty.empty());
+  CHECK(with(R"("agent_type": "Open vSwitch agent", "alive": true)").scheduling ==
+        Scheduling::open);
+  CHECK(with(R"("agent_type": "Open vSwitch agent", "alive": false)").scheduling ==
+        Scheduling::down);
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: an expired token is renewed once") {
+  replies["/os-services?"].push_front(reply({}, 401));
+  CHECK(read("h2").scheduling == Scheduling::open);
+  CHECK(sent("http://keystone:5000/v3/auth/tokens").size() == 2);
+  replies["/os-services?"] = {reply({}, 401)};
+  CHECK(error_of([&] { return read("h2"); }).code == Errc::refused);
+  CHECK(sent("/auth/tokens").size() == 3);
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: any bad answer of any service is an error without a secret") {
+  for (auto& [part, usual] : replies) {
+    if (part == "/action" || part == "/migrations/" || part == "/os-services/") continue;
+    for (const Reply& bad :
+         {reply({}, 503), reply(Json::array({1})), reply("text"),
+          Reply{drivers::http::Answer{500, std::string(100'000, '[') + std::string(100'000, ']'),
+                                      "", ""}},
+          Reply{drivers::http::Answer{200, "<html>", "", ""}},
+          Reply{Error{Errc::unreachable, "no route"}}}) {
+      const auto before = std::exchange(usual, {bad});
+      Session fresh{settings};
+      Api other{fresh, transport};
+      const std::string text =
+          error_of([&] { return drivers::openstack::Reader{}.read(other, {{"h1"}}); }).detail;
+      CHECK_FALSE((text.empty() || has(text, "hush") || has(text, "secret-token")));
+      usual = before;
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(Reading, "clouds.yaml: secure.yaml completes it, and each fault has advice") {
+  const auto credential = [&](const char* name = "lab") {
+    return read_credential({name, folder.file("clouds.yaml")});
+  };
+  CHECK(error_of([&] { return credential("typo"); }).detail.ends_with("correct openstack.cloud"));
+  write_clouds("auth: {application_credential_secret: 'hush");
+  CHECK(error_of(credential).detail.ends_with("is no valid clouds.yaml"));
+  write_clouds(
+      "interface: internalURL, cacert: /ca, auth: {auth_url: u, application_credential_id: i}");
+  CHECK(has(error_of(credential).detail, "lacks auth.application_credential_secret"));
+  write_clouds("auth: {application_credential_secret: s}", "secure.yaml");
+  CHECK(credential().secret + credential().interface + credential().trust.ca_file ==
+        "sinternal/ca");
+  CHECK(has(error_of([&] { return read("h1"); }).detail, "catalog has no Nova"));
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "doctor: the rights, the names of hosts, forgotten cordons and postcopy") {
+  const Findings found = examine(api, settings, {{{"h2"}, true}, {{"h3"}, false}, {{"h9"}, {}}});
+  REQUIRE(found.faults.size() == 1);
+  CHECK(has(found.faults[0], "no compute service on h9"));
+  for (const char* part : {"h2 does not go to sleep", "--enable h1 nova-compute", "the login works",
+                           "steal the admin's login", "by precopy from: h3", "postcopy for: h9"})
+    CHECK_MESSAGE(
+        std::ranges::any_of(found.notes, [&](const auto& note) { return has(note, part); }), part);
+  replies["/os-services?"] = {reply(recorded("forbidden"), 403)};
+  CHECK(examine(api, settings, {}).faults.at(0).ends_with("the credential needs the role admin"));
+}
