@@ -77,6 +77,7 @@ set_tests_properties(amt_double redfish_double PROPERTIES LABELS "power;long" TI
 foreach(name wol wake_command)
   python_test(power_${name} power power/${name}_test.py)
 endforeach()
+nemuri_tests(openstack unit drivers_openstack)
 nemuri_tests(xml unit drivers_xml)
 nemuri_tests(recover unit recover)
 nemuri_tests(logind power drivers_agent)
@@ -214,6 +215,10 @@ endforeach()
 # Random faults; by hand for as long as you like (docs/lab.md).
 guest_test(lab_soak "fault;long" ${CMAKE_SOURCE_DIR}/tools/lab soak --minutes 1.5 --seed 4)
 guest_test(lab_smoke "lab;long" ${CMAKE_CURRENT_SOURCE_DIR}/lab/lab_smoke.sh)
+
+# Neither run includes this test: `tools/test cloud`.
+guest_test(cloud cloud ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cloud/cloud_test.py -v)
+set_tests_properties(cloud PROPERTIES TIMEOUT 3600)
 
 # These need the optimised build. tools/test names them again, because it builds no other test there.
 if(CMAKE_BUILD_TYPE STREQUAL Release)

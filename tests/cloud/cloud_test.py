@@ -1,0 +1,203 @@
+#!/usr/bin/python3
+"""A pool under a real OpenStack (`tools/lab up --cloud`). The tests are one story, and need each other."""
+import contextlib
+import json
+import os
+import signal
+import subprocess
+import sys
+import time
+import unittest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lab"))
+from lab import IDLE, NEMURI, fault, run, until  # noqa: E402
+from pool import Controller, PoolTest  # noqa: E402
+from cloud import Admin, Refusal  # noqa: E402
+
+ASLEEP = ("disabled", "nemuri: asleep")
+ENABLED = ("enabled", None)
+LONG = 420  # s
+
+
+class Cloud(PoolTest):
+    hosts, guests, host_options = 3, [], ("--cloud",)
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.begin()
+
+    @classmethod
+    def begin(cls):
+        cls.admin, cls.servers = Admin(), {}
+        for name, host in (("a", "h1"), ("b", "h2")):
+            cls.boot(name, host)
+        cls.start_controller()
+        cls.addClassCleanup(lambda: cls.controller.end())
+
+    @classmethod
+    def settings(cls, awake=0, cloud="lab"):
+        return {"hosts": cls.lab.equal_hosts(awake), "admission": {"max_cpu": "85%"}, "window": "10s", "hold": {"default": "10s"},
+                "host": {"unreachable_after": "10s"},
+                "migration": {"status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s"},
+                "openstack": {"cloud": cloud, "clouds_file": f"{cls.lab.folder}/cloud/clouds.yaml", "postcopy": True}}
+
+    @classmethod
+    def start_controller(cls, awake=0):
+        cls.controller = Controller(cls.lab, cls.settings(awake))
+        cls.tail = cls.controller.follow()
+
+    @classmethod
+    def boot(cls, name, host=None):
+        uuid = cls.servers[name] = cls.admin.boot(name, host)
+        until(lambda: "host=" in cls.lab("load", uuid, str(IDLE), "2", "16", check=False), LONG, f"{name} has booted")
+
+    def run(self, result=None):
+        return unittest.TestCase.run(self, result)
+
+    def setUp(self):
+        if self._outcome.result.errors or self._outcome.result.failures:
+            self.skipTest("an earlier step has failed")
+        self.mark = self.tail.mark()
+
+    def tearDown(self):
+        if self.failed():
+            print("\n".join(["tail:", *map(str, self.tail.lines[-80:]), "log:", self.controller.log()[-4000:]]))
+
+    def soon(self, condition, what):
+        return until(lambda: condition() or time.sleep(2), LONG, what)
+
+    def said(self, after=None, **wanted):
+        return self.wait(LONG, after=self.mark if after is None else after, **wanted)
+
+    def service(self, host):
+        service = self.admin.service(host)
+        return service["status"], service["disabled_reason"]
+
+    def home(self, name):
+        return self.admin.server(self.servers[name])["OS-EXT-SRV-ATTR:host"]
+
+    def sleepers(self):
+        return [host["name"] for host in self.controller.status()["hosts"] if host["state"] == "asleep"]
+
+    def packed(self):
+        self.soon(lambda: len(self.sleepers()) == 2, "two hosts sleep")
+        self.assertEqual([self.service(host) for host in self.sleepers()], [ASLEEP] * 2)
+        self.assertEqual({self.service(self.home(name)) for name in self.servers}, {ENABLED})
+
+    def doctor(self, **settings):
+        config = f"{self.lab.scratch}/doctor.yaml"
+        with open(config, "w", encoding="utf-8") as out:
+            out.write(self.lab.conf(self.settings(**settings)))
+        return run(NEMURI, "doctor", "--config", config, check=False)
+
+    def test_1_servers_are_packed_by_postcopy_and_hosts_sleep(self):
+        self.packed()
+        self.assertEqual(self.home("a"), self.home("b"))
+        self.report(self.postcopy_of_any()["text"])
+
+    def postcopy_of_any(self):
+        return self.postcopy_of(self.wait(actor="migration", to="copying")["name"], -1)
+
+    def test_2_doctor_checks_the_login_and_the_rights(self):
+        good, bad = self.doctor(), self.doctor(cloud="member")
+        self.assertEqual((good.returncode, bad.returncode), (0, 1), good.stdout + bad.stdout)
+        self.assertIn("the login works", good.stdout)
+        self.assertIn("the credential needs the role admin", bad.stdout)
+
+    def test_3_load_wakes_a_host_and_a_cut_postcopy_heals(self):
+        source = self.home("a")
+        heal = self.slow_link(source, 24)
+        for name in "ab":
+            self.lab.load(self.servers[name], 60, 10, 24)
+        opened = self.said(actor="host", text="uncordoned")
+        resumed = self.said(opened, actor="migration", to="resumed")
+        time.sleep(6)  # a break right after the switch may hang QEMU (libvirt.md C6)
+        with fault(self.lab, "connection-broken", source):
+            again = self.said(resumed, actor="migration", to="recovering")
+        heal()
+        self.report(self.said(again, actor="migration", to="complete")["text"])
+        self.soon(lambda: self.home("a") != self.home("b"), "Nova has completed the migration")
+        for name in "ab":
+            self.assertEqual(self.lab.verify(self.servers[name])["bad_pages"], 0)
+
+    def test_4_nothing_happens_while_nova_does_not_answer(self):
+        self.lab("cloud", "freeze", "nova-api")
+        try:
+            held = self.said(actor="pool", to="held")
+            for name in "ab":
+                self.lab.load(self.servers[name], IDLE)
+            time.sleep(45)
+            self.assertEqual(self.tail.find(held, to="copying") + self.tail.find(held, to="suspending"), [])
+        finally:
+            self.lab("cloud", "thaw", "nova-api")
+        self.said(held, actor="pool", to="leading")
+        self.packed()
+
+    def test_5_a_new_server_starts_and_a_host_wakes_when_the_largest_flavor_has_no_room(self):
+        self.boot("c")
+        self.soon(lambda: len({self.home(name) for name in self.servers}) == 1 and len(self.sleepers()) == 2, "all are packed")
+        mark = self.tail.mark()
+        self.admin("POST", "compute", "/flavors", {"flavor": {"id": "2", "name": "large", "ram": 256, "vcpus": 1, "disk": 1}})
+        reserve = self.said(mark, actor="host", to="waking", text="reserve")
+        self.said(reserve, name=reserve["name"], text="uncordoned")
+        large = self.admin.boot("large", flavor="2")
+        self.assertEqual(self.admin.server(large)["OS-EXT-SRV-ATTR:host"], reserve["name"])
+        self.admin("DELETE", "compute", "/flavors/2")
+        self.admin("DELETE", "compute", f"/servers/{large}")
+        self.packed()
+
+    def test_6_a_server_is_deleted_while_it_migrates(self):
+        uuid = self.servers.pop("c")
+        with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]):
+            switched = self.said(actor="migration", vm=uuid, to="resumed")
+            self.admin("DELETE", "compute", f"/servers/{uuid}")
+        self.report(self.said(switched, actor="vm", name=switched["name"], to="gone")["text"])
+        self.packed()
+        self.replay()
+
+    def test_7_a_killed_controller_leaves_no_service_disabled_and_a_foreign_reason_stays(self):
+        ours, foreign = self.sleepers()
+        self.admin("PUT", "compute", f"/os-services/{self.admin.service(foreign)['id']}",
+                   {"status": "disabled", "disabled_reason": "new disks"})
+        self.controller.end(signal.SIGKILL)
+        for host in (ours, foreign):
+            self.lab("wake", host)  # now it is as if the controller had died between the cordon and the sleep
+        self.start_controller(awake=3)
+        self.soon(lambda: self.service(ours) == ENABLED, f"{ours} is enabled")
+        time.sleep(20)
+        self.assertEqual(self.service(foreign), ("disabled", "new disks"))
+
+    def test_8_a_user_migrates_a_server(self):
+        name = min(self.servers)
+        target = next(host for host in self.lab.names if host != self.home(name) and self.service(host) == ENABLED)
+        self.lab("cloud", "call", "POST", f"compute/servers/{self.servers[name]}/action",
+                 json.dumps({"os-migrateLive": {"host": target, "block_migration": False}}))
+        self.soon(lambda: self.force_complete(name) or self.home(name) == target, "Nova has moved it")
+        self.soon(lambda: self.admin.server(self.servers[name])["status"] == "ACTIVE", "Nova has finished")
+        homes = {vm["id"]: vm["host"] for vm in self.controller.status()["vms"]}
+        self.assertEqual(homes[self.servers[name]], target)
+        self.assertEqual(self.tail.find(self.mark, actor="migration"), [])
+
+    def force_complete(self, name):
+        path = f"/servers/{self.servers[name]}/migrations"
+        for migration in self.admin("GET", "compute", path)["migrations"]:
+            with contextlib.suppress(Refusal):  # it does not run yet, or has switched
+                self.admin("POST", "compute", f"{path}/{migration['id']}/action", {"force_complete": None})
+
+    def test_9_nova_placement_and_libvirt_agree(self):
+        by_nova = {one["id"]: (one["OS-EXT-SRV-ATTR:host"], one["status"])
+                   for one in self.admin("GET", "compute", "/servers/detail")["servers"]}
+        self.assertEqual(by_nova, {uuid: (self.home(name), "ACTIVE") for name, uuid in self.servers.items()})
+        by_placement = [(uuid, provider["name"]) for provider in self.admin("GET", "placement", "/resource_providers")["resource_providers"]
+                        for uuid in self.admin("GET", "placement", f"/resource_providers/{provider['uuid']}/allocations")["allocations"]]
+        by_libvirt = [(uuid, host) for host in self.lab.names for uuid in self.virsh(host, "list", "--all", "--uuid").split()]
+        expected = sorted((uuid, host) for uuid, (host, _) in by_nova.items())
+        self.assertEqual((sorted(by_placement), sorted(by_libvirt)), (expected, expected))
+        for uuid in self.servers.values():
+            self.assertEqual(self.lab.verify(uuid)["bad_pages"], 0)
+        self.report(json.dumps(by_nova))
+
+
+if __name__ == "__main__":
+    unittest.main()
