@@ -60,8 +60,13 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
 std::optional<Reason> why_pinned(const Pool& pool, const VmId& vm) {
   const ports::CloudVm* known = pool.in_cloud(vm);
   if (!pool.settings.cloud || (known && known->pinned.empty())) return std::nullopt;
+  const HostId& home = pool.vms.at(vm).actor.host();
+  const bool was_read = pool.hosts.at(home).cloud->last().host == home;
+  const std::string why = known      ? known->pinned
+                          : was_read ? "it has no such VM on this host"
+                                     : "it has not answered yet";
   return Reason{.code = ReasonCode::cloud_pins,
-                .detail = known ? known->pinned : "it has no such VM on this host"};
+                .detail = why + " (" + as_name(pool.name_of_vm(vm)) + ")"};
 }
 
 // Linux would kill a VM on a host that runs out of memory.
@@ -108,11 +113,12 @@ std::string why_awake(const Pool& pool, PoolState pool_state, const Host& host) 
   if (host.actor.in_maintenance()) return "it is in maintenance";
   if (const auto doubt = why_in_doubt(pool, host.name())) return to_text(*doubt);
   if (const auto why = host.cloud ? host.cloud->why_never_sleeps() : std::nullopt)
-    return to_text(*why);
+    return (why->code == ReasonCode::cloud_needs ? "the cloud needs it: "
+                                                 : "the cloud cannot use it: ") +
+           why->detail;
   if (host.use.moves > 0) return "needed by a migration";
   if (host.cloud && host.cloud->is_needed() && host.use.residents.empty())
-    return to_text(
-        {.code = ReasonCode::cloud_needs, .detail = "its books have an allocation here"});
+    return "the cloud needs it: its books have an allocation here";
   if (const auto vms = Pool::needed_by(host); vms > 0)
     return to_text({.code = ReasonCode::host_needed, .values = {vms}});
   const HostState state = host.actor.state();

@@ -121,8 +121,11 @@ std::string why_not_without_memory(const Pool& pool, const Host& starts, const V
   return {};
 }
 
+constexpr const char* kLeftToCloud = "the VM belongs to the cloud; use the cloud's own commands";
+
 std::string why_hosts_forbid_start(const Pool& pool, const Host& host, const VmId& vm,
                                    const std::optional<HostId>& other) {
+  if (host.cloud && host.cloud->find(vm)) return kLeftToCloud;
   if (host.actor.in_maintenance())
     return "its host is in maintenance; `nemuri maintenance --end " + host.name().text +
            "` ends that";
@@ -227,6 +230,7 @@ bool is_asked(const Pool& pool, const HostId& id, const VmId& vm) {
 }
 
 std::string why_not_stop(const Pool& pool, const VmId& vm) {
+  if (pool.in_cloud(vm)) return kLeftToCloud;
   const HostId& here = pool.vms.at(vm).actor.host();
   if (const auto other = duplicate_on(pool.inventory.at(vm)))
     return "it runs on " + here.text + " and on " + other->text +

@@ -85,7 +85,9 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
     out["waits"] = wait_of(now, *cloud);
   else if (const auto why = host.actor.left_awake(now, pool.settings.power))
     out["waits"] = wait_of(now, *why);
-  if (host.cloud) out["cloud"] = name_of(host.cloud->last().scheduling);
+  if (host.cloud)
+    out["cloud"] = {{"scheduling", name_of(host.cloud->last().scheduling)},
+                    {"duty", host.cloud->last().duty}};
   out["admission"] = admission_status(host);
   return out;
 }

@@ -84,7 +84,12 @@ std::unique_ptr<actors::ports::Cloud> make_cloud(reactor::Scheduler& loop,
 
 Findings examine(const OpenStackSettings& settings, const std::vector<PoolHost>& hosts) {
   Session session{settings};
-  Api api{session, over_http({})};
+  Transport impatient = over_http({});
+  impatient.ask = [ask = impatient.ask](http::Request request) {
+    request.limit = reactor::Duration{15'000};
+    return ask(request);
+  };
+  Api api{session, impatient};
   return examine(api, settings, hosts);
 }
 

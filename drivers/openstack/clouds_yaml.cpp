@@ -1,5 +1,6 @@
 #include "drivers/openstack/clouds_yaml.h"
 
+#include <fmt/format.h>
 #include <yaml-cpp/yaml.h>
 
 #include <filesystem>
@@ -24,7 +25,8 @@ void add_entry(const std::string& path, const std::string& name, Values& into) {
   const auto text = reactor::read_file(path, 1 << 20);
   if (!text.ok())
     throw Failure{Errc::refused,
-                  path + ": " + text.error().detail + "; let the user nemuri read it"};
+                  path + ": " + text.error().detail +
+                      "; check openstack.clouds_file, and that the user nemuri may read it"};
   try {
     const YAML::Node root = YAML::Load(text.value());
     if (!root["clouds"] || !root["clouds"][name]) return;
@@ -49,9 +51,9 @@ Credential read_credential(const OpenStackSettings& settings) {
   if (std::filesystem::exists(secure, missing)) add_entry(secure, name, values);
   for (const char* key : {"auth_url", "application_credential_id", "application_credential_secret"})
     if (values[key].empty())
-      throw Failure{Errc::refused,
-                    path + ": the cloud `" + name + "` lacks auth." + key +
-                        "; nemuri logs in with an application credential (docs/openstack.md)"};
+      throw Failure{Errc::refused, fmt::format("{}: the cloud `{}` lacks auth.{}; nemuri logs in "
+                                               "with an application credential (docs/openstack.md)",
+                                               path, name, key)};
   const std::string& interface = values["interface"];
   return {.auth_url = values["auth_url"],
           .id = values["application_credential_id"],

@@ -58,7 +58,8 @@ void check_secrecy(Api& api, const OpenStackSettings& settings, Findings& out) {
   if (token.trust.any || !read_credential(settings).auth_url.starts_with("https:") ||
       std::ranges::any_of(token.urls, is_plain))
     out.notes.emplace_back(
-        "Others on the network can steal the admin's login\n  fix: use https endpoints, and "
+        "Others on the network can steal nemuri's login to OpenStack\n  fix: use https endpoints, "
+        "and "
         "`cacert` instead of `verify: false`");
   const fs::path secure = fs::path{settings.clouds_file}.replace_filename("secure.yaml");
   const fs::path file = fs::exists(secure) ? secure : fs::path{settings.clouds_file};

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "actors/pool/doubt.h"
+#include "actors/pool/shut_off.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -165,6 +166,11 @@ TEST_CASE("cloud: a VM that is placed just before the cordon keeps its host awak
   world.cloud().nodes[{"s3"}].facts.allocated = true;
   CHECK(why_s3_is_awake(world).ends_with("its books have an allocation here"));
   CHECK(scheduling(world, "s3") == Scheduling::open);
+}
+
+TEST_CASE("cloud: nemuri refuses at once to stop its VMs") {
+  const World world = packed_world();
+  CHECK(why_not_stop(world.pool(), vm_id("a")).starts_with("the VM belongs to the cloud"));
 }
 
 TEST_CASE("cloud: a host with a duty stays awake and open") {

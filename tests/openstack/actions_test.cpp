@@ -1,5 +1,7 @@
+#include "drivers/openstack/cloud.h"
 #include "drivers/openstack/compute_service.h"
 #include "drivers/openstack/migration.h"
+#include "reactor/loop.h"
 #include "tests/openstack/recorded.h"
 
 using actors::ports::MigrationMode;
@@ -140,4 +142,25 @@ TEST_CASE_FIXTURE(Recorded,
   CHECK(has(error_of([this] { return enable(api, {"h1"}); }).detail, "new disks"));
   CHECK(error_of([this] { return disable(api, {"h1"}); }).code == Errc::refused);
   CHECK(sent("/os-services/").empty());
+}
+
+TEST_CASE_FIXTURE(Recorded,
+                  "openstack: calls answer on the loop, and a destroyed driver does not") {
+  write_clouds(
+      "auth: {auth_url: 'http://127.0.0.1:1', application_credential_id: i, "
+      "application_credential_secret: s}");
+  reactor::Loop loop;
+  auto cloud = make_cloud(loop, settings);
+  std::vector<Errc> errors;
+  const auto note = [&](const auto& result) { errors.push_back(result.error().code); };
+  cloud->read({{"h1"}}, note);
+  cloud->cordon({"h1"}, true, note);
+  cloud->migrate({}, note);
+  CHECK(errors.empty());
+  while (errors.size() < 3)
+    uv_run(loop.uv(), UV_RUN_ONCE);
+  cloud->abort({"h1"}, {}, note);
+  cloud.reset();
+  uv_run(loop.uv(), UV_RUN_NOWAIT);
+  CHECK(errors == std::vector(3, Errc::unreachable));
 }

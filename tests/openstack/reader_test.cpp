@@ -179,7 +179,7 @@ TEST_CASE_FIXTURE(Reading,
   REQUIRE(found.faults.size() == 1);
   CHECK(has(found.faults[0], "no compute service on h9"));
   for (const char* part : {"h2 does not go to sleep", "--enable h1 nova-compute", "the login works",
-                           "steal the admin's login", "by precopy from: h3", "postcopy for: h9"})
+                           "steal nemuri's login", "by precopy from: h3", "postcopy for: h9"})
     CHECK_MESSAGE(
         std::ranges::any_of(found.notes, [&](const auto& note) { return has(note, part); }), part);
   replies["/os-services?"] = {reply(recorded("forbidden"), 403)};

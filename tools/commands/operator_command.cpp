@@ -55,6 +55,9 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
       return Error{Errc::refused, "the maintenance of " + name + " has ended"};
     const bool rests = state == "awake" || state == "asleep" || state == "switched_off";
     const bool used = host.value("needed_by", 0) > 0 && host.value("vms", 0) == 0;
+    if (const std::string duty = host.value("cloud", Json::object()).value("duty", "");
+        !duty.empty())
+      out.push_back(fmt::format("the cloud needs {}: {}", name, duty));
     if (!rests)
       out.push_back(fmt::format("{} is {}", name, state));
     else if (used)

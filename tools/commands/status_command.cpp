@@ -154,8 +154,9 @@ void print_vms(const Json& status) {
 void print_shut_off(const Json& status) {
   const Json vms = status.value("shut_off", Json::array());
   if (vms.empty()) return;
-  fmt::print("\n{:<20}{:<14}{}\n", "SHUT OFF", "HOST",
-             "TO START IT (if you saved it to a file: virsh restore FILE)");
+  const bool in_cloud = !status["hosts"].empty() && status["hosts"].front().contains("cloud");
+  fmt::print("\n{:<20}{:<14}TO START IT{}\n", "SHUT OFF", "HOST",
+             in_cloud ? "" : " (if you saved it to a file: virsh restore FILE)");
   for (const Json& vm : vms)
     fmt::print(
         "{:<19} {:<13} {}\n", shown_name(vm), vm.value("host", ""),

@@ -113,8 +113,6 @@ class Admin:
 
     def boot(self, name, host=None, group=None, flavor="1"):
         """Returns the UUID when the server is active."""
-        if not self("GET", "compute", "/flavors")["flavors"]:
-            self("POST", "compute", "/flavors", {"flavor": {"id": "1", "name": "lab", "ram": SERVER_MIB, "vcpus": 1, "disk": 1}})
         server = {"name": name, "flavorRef": flavor, "imageRef": IMAGES["disk"], "networks": "none", **({"host": host} if host else {})}
         hints = {"os:scheduler_hints": {"group": group}} if group else {}
         uuid = self("POST", "compute", "/servers", {"server": server, **hints})["server"]["id"]
@@ -144,14 +142,16 @@ def register(lab):
     path.write_text(json.dumps({"clouds": {"lab": admin.credential("admin"), "member": admin.credential("member")}}, indent=1))
 
 
-def wait_for_computes(_, count):
+def finish(_, count):
+    """Adds the flavor, and waits for so many computes."""
     admin = Admin()
+    admin("POST", "compute", "/flavors", {"flavor": {"id": "1", "name": "lab", "ram": SERVER_MIB, "vcpus": 1, "disk": 1}})
     wait(lambda: len(admin("GET", "placement", "/resource_providers?resources=VCPU:1")["resource_providers"]) == int(count),
          "each nova-compute has reported")
 
 
 COMMANDS = {
-    "configure": configure, "register": register, "wait-for-computes": wait_for_computes,
+    "configure": configure, "register": register, "finish": finish,
     "server": lambda _, name, host=None: print(Admin().boot(name, host)),
     "call": lambda _, method, where, body="null": print(json.dumps(
         Admin()(method, where.partition("/")[0], "/" + where.partition("/")[2], json.loads(body)), indent=1))}

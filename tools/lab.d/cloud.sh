@@ -77,7 +77,7 @@ start_cloud() {
 start_compute() { start_program "$1" nova-compute; }
 
 join_computes() {
-  cloud_script wait-for-computes "$LAB" "$(hosts | wc -l)" &&
+  cloud_script finish "$LAB" "$(hosts | wc -l)" &&
     openstack_program cloud nova-manage cell_v2 discover_hosts >>"$(home_of cloud)/log/start.log" 2>&1
 }
 

@@ -2,7 +2,7 @@
 # shellcheck shell=bash
 
 lab_up() {
-  local count=${1:-} capacities=1 memory='' storage='' cloud='' no_s3=''
+  local count=${1:-} capacities=1 memory='' storage='' with_cloud='' no_s3=''
   [[ "$count" =~ ^[1-9][0-9]?$ ]] || bad_usage
   [ "$count" -le "$MOST_HOSTS" ] || die "at most $MOST_HOSTS hosts"
   shift
@@ -11,7 +11,7 @@ lab_up() {
       [2-9]\ --capacity) capacities=$2 ;;
       [2-9]\ --memory) memory=$2 ;;
       ?\ --storage) storage=1; shift; continue ;;
-      ?\ --cloud) storage=1 cloud=1; shift; continue ;;
+      ?\ --cloud) storage=1 with_cloud=1; shift; continue ;;
       ?\ --no-s3) no_s3=1; shift; continue ;;
       *) bad_usage ;;
     esac
@@ -33,9 +33,9 @@ lab_up() {
   make_folder "$count" "$capacities" "$memory" || exit 1
   [ -z "$no_s3" ] || : >"$LAB/no-s3"
   [ -z "$storage" ] || { make_home storage 1 '' && start_storage; } || exit 1
-  [ -z "$cloud" ] || { make_cloud && start_cloud; } || exit 1
+  [ -z "$with_cloud" ] || { make_cloud && start_cloud; } || exit 1
   make_hosts || exit 1
-  [ -z "$cloud" ] || join_computes || exit 1
+  [ -z "$with_cloud" ] || join_computes || exit 1
   trap - EXIT INT TERM HUP
   rm -f "$LAB/up.pid"
   lab_hosts

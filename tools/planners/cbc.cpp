@@ -21,6 +21,7 @@ namespace {
 // Waits for the program, and drops its output. True if it succeeded.
 bool run_quietly(std::vector<std::string> words) {
   std::vector<char*> argv;
+  argv.reserve(words.size() + 1);
   for (std::string& word : words)
     argv.push_back(word.data());
   argv.push_back(nullptr);
