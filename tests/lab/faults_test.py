@@ -4,7 +4,7 @@ import time
 import unittest
 
 from lab import ADDRESS, BUSY, IDLE, fault
-from pool import PoolTest, needs_postcopy
+from pool import PoolTest, Redis, needs_postcopy
 
 NO_LIBVIRT, NO_SAMPLE = "libvirt has not answered", "no samples from its agent"
 
@@ -140,6 +140,7 @@ class SecondChoice(PoolTest):
     def test_migration_refused(self):
         self.obstruct()
         self.run_pool({"migration": {"cool_down": "5m"}})
+        self.addCleanup(Redis(self.lab), "del", "nemuri:{lab}:holds")  # the next controller would keep this cool-down
         self.settled()
         mark = self.tail.mark()
         for vm in self.guests:

@@ -331,7 +331,10 @@ class Ends(ByHand):
         self.wait(actor="migration", to="restarting", after=resumed)
         time.sleep(3)  # the destroy takes 10 s
         self.virsh(target, "undefine", "vm0")
-        self.wait(actor="migration", to="lost", after=resumed)
+        lost = self.wait(actor="migration", to="lost", after=resumed)
+        self.wait(actor="host", name="h1", to="asleep", after=lost)  # its crash has ended vm1, too
+        self.controller.end()
+        self.lab("wake", "h1")
         self.assertEqual(self.states("vm0"), {"h1": "shut off"})
 
     # Without Redis, nemuri cannot destroy the remains itself.
