@@ -160,8 +160,10 @@ nemuri_library(drivers_power drivers/power actors drivers_process drivers_http P
                PkgConfig::OPENIPMI)
 nemuri_library(drivers_agent drivers/agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
-# g++ 14 with -O2 takes the copy of a Result that holds an Error for a read of its unset value.
-target_compile_options(drivers_agent PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# With -O2, g++ takes the copy of a Result that holds an Error for a read of its unset value.
+foreach(library drivers_agent drivers_openstack)
+  target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+endforeach()
 nemuri_library(drivers_scenario drivers/sim/scenario drivers_config PkgConfig::ZLIB)
 nemuri_library(drivers_sim drivers/sim drivers_scenario)
 # The model of an agent answers orders by the real agent's own rules, which need no library.
