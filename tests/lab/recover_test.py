@@ -107,12 +107,13 @@ class Recover(PoolTest):
         source, target = self.begin_at_rest()
         heal = self.slow_link(source, LINK_MBIT)
         with subprocess.Popen(["virsh", "-q", "-c", self.lab("uri", source), "migrate", "--live", "--p2p", "--persistent",
-                               "--undefinesource", "--postcopy", "vm0", self.lab("uri", target)]):
+                               "--undefinesource", "--postcopy", "vm0", self.lab("uri", target)]) as virsh:
             until(lambda: self.virsh(source, "migrate-postcopy", "vm0", check=False) == "" and
                   self.state_on(target, "vm0") == "running", 60, "it has switched")
             time.sleep(8)
             with fault(self.lab, "connection-lost", source):
                 time.sleep(4)
+            virsh.kill()  # the cut may have taken its answer
         heal()
         self.wait(name="vm0", text="to repair it, type `nemuri recover vm0`")
         self.recover("vm0", "--yes", says="done: resume the migration")
