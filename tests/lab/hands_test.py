@@ -335,7 +335,7 @@ class Ends(ByHand):
         self.wait(actor="host", name="h1", to="asleep", after=lost)  # its crash has ended vm1, too
         self.controller.end()
         self.lab("wake", "h1")
-        self.assertEqual(self.states("vm0"), {"h1": "shut off"})
+        self.assertEqual(until(lambda: self.states("vm0"), 30, "h1 answers"), {"h1": "shut off"})
 
     # Without Redis, nemuri cannot destroy the remains itself.
     @needs_postcopy
