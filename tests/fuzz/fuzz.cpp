@@ -8,6 +8,7 @@
 
 #include <cstdlib>
 #include <map>
+#include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "actors/controller/replay.h"
@@ -130,6 +131,7 @@ void socket(Text text) {
                                     4'096,
                                     budget,
                                     [](const std::string& request) { return request; },
+                                    {},
                                     [&client](LineClient&) { client.reset(); }};
   client = std::make_unique<LineClient>(setting, std::move(pipe));
   for (std::size_t read = 0; client && read <= text.size(); read += 1'024)
@@ -152,7 +154,8 @@ vms:
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
   experiments::Simulation run{scenario, {.journal = false}};
   const actors::EnergyBooks books{{}};
-  commands::Requests requests{run.loop(), run.controller(), books, "/proc/no-file-for-pauses"};
+  commands::Requests requests{run.loop(), run.controller(), books,
+                              [] { return actors::Json::object(); }, "/proc/no-file-for-pauses"};
   std::istringstream lines{std::string{text}};
   std::string line;
   for (int i = 0; i < 10 && std::getline(lines, line); ++i) {

@@ -18,7 +18,6 @@
 #include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/commands/line_text.h"
-#include "tools/commands/peers.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -63,11 +62,12 @@ bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Insta
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   const actors::EnergyBooks& books, const Peers& peers, std::string pause_file)
+                   const actors::EnergyBooks& books, std::function<Json()> peers,
+                   std::string pause_file)
     : loop_(loop),
       controller_(controller),
       books_(books),
-      peers_(peers),
+      peers_(std::move(peers)),
       pause_file_(std::move(pause_file)) {
   continue_pause();
 }
@@ -117,7 +117,7 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
 
 Requests::Answer Requests::status() const {
   Json out = actors::status_of(loop_.now(), controller_.reconciler());
-  out.update(peers_.view());
+  out.update(peers_());
   return out;
 }
 

@@ -9,13 +9,13 @@
 
 namespace commands {
 
-class Peers;
-
 class Requests {
  public:
-  /// `pause_file`: where earlier versions saved the pause.
+  /// `peers`: gives Peers::view() for the status. `pause_file`: where earlier versions saved the
+  /// pause.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyBooks& books, const Peers& peers, std::string pause_file);
+           const actors::EnergyBooks& books, std::function<actors::Json()> peers,
+           std::string pause_file);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
@@ -42,7 +42,7 @@ class Requests {
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyBooks& books_;
-  const Peers& peers_;
+  std::function<actors::Json()> peers_;
   std::string pause_file_;
   bool changed_ = false;
 };

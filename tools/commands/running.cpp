@@ -1,6 +1,7 @@
 #include "tools/commands/running.h"
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "actors/ports/text.h"
@@ -69,8 +70,9 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
       page_(loop, node.web_address(), controller_, energy_, dry_run_, node.peers(),
             !options_.simulate.empty()),
-      requests_(loop, controller_, energy_.books(), node.peers(),
-                config_.drivers.state_dir + "/pause") {
+      requests_(
+          loop, controller_, energy_.books(), [&node] { return node.peers().view(); },
+          config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(loop, node.parts().redis, config_, [this] { reload(); });
