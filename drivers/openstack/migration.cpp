@@ -74,11 +74,25 @@ class Watch {
       if (own == all.value().end())
         unlisted();
       else if (is_complete(own->second))
-        return {};
+        return check_server();
     }
   }
 
  private:
+  // Nova can mark a migration as completed, and then fail on its server.
+  Unit check_server() {
+    for (int poll = 0; poll < kMostUnlisted; ++poll, api_.wait(kPollEvery)) {
+      const auto server = attempt([this] {
+        return Json(api_.get(Service::nova, "/servers/" + call_.vm.text()).at("server"));
+      });
+      if (!server.ok()) break;
+      if (text_at(server.value(), "status") == "ERROR")
+        give_up("Nova has put the server into ERROR");
+      if (text_at(server.value(), "OS-EXT-STS:task_state").empty()) break;
+    }
+    return {};
+  }
+
   void unlisted() {
     if (listed_) throw Failure{Errc::vanished, "the server was deleted"};
     if (++polls_ == kMostUnlisted) give_up("Nova has not begun the migration");

@@ -152,9 +152,17 @@ class Cloud(PoolTest):
         with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]):
             switched = self.said(actor="migration", vm=uuid, to="resumed")
             self.admin("DELETE", "compute", f"/servers/{uuid}")
+        self.soon(lambda: self.is_deleted(uuid), "Nova has deleted it")
         self.report(self.said(switched, actor="vm", name=switched["name"], to="gone")["text"])
         self.packed()
         self.replay()
+
+    def is_deleted(self, uuid):
+        """Nova may drop a deletion that meets the end of a migration. Its user then asks again."""
+        status = {one["id"]: one["status"] for one in self.admin("GET", "compute", "/servers/detail")["servers"]}.get(uuid)
+        if status == "ERROR":
+            self.admin("DELETE", "compute", f"/servers/{uuid}")
+        return status is None
 
     def test_7_a_killed_controller_leaves_no_service_disabled_and_a_foreign_reason_stays(self):
         ours, foreign = self.sleepers()

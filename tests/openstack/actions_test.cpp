@@ -9,6 +9,12 @@ using actors::ports::MigrationMode;
 namespace {
 
 struct Moving : Recorded {
+  Moving() { ends_as("ACTIVE"); }
+  void ends_as(const char* status) {
+    Json after = recorded("servers")["servers"][0];
+    after["status"] = status;
+    replies["/servers/" + server("web1").text()] = {reply({{"server", after}})};
+  }
   std::deque<Reply>& play(const std::string& name) {
     for (const Json& state : recorded(name))
       replies["/os-migrations"].push_back(reply(state));
@@ -43,6 +49,12 @@ TEST_CASE_FIXTURE(Moving, "nova: a precopy is never forced") {
 TEST_CASE_FIXTURE(Moving, "nova: it accepts a migration, and then refuses it") {
   play("migration_refused");
   CHECK(failure().detail.starts_with("Nova accepted the migration, but ended it as `error`"));
+}
+
+TEST_CASE_FIXTURE(Moving, "nova: it completes a migration, but fails on the server") {
+  play("migration_completed");
+  ends_as("ERROR");
+  CHECK(failure().detail.starts_with("Nova has put the server into ERROR"));
 }
 
 TEST_CASE_FIXTURE(Moving, "nova: it refuses at once") {
