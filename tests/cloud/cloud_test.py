@@ -193,15 +193,19 @@ class Cloud(PoolTest):
             with contextlib.suppress(Refusal):  # it does not run yet, or has switched
                 self.admin("POST", "compute", f"{path}/{migration['id']}/action", {"force_complete": None})
 
+    def allocations(self):
+        providers = self.admin("GET", "placement", "/resource_providers")["resource_providers"]
+        return sorted((uuid, one["name"]) for one in providers
+                      for uuid in self.admin("GET", "placement", f"/resource_providers/{one['uuid']}/allocations")["allocations"])
+
     def test_9_nova_placement_and_libvirt_agree(self):
         by_nova = {one["id"]: (one["OS-EXT-SRV-ATTR:host"], one["status"])
                    for one in self.admin("GET", "compute", "/servers/detail")["servers"]}
         self.assertEqual(by_nova, {uuid: (self.home(name), "ACTIVE") for name, uuid in self.servers.items()})
-        by_placement = [(uuid, provider["name"]) for provider in self.admin("GET", "placement", "/resource_providers")["resource_providers"]
-                        for uuid in self.admin("GET", "placement", f"/resource_providers/{provider['uuid']}/allocations")["allocations"]]
         by_libvirt = [(uuid, host) for host in self.lab.names for uuid in self.virsh(host, "list", "--all", "--uuid").split()]
         expected = sorted((uuid, host) for uuid, (host, _) in by_nova.items())
-        self.assertEqual((sorted(by_placement), sorted(by_libvirt)), (expected, expected))
+        self.assertEqual(sorted(by_libvirt), expected)
+        self.soon(lambda: self.allocations() == expected, "Placement agrees; Nova frees a migration's source last")
         for uuid in self.servers.values():
             self.assertEqual(self.lab.verify(uuid)["bad_pages"], 0)
         self.report(json.dumps(by_nova))
