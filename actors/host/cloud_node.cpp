@@ -25,8 +25,10 @@ bool CloudNode::is_stuck() const {
 }
 
 std::optional<Reason> CloudNode::why_closed() const {
-  if (last_.scheduling < Scheduling::down && !is_stuck()) return std::nullopt;
-  return Reason{.code = ReasonCode::cloud_closed, .detail = is_stuck() ? error_ : last_.why_closed};
+  if (is_stuck()) return Reason{.code = ReasonCode::cloud_closed, .detail = error_};
+  if (last_.scheduling == Scheduling::open || last_.scheduling == Scheduling::cordoned)
+    return std::nullopt;
+  return Reason{.code = ReasonCode::cloud_closed, .detail = last_.why_closed};
 }
 
 // A closed host stays awake, because somebody works on it or has to.
@@ -50,7 +52,7 @@ void CloudNode::read(reactor::Instant began, reactor::Instant now,
   empty_since_ = empty ? std::optional{empty_since_.value_or(now)} : std::nullopt;
 }
 
-bool CloudNode::must_call(bool cordon) {
+bool CloudNode::want(bool cordon) {
   if (cordon) failures_ = 0;
   const bool cordoned = last_.scheduling == Scheduling::cordoned;
   if (!is_current() || last_.scheduling == Scheduling::closed || cordon == cordoned) return false;

@@ -11,7 +11,9 @@ namespace actors {
 
 class CloudNode {
  public:
+  /// Before the first reading, the host is `closed`.
   const ports::CloudHost& last() const { return last_; }
+  bool was_read() const { return read_began_.has_value(); }
   /// Null: the cloud does not have this VM here.
   const ports::CloudVm* find(const VmId& vm) const;
 
@@ -28,8 +30,9 @@ class CloudNode {
 
   /// A reading of the cloud has ended. No `changed`: it says the same about this host as before.
   void read(reactor::Instant began, reactor::Instant now, const ports::CloudHost* changed);
-  /// Returns true if the caller must now ask the cloud for this cordon, or for its end.
-  bool must_call(bool cordon);
+  /// Sets whether the host should be cordoned. Returns true if that begins a call, which the caller
+  /// must make.
+  [[nodiscard]] bool want(bool cordon);
   /// Returns the line for the tail, if there is something new.
   std::optional<Reason> call_ended(reactor::Instant now, std::optional<std::string> error);
 
@@ -45,7 +48,8 @@ class CloudNode {
   bool is_stuck() const;
 
   ports::CloudHost last_{.host = {}, .why_closed = "it has not answered yet"};
-  reactor::Instant read_began_{}, call_ended_{};
+  std::optional<reactor::Instant> read_began_;  ///< of the last reading that has succeeded
+  reactor::Instant call_ended_{};
   std::optional<bool> call_;                     ///< the cordon that the running call asks for
   std::optional<reactor::Instant> empty_since_;  ///< first seen cordoned, and not needed
   std::int64_t failures_ = 0;                    ///< to end the cordon, in a row

@@ -60,8 +60,7 @@ std::optional<Reason> why_in_doubt(const Pool& pool, const HostId& host) {
 std::optional<Reason> why_pinned(const Pool& pool, const VmId& vm) {
   const ports::CloudVm* known = pool.in_cloud(vm);
   if (!pool.settings.cloud || (known && known->pinned.empty())) return std::nullopt;
-  const HostId& home = pool.vms.at(vm).actor.host();
-  const bool was_read = pool.hosts.at(home).cloud->last().host == home;
+  const bool was_read = pool.hosts.at(pool.vms.at(vm).actor.host()).cloud->was_read();
   const std::string why = known      ? known->pinned
                           : was_read ? "it has no such VM on this host"
                                      : "it has not answered yet";

@@ -28,9 +28,9 @@ void CloudNodes::take(const input::CloudRead& event) {
   for (const ports::CloudHost& host : event.changed)
     changed.emplace(host.host, &host);
   for (auto& [id, host] : pool_.hosts) {
-    if (!host.cloud) continue;
-    const bool is_first = host.cloud->last().host.text.empty(), was_open = host.cloud->is_open();
-    const auto closed = is_first ? std::nullopt : host.cloud->why_closed();
+    if (!host.cloud || !(changed[id] || host.cloud->was_read())) continue;  // added meanwhile
+    const bool was_open = host.cloud->is_open();
+    const auto closed = host.cloud->was_read() ? host.cloud->why_closed() : std::nullopt;
     host.cloud->read(began, context_.now, changed[id]);
     if (changed[id]) report_change(host, closed);
     changed[id] || was_open != host.cloud->is_open() ? context_.touch_use(host)
@@ -88,7 +88,7 @@ void CloudNodes::reconcile(Host& host) {
   if (!host.cloud || guard_.why_blind() || !guard_.synced()) return;
   const auto cordon = wanted_cordon(host);
   if (!cordon || (*cordon && pool_.settings.dry_run)) return;
-  if (host.cloud->must_call(*cordon)) context_.ask(effect::Cordon{host.name(), *cordon});
+  if (host.cloud->want(*cordon)) context_.ask(effect::Cordon{host.name(), *cordon});
 }
 
 }  // namespace actors
