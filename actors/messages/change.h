@@ -38,11 +38,14 @@ enum class AlertKind {
   ping_pong,
   not_ready,
   snapshots,
-  not_started
+  not_started,
+  unschedulable,
+  degraded
 };
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv,  "lost"sv,      "twice"sv,     "faulty"sv,     "held"sv,
-                    "ping_pong"sv, "not_ready"sv, "snapshots"sv, "not_started"sv};
+  return std::array{"stranded"sv,    "lost"sv,          "twice"sv,     "faulty"sv,
+                    "held"sv,        "ping_pong"sv,     "not_ready"sv, "snapshots"sv,
+                    "not_started"sv, "unschedulable"sv, "degraded"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

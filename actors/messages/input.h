@@ -304,6 +304,13 @@ struct HostDead {
   static void fields(auto& archive, auto& self) { archive("host", self.host); }
 };
 
+/// A standby controller or a replica of Redis has failed, or is ready again.
+struct StandbyChanged {
+  static constexpr auto kKind = "standby_changed"sv;
+  std::string lacks;  ///< for people; empty: all are ready
+  static void fields(auto& archive, auto& self) { archive("lacks", self.lacks); }
+};
+
 struct AlertDone {
   static constexpr auto kKind = "alert_told"sv;
   std::optional<Failure> failure;
@@ -419,6 +426,7 @@ using Input =
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
                  input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
                  input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RecoveryAsked,
-                 input::DefinitionChosen, input::HostDead, input::CloudRead, input::CordonDone>;
+                 input::DefinitionChosen, input::HostDead, input::CloudRead, input::CordonDone,
+                 input::StandbyChanged>;
 
 }  // namespace actors

@@ -16,6 +16,7 @@ using reactor::Instant;
 namespace {
 
 constexpr Duration kStorageIsLate{120'000};  // after a power cut, the first starts may fail
+constexpr Duration kPeerIsLate{600'000};     // longer than a reboot of its machine
 
 // A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
 // true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
@@ -68,7 +69,7 @@ bool Alerts::take_step(Instant now, const AlertSettings& settings, Open& one) {
 }
 
 void Alerts::dropped(const HostId& host) {
-  for (const AlertKind kind : {AlertKind::faulty, AlertKind::not_ready})
+  for (const AlertKind kind : {AlertKind::faulty, AlertKind::not_ready, AlertKind::unschedulable})
     clear(kind, host.text, {.code = host_removed});
 }
 
@@ -116,9 +117,11 @@ void Alerts::take_migration(Instant now, const Change& change) {
 // A retry makes a faulty host `asleep`, `waking` or `unreachable`, so the alert continues.
 void Alerts::take_host(Instant now, const Change& change) {
   const ReasonCode code = change.reason.code;
-  if (code == host_not_ready || code == cloud_closed) raise(AlertKind::not_ready, change, now, now);
-  if (code == host_ready || code == host_tried_again || code == cloud_open)
+  if (code == host_not_ready) raise(AlertKind::not_ready, change, now, now);
+  if (code == host_ready || code == host_tried_again)
     clear(AlertKind::not_ready, change.id, change.reason);
+  if (code == cloud_closed) raise(AlertKind::unschedulable, change, now, now);
+  if (code == cloud_open) clear(AlertKind::unschedulable, change.id, change.reason);
   if (change.from == change.to) return;
   const auto faulty = name_of(HostState::faulty);
   const bool slept = change.to == name_of(HostState::asleep) &&
@@ -132,6 +135,8 @@ void Alerts::take_host(Instant now, const Change& change) {
 // An event about alert.command or the settings does not show that the pool works again.
 void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change& change) {
   const ReasonCode code = change.reason.code;
+  if (code == standby_lacks) return raise(AlertKind::degraded, change, now, now + kPeerIsLate);
+  if (code == standby_ready) return clear(AlertKind::degraded, change.id, change.reason);
   if (code == alert_failed || code == alert_works || change.to == "running") return;
   if (change.to == name_of(PoolState::blind) || change.to == name_of(PoolState::held))
     raise(AlertKind::held, change, now, now + settings.held_after);

@@ -43,6 +43,11 @@ void PoolGuard::take(const input::PauseAsked& event) {
   context_.touch_all();
 }
 
+void PoolGuard::take(const input::StandbyChanged& event) {
+  say(state(),
+      {.code = event.lacks.empty() ? standby_ready : standby_lacks, .detail = event.lacks});
+}
+
 // The tail gets only the first cause, because the texts of one outage differ.
 void PoolGuard::hold_for_cloud(std::optional<std::string> why_not) {
   const PoolState from = state();

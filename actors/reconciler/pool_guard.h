@@ -28,6 +28,7 @@ class PoolGuard {
   void take(const input::Leading& event);
   void take(const input::Blind& event);
   void take(const input::PauseAsked& event);
+  void take(const input::StandbyChanged& event);
   /// Says why the last reading of the cloud has failed. None: it has succeeded.
   void hold_for_cloud(std::optional<std::string> why_not);
   void wait_for(const HostId& host) { unmet_.insert(host); }

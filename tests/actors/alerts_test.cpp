@@ -71,6 +71,26 @@ TEST_CASE("alerts: a host becomes faulty: raised, repeated at the interval, clea
   CHECK(people.after(1h).empty());
 }
 
+TEST_CASE("alerts: a host's storage and its cloud do not clear each other's alert") {
+  People people;
+  const auto says = [&](ReasonCode code) { return people.hear({host("awake", "awake", code)}); };
+  CHECK(says(ReasonCode::host_not_ready) == Told{"not_ready raised 1"});
+  CHECK(says(ReasonCode::cloud_closed) == Told{"unschedulable raised 1"});
+  CHECK(says(ReasonCode::cloud_open) == Told{"unschedulable cleared 1"});
+  CHECK(people.alerts.open().size() == 1);
+}
+
+TEST_CASE("alerts: a standby that stays away for longer than a reboot") {
+  People people;
+  const Change lacks = pool("leading", "leading", ReasonCode::standby_lacks),
+               ready = pool("leading", "leading", ReasonCode::standby_ready);
+  CHECK(people.hear({lacks}).empty());
+  CHECK(people.after(5min, {ready}).empty());
+  CHECK(people.after(1h, {lacks}).empty());
+  CHECK(people.after(10min) == Told{"degraded raised 1"});
+  CHECK(people.after(1min, {ready}) == Told{"degraded cleared 1"});
+}
+
 TEST_CASE("alerts: a host that conf.yaml names no more: cleared") {
   People people;
   people.hear({host("waking", "faulty")});

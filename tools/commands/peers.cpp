@@ -189,9 +189,33 @@ std::string Peers::why_not_ready(const Peer& peer) const {
   return peer.problem;
 }
 
+// Each with the reason why it is not ready. Includes those that only conf.yaml names.
+std::vector<std::pair<Peer, std::string>> Peers::controllers() const {
+  std::vector<std::pair<Peer, std::string>> out;
+  out.reserve(roster_.peers.size());
+  for (const Peer& peer : roster_.peers)
+    out.emplace_back(peer, why_not_ready(peer));
+  if (!out.empty() && proxies().size() > 1)
+    for (const drivers::redis::HostPort& proxy : proxies())
+      if (std::ranges::count(roster_.peers, to_string(proxy), &Peer::address) == 0)
+        out.emplace_back(Peer{{}, to_string(proxy), {}},
+                         "it does not report; check nemuri there, or delete it from redis.listen");
+  return out;
+}
+
+// With Sentinel, each write needs a replica. So the pool needs two of them to survive a failure.
+std::optional<std::string> Peers::what_lacks() const {
+  if (roster_.peers.empty()) return std::nullopt;
+  for (const auto& [peer, why] : controllers())
+    if (peer.name != self_.name && !why.empty())
+      return fmt::format("the standby {} is not ready: {}", peer.address, why);
+  if (connection_.endpoint().master.empty() || replication_.replicas() >= 2) return "";
+  return "Redis has fewer than two replicas; check its servers";
+}
+
 Json Peers::view() const {
   Json out = Json::array();
-  const auto add = [&](const Peer& peer, const std::string& why) {
+  for (const auto& [peer, why] : controllers())
     out.push_back(
         {{"name", machine_of(peer.name)},
          {"address", peer.address},
@@ -199,14 +223,6 @@ Json Peers::view() const {
          {"ready", why.empty()},
          {"why", why},
          {"this", peer.name == self_.name}});
-  };
-  for (const Peer& peer : roster_.peers)
-    add(peer, why_not_ready(peer));
-  if (!out.empty() && proxies().size() > 1)
-    for (const drivers::redis::HostPort& proxy : proxies())
-      if (std::ranges::count(roster_.peers, to_string(proxy), &Peer::address) == 0)
-        add({{}, to_string(proxy), {}},
-            "it does not report; check nemuri there, or delete it from redis.listen");
   Json all{{"controllers", std::move(out)}};
   if (connection_.up() && !connection_.endpoint().master.empty())
     all["redis"] = {{"master", to_string(connection_.server())},

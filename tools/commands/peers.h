@@ -45,6 +45,9 @@ class Peers {
   /// True if a standby has the same settings as a controller with this text of conf.yaml, or newer
   /// ones.
   bool has_standby_with(const std::string& text) const;
+  /// Names a standby or a replica of Redis that is set up, but not ready. Empty: there is none.
+  /// None: Redis does not answer, so nothing is known.
+  std::optional<std::string> what_lacks() const;
   /// As the leader last said, also before our start.
   const Hosts& keep_off() const { return last_keep_off_; }
   EnergyLog& energy() { return energy_; }
@@ -65,6 +68,7 @@ class Peers {
   std::vector<drivers::redis::HostPort> proxies() const;
   void reported(const reactor::Result<drivers::redis::Roster>& roster);
   const drivers::redis::Peer* leader() const;
+  std::vector<std::pair<drivers::redis::Peer, std::string>> controllers() const;
   std::string why_not_ready(const drivers::redis::Peer& peer) const;
   bool shares() const { return !config_.drivers.redis.url.empty(); }
 

@@ -80,6 +80,7 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
   node_.peers().lead([this] { return hosts_to_keep_off(); });
   loop_.on_tick([this] { controller_.tick(); });
   loop_.on_tick([this] { recover_.tick(wall_clock()); });
+  loop_.on_tick([this] { watch_standby(); });
   loop_.on_tick([this] { leave_when_done(); });
   loop_.on_turn_end([this] {
     const std::uint64_t began = uv_hrtime();
@@ -134,6 +135,15 @@ Peers::Hosts Running::hosts_to_keep_off() const {
   for (const auto& [id, host] : controller_.reconciler().pool().hosts)
     if (host.actor.in_maintenance() || host.actor.record().switched_off()) out.push_back(id);
   return out;
+}
+
+void Running::watch_standby() {
+  constexpr reactor::Duration kEvery{2'000};
+  if (controller_.reconciler().blind() || loop_.now() - standby_watched_at_ < kEvery) return;
+  standby_watched_at_ = loop_.now();
+  const auto lacks = node_.peers().what_lacks();
+  if (lacks && std::exchange(standby_lacks_, *lacks) != *lacks)
+    controller_.command(actors::input::StandbyChanged{*lacks});
 }
 
 // All that this process knows may be outdated, and its threads may still hold calls for libvirt.

@@ -42,6 +42,7 @@ class Running final : public NodeRole {
   actors::ControllerSetup setup();
   void publish(const std::string& line);
   Peers::Hosts hosts_to_keep_off() const;
+  void watch_standby();
   void step_down();
   void take(drivers::config::Loaded config);
   void keep_settings(const std::string& why);
@@ -65,6 +66,8 @@ class Running final : public NodeRole {
   Requests requests_;
   std::optional<Enrolment> enrolment_;          ///< none: no host can join
   std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
+  reactor::Instant standby_watched_at_{};
+  std::string standby_lacks_;  ///< as the controller was last told
   bool hands_over_ = false, left_ = false;
 };
 
