@@ -443,10 +443,11 @@ class Controller(WithController):
         process = self.start()
         self.write(CONF + '- {{name: s2, role: server, wake: [{{ipmi: {{address: 127.0.0.1, user: u, password_file: /no/file}}}}]}}\n'
                    '- {{name: s3, role: server, wake: [{{ipmi: {{address: 127.0.0.2, user: u, password_file: credential}}}}]}}\n'
-                   'alert: {{command: [/no/program]}}\n')
+                   'alert: {{command: [/no/program]}}\nopenstack: {{cloud: lab, clouds_file: /no/clouds.yaml}}\n')
         checked = nemuri("run", "--check", "--config", self.config)
         self.assertEqual(checked.returncode, 2)
         self.assertRegex(checked.stderr, "(?s)/no/program.*/no/file")
+        self.assertIn("check openstack.clouds_file", checked.stderr)
         process.send_signal(signal.SIGHUP)
         self.until(lambda: "s2 may not sleep" in self.log() and "s3 may not sleep" in self.log())
         self.until(lambda: "never sleeps" in nemuri("status", "--power", "--socket", self.socket).stdout)

@@ -5,6 +5,8 @@
 
 #include <cstdio>
 
+#include "drivers/openstack/clouds_yaml.h"
+#include "drivers/openstack/failure.h"
 #include "drivers/power/secret.h"
 #include "drivers/process/service.h"
 #include "tools/commands/find_pool.h"
@@ -38,6 +40,11 @@ std::optional<Loaded> load_config_as_service(const std::string& path) {
 
 std::set<std::string> missing_rights(const drivers::DriverSettings& settings) {
   std::set<std::string> out = drivers::power::faults_of_secret_files(settings);
+  if (!settings.openstack.cloud.empty()) {
+    using namespace drivers::openstack;
+    const auto login = attempt([&] { return read_credential(settings.openstack); });
+    if (!login.ok()) out.insert(login.error().detail);
+  }
   const auto& alert = settings.alert.argv;
   if (!alert.empty() && alert[0].starts_with('/') && access(alert[0].c_str(), X_OK) != 0)
     out.insert("alert.command: the controller's user cannot run " + alert[0]);
