@@ -196,6 +196,10 @@ int wake_them(const WakeOptions& options) {
     std::puts(
         "No controller answers. Repeat this command when the controller runs. Otherwise it will "
         "put empty hosts to sleep again.");
+  if (!in_maintenance && config->settings.cloud)
+    std::puts(
+        "Without a controller, Nova starts no servers on these hosts. When a host is up, type: "
+        "openstack compute service set --enable HOST nova-compute");
   return failed == 0 ? 0 : kFailed;
 }
 
