@@ -29,6 +29,31 @@ ports::Allocation not_booked(const Pool& pool, const CloudVms& vms) {
   return sum;
 }
 
+/// The room for new VMs on some hosts of one zone.
+struct ZoneRoom {
+  // Goes by the list of VMs, not by `free`. So a migration does not count twice, and wakes no host.
+  ZoneRoom with(const Host& host, const CloudVms& coming = {}) const {
+    const ports::CloudHost& cloud = host.cloud->last();
+    ports::Allocation room = cloud.capacity;
+    for (const ports::CloudVm& vm : cloud.vms)
+      room = room - vm.size;
+    for (const ports::CloudVm* vm : coming)
+      room = room - vm->size;
+    return {wanted, fits_largest || wanted.largest.fits_in(room),
+            burst + wanted.each.times_in(room, wanted.burst - burst),
+            empty_hosts + (cloud.vms.empty() && coming.empty() ? 1 : 0)};
+  }
+  /// 0: the room is enough. If the largest VM fits nowhere, an empty host takes the smaller ones.
+  std::int64_t lacks() const {
+    const std::int64_t spares = std::max<std::int64_t>(wanted.spares, fits_largest ? 0 : 1);
+    return wanted.burst - burst + std::max<std::int64_t>(spares - empty_hosts, 0);
+  }
+
+  ports::Headroom wanted;
+  bool fits_largest = false;
+  std::int64_t burst = 0, empty_hosts = 0;
+};
+
 }  // namespace
 
 std::optional<Reason> cloud_against(const Pool& pool, const VmId& vm, const Host& to,
@@ -52,9 +77,38 @@ std::optional<Reason> cloud_against(const Pool& pool, const VmId& vm, const Host
   return Reason{ReasonCode::group_full, {members}, to.name().text, known->group};
 }
 
-bool has_headroom(const Pool& pool, const Host& host, const Planned& planned) {
-  const ports::CloudHost& cloud = host.cloud->last();
-  return (not_booked(pool, coming_to(pool, host, planned)) + cloud.headroom).fits_in(cloud.free);
+// A host for the largest VM comes first, because it also takes small ones.
+void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
+                  std::set<const Host*>& awake) {
+  std::map<std::string, ZoneRoom> zones;
+  const auto zone_of = [&](const Host& host) -> ZoneRoom& {
+    const ports::CloudHost& cloud = host.cloud->last();
+    return zones.try_emplace(cloud.zone, ZoneRoom{cloud.headroom}).first->second;
+  };
+  for (const Host* host : pool.in_order())
+    if (wait_for(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)))
+      zone_of(*host) = zone_of(*host).with(*host);
+  for (const bool for_largest : {true, false})
+    for (const Host* host : spares) {
+      ZoneRoom& now = zone_of(*host);
+      const ZoneRoom next = now.with(*host);
+      const bool helps =
+          for_largest ? next.fits_largest != now.fits_largest : next.lacks() < now.lacks();
+      if (helps && awake.insert(host).second) now = next;
+    }
+}
+
+bool leaves_headroom(ClusterView& cluster, const Host& host) {
+  if (!host.cloud) return true;
+  ZoneRoom before{host.cloud->last().headroom}, after = before;
+  for (const HostView& view : cluster.hosts()) {
+    const Host& other = *view.host;
+    if (!view.wait || other.cloud->last().zone != host.cloud->last().zone) continue;
+    if (other.reserve || !other.use.residents.empty()) before = before.with(other);
+    if (other.reserve || view.is_in_use())
+      after = after.with(other, coming_to(cluster.pool(), other, cluster.planned()));
+  }
+  return after.lacks() == 0 || before.lacks() > 0;
 }
 
 }  // namespace actors

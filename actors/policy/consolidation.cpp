@@ -26,21 +26,6 @@ std::int64_t hosts_with_spares(ClusterView& cluster) {
   return cluster.settings().power.failover_hosts > 0 ? cluster.hosts_needed() : 0;
 }
 
-// False if the emptied host would have to stay awake for the cloud's new VMs. If its zone has no
-// room for them even now, the drain makes that room.
-bool leaves_headroom(ClusterView& cluster, const Host& emptied) {
-  if (!emptied.cloud) return true;
-  bool before = false;
-  for (const HostView& view : cluster.hosts()) {
-    const Host& host = *view.host;
-    if (!view.wait || host.cloud->last().zone != emptied.cloud->last().zone) continue;
-    if (host.reserve && view.vms == 0) return true;
-    if (view.is_in_use() && has_headroom(cluster.pool(), host, cluster.planned())) return true;
-    before |= (host.reserve || !host.use.residents.empty()) && has_headroom(cluster.pool(), host);
-  }
-  return !before;
-}
-
 bool keeps_a_vm(const Pool& pool, const Host& host) {
   return std::ranges::any_of(host.use.sorted, [&](const VmId& vm) {
     return pool.vms.at(vm).actor.state() == VmState::unmanaged;

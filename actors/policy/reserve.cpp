@@ -32,22 +32,6 @@ std::int64_t for_failover(Instant now, const Pool& pool) {
   return ClusterView{now, pool}.hosts_needed() - std::ranges::count_if(pool.in_order(), in_use);
 }
 
-// A cloud does not wait for a wake: a new VM fails if no awake host has room. If no spare host of a
-// zone is large enough, the first one still takes the smaller VMs.
-void add_headroom(const Pool& pool, const std::vector<const Host*>& spares,
-                  std::set<const Host*>& awake) {
-  std::set<std::string> served;
-  for (const Host* host : pool.in_order())
-    if (host->cloud && wait_for(*host) && (Pool::needed_by(*host) > 0 || awake.contains(host)) &&
-        has_headroom(pool, *host))
-      served.insert(host->cloud->last().zone);
-  for (const bool large : {true, false})
-    for (const Host* host : spares)
-      if (host->cloud && (!large || has_headroom(pool, *host)) &&
-          served.insert(host->cloud->last().zone).second)
-        awake.insert(host);
-}
-
 /// 0: it stays awake anyway. 2: after a wake, it could not sleep again today.
 int cost_of_keeping(const HostActor& host) {
   if (host.state() != HostState::awake && host.profile().next_cycle_at) return 2;

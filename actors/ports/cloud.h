@@ -5,6 +5,8 @@
 // All texts are for people, and name the cloud's parts in its own words.
 #pragma once
 
+#include <algorithm>
+
 #include "actors/ports/migrator.h"
 
 namespace actors::ports {
@@ -18,12 +20,38 @@ struct Allocation {
   bool fits_in(const Allocation& room) const {
     return vcpus <= room.vcpus && memory <= room.memory && disk_gib <= room.disk_gib;
   }
+  /// How many VMs of this size fit into `room`, but at most `most`.
+  std::int64_t times_in(const Allocation& room, std::int64_t most) const {
+    if (!fits_in(room)) return 0;
+    const auto times = [&](std::int64_t own, std::int64_t all) {
+      return own > 0 ? all / own : most;
+    };
+    return std::min({most, times(vcpus, room.vcpus), times(memory.count, room.memory.count),
+                     times(disk_gib, room.disk_gib)});
+  }
   friend Allocation operator+(const Allocation& a, const Allocation& b) {
     return {a.vcpus + b.vcpus, a.memory + b.memory, a.disk_gib + b.disk_gib};
+  }
+  /// Can be negative.
+  friend Allocation operator-(const Allocation& a, const Allocation& b) {
+    return {a.vcpus - b.vcpus, {a.memory.count - b.memory.count}, a.disk_gib - b.disk_gib};
   }
   friend bool operator==(const Allocation&, const Allocation&) = default;
   static void fields(auto& archive, auto& self) {
     archive("vcpus", self.vcpus)("memory_kib", self.memory)("disk_gib", self.disk_gib);
+  }
+};
+
+/// The room that a zone needs for new VMs. A cloud does not wait for a wake: a new VM fails if no
+/// awake host has room for it.
+struct Headroom {
+  Allocation largest{};     ///< the largest VM that users can start
+  std::int64_t burst = 0;   ///< how many VMs they may start before a host can boot
+  Allocation each{};        ///< the mean size of these
+  std::int64_t spares = 0;  ///< empty hosts, for the next try of VMs that have just found no host
+  friend bool operator==(const Headroom&, const Headroom&) = default;
+  static void fields(auto& archive, auto& self) {
+    archive("largest", self.largest)("burst", self.burst)("each", self.each)("spares", self.spares);
   }
 };
 
@@ -58,14 +86,15 @@ struct CloudHost {
   std::string duty{};      ///< why the cloud needs it even without running VMs; empty: it does not
   std::string zone{};      ///< VMs move only between hosts of one zone
   bool allocated = false;  ///< the books have something on it, perhaps a VM that does not run yet
-  Allocation free{};
-  Allocation headroom{};       ///< the largest VM that users can start in this zone
+  Allocation capacity{};
+  Allocation free{};           ///< a migrating VM takes room on both its hosts
+  Headroom headroom{};         ///< of its zone
   std::vector<CloudVm> vms{};  ///< sorted; also those that do not run
   friend bool operator==(const CloudHost&, const CloudHost&) = default;
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("scheduling", self.scheduling)("why_closed", self.why_closed);
     archive("duty", self.duty)("zone", self.zone)("allocated", self.allocated)("free", self.free);
-    archive("headroom", self.headroom)("vms", self.vms);
+    archive("capacity", self.capacity)("headroom", self.headroom)("vms", self.vms);
   }
 };
 

@@ -91,13 +91,6 @@ Json body_of(const char* name, const http::Request& request,
                             answer.status == 403 ? "; the credential needs the role admin" : "")};
 }
 
-std::chrono::seconds time_at(const Json& object, const char* key) {
-  tm parts{};
-  if (strptime(text_at(object, key).c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr)
-    throw Failure{Errc::malformed, std::string{"Keystone's token lacks "} + key};
-  return std::chrono::seconds{timegm(&parts)};
-}
-
 std::map<Service, std::string> urls_in(const Json& catalog, const Credential& credential) {
   std::map<Service, std::string> out;
   for (const ServiceFacts& facts : kServices)
@@ -125,12 +118,14 @@ Token log_in(const Credential& credential, const Transport& transport) {
                   "Keystone refuses the application credential; check in clouds.yaml its id, its "
                   "secret and auth_url, and whether it has expired"};
   const Json token = body_of("Keystone", request, answer).at("token");
-  const auto life = time_at(token, "expires_at") - time_at(token, "issued_at");
+  const auto issued = parse_time(text_at(token, "issued_at")),
+             expires = parse_time(text_at(token, "expires_at"));
+  if (!issued || !expires) throw Failure{Errc::malformed, "Keystone's token lacks its times"};
   Token out{answer.value().auth_token,
             urls_in(token.at("catalog"), credential),
             {},
             credential.trust,
-            std::chrono::steady_clock::now() + life / 2};
+            std::chrono::steady_clock::now() + (*expires - *issued) / 2};
   for (const Json& role : token.at("roles"))
     out.roles.push_back(text_at(role, "name"));
   return out;
@@ -141,6 +136,12 @@ Token log_in(const Credential& credential, const Transport& transport) {
 std::string text_at(const Json& object, const char* key) {
   const auto found = object.find(key);
   return found != object.end() && found->is_string() ? found->get<std::string>() : "";
+}
+
+std::optional<std::chrono::seconds> parse_time(const std::string& text) {
+  tm parts{};
+  if (strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &parts) == nullptr) return std::nullopt;
+  return std::chrono::seconds{timegm(&parts)};
 }
 
 // If the login fails, the request that needed it was not sent.

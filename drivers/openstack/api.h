@@ -69,5 +69,7 @@ class Api {
 
 /// The text under `key`. Empty: it is missing or null.
 std::string text_at(const Json& object, const char* key);
+/// Reads a time such as 2026-01-31T12:00:00, as seconds since 1970. None: the text is no time.
+std::optional<std::chrono::seconds> parse_time(const std::string& text);
 
 }  // namespace drivers::openstack

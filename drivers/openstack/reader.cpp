@@ -56,6 +56,14 @@ void judge_scheduling(const ComputeService& service, const NetworkAgents& agents
   host.scheduling = host.why_closed.empty() ? Scheduling::open : Scheduling::down;
 }
 
+// Each service reports every 10 s.
+std::chrono::seconds time_in_nova(const std::vector<ComputeService>& services) {
+  std::chrono::seconds now{};
+  for (const ComputeService& service : services)
+    now = std::max(now, parse_time(service.heartbeat).value_or(now));
+  return now;
+}
+
 }  // namespace
 
 // A change may be committed after a later one. So each reading overlaps the one before.
@@ -75,9 +83,12 @@ void Reader::read_servers(Api& api, bool all) {
       continue;
     }
     groups_are_old_ |= !servers_.contains(*id);  // a new server may be in a group
-    servers_[*id] = {text_at(one, "OS-EXT-SRV-ATTR:host"), text_at(one, "status"),
-                     text_at(one, "OS-EXT-STS:task_state"), one.value("locked", false),
-                     size_of(one.value("flavor", Json{}), one.value("image", Json{}).is_object())};
+    const Server& server = servers_[*id] = {
+        text_at(one, "OS-EXT-SRV-ATTR:host"), text_at(one, "status"),
+        text_at(one, "OS-EXT-STS:task_state"), one.value("locked", false),
+        size_of(one.value("flavor", Json{}), one.value("image", Json{}).is_object())};
+    if (const auto created = parse_time(text_at(one, "created")))
+      creations_.note(*id, *created, server.size, server.host, server.status == "ERROR");
   }
 }
 
@@ -171,8 +182,25 @@ void Reader::add_servers(const std::map<std::string, CloudHost*>& hosts) const {
   }
 }
 
+void Reader::add_headroom(std::chrono::seconds now,
+                          const std::map<std::string, CloudHost*>& hosts) const {
+  std::map<std::string, std::map<std::string, Allocation>> zones;
+  for (const auto& [name, host] : hosts)
+    zones[host->zone][name] = host->capacity;
+  for (const auto& [zone, capacities] : zones) {
+    actors::ports::Headroom headroom = creations_.headroom(now, capacities);
+    for (const auto& [name, capacity] : capacities)
+      if (const Allocation largest = largest_flavor(capacity);
+          largest.memory > headroom.largest.memory)
+        headroom.largest = largest;
+    for (const auto& [name, capacity] : capacities)
+      hosts.at(name)->headroom = headroom;
+  }
+}
+
 // A migration or a new server also has an allocation without a server, but not for long.
-void Reader::check_for_leak(std::int64_t used_kib, CloudHost& host) {
+void Reader::check_for_leak(CloudHost& host) {
+  std::int64_t used_kib = (host.capacity - host.free).memory.count;
   for (const CloudVm& vm : host.vms)
     used_kib -= vm.size.memory.count;
   std::int64_t& readings = unexplained_[host.host];
@@ -193,12 +221,12 @@ std::vector<CloudHost> Reader::read(Api& api, const std::vector<HostId>& hosts) 
   if (readings_ % kLayoutEvery == 0) read_layout(api);
   if (groups_are_old_) read_groups(api);
   ++readings_;
+  const std::chrono::seconds now = time_in_nova(services);
+  creations_.forget_old(now);
 
   std::vector<CloudHost> out;
   out.reserve(hosts.size());
   std::map<std::string, CloudHost*> by_nova_name;
-  std::map<std::string, Allocation> headroom;
-  std::map<HostId, std::int64_t> used;
   for (const HostId& name : hosts) {
     CloudHost& host = out.emplace_back(CloudHost{.host = name, .why_closed = no_service_of(name)});
     const ComputeService* service = find_service(services, name);
@@ -210,17 +238,12 @@ std::vector<CloudHost> Reader::read(Api& api, const std::vector<HostId>& hosts) 
     host.duty = network.duty;
     host.zone = zones_[service->host];
     host.allocated = !provider || provider->free.memory < provider->capacity.memory;
-    if (!provider) continue;
-    host.free = provider->free;
-    used[name] = provider->capacity.memory.count - provider->free.memory.count;
-    const Allocation largest = largest_flavor(provider->capacity);
-    if (largest.memory > headroom[host.zone].memory) headroom[host.zone] = largest;
+    if (provider) std::tie(host.capacity, host.free) = std::tie(provider->capacity, provider->free);
   }
-  for (CloudHost& host : out)
-    host.headroom = headroom[host.zone];
   add_servers(by_nova_name);
+  add_headroom(now, by_nova_name);
   for (CloudHost& host : out)
-    check_for_leak(used[host.host], host);
+    check_for_leak(host);
   return out;
 }
 

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "drivers/openstack/compute_service.h"
+#include "drivers/openstack/creations.h"
 
 namespace drivers::openstack {
 
@@ -40,12 +41,14 @@ class Reader {
   Allocation largest_flavor(const Allocation& capacity) const;
   actors::ports::CloudVm vm_of(const VmId& id, const Server& server) const;
   void add_servers(const std::map<std::string, CloudHost*>& hosts) const;
-  void check_for_leak(std::int64_t used_kib, CloudHost& host);
+  void add_headroom(std::chrono::seconds now, const std::map<std::string, CloudHost*>& hosts) const;
+  void check_for_leak(CloudHost& host);
 
   std::int64_t readings_ = 0;
   std::map<HostId, std::int64_t> unexplained_;  ///< readings in a row; see check_for_leak()
   bool groups_are_old_ = true;
   std::map<VmId, Server> servers_;
+  Creations creations_;
   std::string since_, newest_;  ///< the latest change of a server, in the last two readings
   std::map<VmId, Group> groups_;
   std::map<std::string, std::string> providers_, zones_;  ///< by Nova's name of the host

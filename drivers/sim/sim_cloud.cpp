@@ -17,7 +17,7 @@ void SimCloud::later(reactor::Duration delay, reactor::Work work) {
 CloudHost SimCloud::books_of(const HostId& host) {
   CloudHost out = nodes[host].facts;
   out.host = host;
-  out.free = nodes[host].capacity;
+  out.capacity = out.free = nodes[host].capacity;
   out.headroom = headroom;
   for (const Domain& domain : world_.hosts()[world_.find(host).value()].domains) {
     const Vm& vm = world_.vms()[domain.vm];

@@ -13,7 +13,7 @@ class SimCloud final : public actors::ports::Cloud {
   using Done = actors::ports::Done<T>;
 
   struct Node {
-    /// Without `free`, `headroom` and `vms`. `allocated`: even without domains.
+    /// Without its room and `vms`. `allocated`: even without domains.
     actors::ports::CloudHost facts{.host = {}, .scheduling = actors::ports::Scheduling::open};
     actors::ports::Allocation capacity{64, {16 << 20}, 1'000};
     bool reports = true;  ///< false: its cordon cannot end
@@ -24,10 +24,11 @@ class SimCloud final : public actors::ports::Cloud {
 
   std::map<HostId, Node> nodes;
   std::map<VmId, actors::ports::CloudVm> vms;  ///< only `pinned`, `group` and `at_most` count
-  actors::ports::Allocation headroom{1, {2 << 20}, 0};
+  actors::ports::Headroom headroom{.largest = {1, {2 << 20}, 0}};
   reactor::Duration answers_after{200}, opens_after{5'000};
   bool is_down = false, refuses_migrations = false, fails_after_migrations = false;
 
+  actors::ports::CloudHost books_of(const HostId& host);
   /// Drops the answers to all calls so far, as if the controller was killed.
   void client_ended() { ++client_; }
 
@@ -42,7 +43,6 @@ class SimCloud final : public actors::ports::Cloud {
   }
 
  private:
-  actors::ports::CloudHost books_of(const HostId& host);
   void later(reactor::Duration delay, reactor::Work work);
 
   reactor::Scheduler& loop_;

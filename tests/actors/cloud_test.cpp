@@ -3,6 +3,7 @@
 
 #include "actors/pool/doubt.h"
 #include "actors/pool/shut_off.h"
+#include "tests/actors/dice.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -63,6 +64,62 @@ std::string why_s3_is_awake(World& world) {
   world.run(5min);
   CHECK(world.orders("s3").empty());
   return why_awake(world.pool(), PoolState::leading, world.seen("s3"));
+}
+
+/// Servers of two generations without S3, which boot for four minutes. Each has small, idle VMs.
+World rack_world(int hosts, int vms_each) {
+  Settings settings = cloud_of(hosts, false);
+  for (HostConfig& host : settings.hosts) {
+    host.wake_methods = {"ipmi"};
+    host.reads_power = true;
+  }
+  World world{settings};
+  const auto memory_of = [](int host) { return Kib{(host % 2 == 0 ? 32 : 16) << 20}; };
+  for (int host = 1; host <= hosts; ++host) {
+    auto& hardware = world.hardware("s" + std::to_string(host));
+    hardware.s3 = false;
+    hardware.cores = 4;
+    hardware.memory = memory_of(host) + Kib{4 << 20};
+    hardware.suspend_takes = 30s;
+    hardware.resume_takes = 4min;
+  }
+  for (int host = 1; host <= hosts; ++host) {
+    const std::string name = "s" + std::to_string(host);
+    world.cloud().nodes[{name}].capacity.memory = memory_of(host);
+    for (int vm = 0; vm < vms_each; ++vm)
+      world.add(name + '-' + std::to_string(vm), name);
+  }
+  world.cloud().opens_after = 30s;
+  return world;
+}
+
+/// Starts a VM on the emptiest open host, as Nova does. False: "No valid host".
+bool create(World& world, const std::string& vm) {
+  std::pair<Kib, std::string> best;
+  for (const HostConfig& host : world.settings().hosts)
+    if (const auto books = world.cloud().books_of(host.name); books.scheduling == Scheduling::open)
+      best = std::max(best, {books.free.memory, host.name.text});
+  if (best.first < Kib{2 << 20}) return false;
+  world.add(vm, best.second);
+  return true;
+}
+
+bool never() {
+  return false;
+}
+
+/// Users, guests, the cloud and the controller each do something at random.
+void disturb(World& world, Dice& dice, const std::string& new_vm) {
+  auto& cloud = world.cloud();
+  const std::string vm = dice.pick(world.sim().vms()).id.text();
+  if (dice.one_in(4)) create(world, new_vm);
+  if (dice.one_in(6) && !world.migrating(vm)) world.stop(vm);
+  if (dice.one_in(6)) world.load_all(dice.one_in(2) ? 900 : 50);
+  if (dice.one_in(8)) world.run_without_controller(dice.roll(60) * 1s);
+  cloud.is_down = dice.one_in(8);
+  cloud.refuses_migrations = dice.one_in(10);
+  cloud.fails_after_migrations = dice.one_in(20);
+  cloud.answers_after = dice.one_in(8) ? dice.roll(50) * 1s : 200ms;
 }
 
 }  // namespace
@@ -130,7 +187,7 @@ TEST_CASE("cloud: VMs move only where the cloud would allow it") {
     cloud.vms[vm_id("a")] = cloud.vms[vm_id("b")] = {.pinned = "it is locked"};
   }
   SUBCASE("the emptied host would have to stay awake for new VMs") {
-    cloud.headroom.memory = {14 << 20};
+    cloud.headroom.largest.memory = {14 << 20};
   }
   check_stays_spread(world);
 }
@@ -150,13 +207,68 @@ TEST_CASE("cloud: one plan does not book the same room twice") {
 TEST_CASE("cloud: each zone keeps room for a new VM, and wakes a host when that room is used") {
   World world = spread_world();
   world.cloud().nodes[{"s3"}].facts.zone = "empty zone";
-  world.cloud().headroom.memory = {11 << 20};
+  world.cloud().headroom.largest.memory = {11 << 20};
   REQUIRE(run_safely(world, [&] { return asleep(world) == 1; }));
   world.run(1min);
   CHECK(scheduling(world, "s3") == Scheduling::open);
   const std::string other = world.place("a") == "s1" ? "s2" : "s1";
   world.add("new", world.place("a"));
   CHECK(run_safely(world, [&] { return scheduling(world, other) == Scheduling::open; }, 30s));
+}
+
+TEST_CASE("cloud: on rack servers, a burst of new VMs finds room while the next host boots") {
+  World world = rack_world(10, 3);
+  world.cloud().headroom.burst = 10;
+  world.cloud().headroom.each = world.cloud().headroom.largest;
+  run_safely(world, never, 20min);
+  REQUIRE(asleep(world) >= 6);
+  CHECK(world.effects<effect::WakeHost>().empty());
+  for (int vm = 0; vm < 24; ++vm) {
+    REQUIRE_MESSAGE(create(world, "new" + std::to_string(vm)), vm);
+    run_safely(world, never, 30s);
+  }
+  const auto boots = [](const Change& one) { return one.from == "asleep" && one.to == "waking"; };
+  CHECK(std::ranges::count_if(world.changes(), boots) <= 3);  // three small hosts hold 24 VMs
+}
+
+TEST_CASE("cloud: after a new VM has found no host, a spare wakes for its next try") {
+  World world = packed_world();
+  world.cloud().headroom.spares = 1;
+  REQUIRE(run_safely(world, [&] { return asleep(world) == 1; }, 30s));
+  run_safely(world, never, 5min);
+  CHECK(asleep(world) == 1);
+  world.cloud().headroom.spares = 0;
+  CHECK(run_safely(world, [&] { return asleep(world) == 2; }));
+}
+
+TEST_CASE("cloud: after random faults, exactly the sleeping hosts are cordoned") {
+  const char* seeds = std::getenv("NEMURI_CLOUD_SEEDS");
+  for (int seed = 1; seed <= (seeds ? std::stoi(seeds) : 2); ++seed) {
+    CAPTURE(seed);
+    Dice dice{static_cast<std::uint64_t>(seed)};
+    World world = rack_world(4, 2);
+    auto& cloud = world.cloud();
+    cloud.headroom = {cloud.headroom.largest, dice.roll(8), cloud.headroom.largest};
+    for (int step = 0; step < 40; ++step) {
+      run_safely(world, never, (1 + dice.roll(90)) * 1s);
+      disturb(world, dice, "new" + std::to_string(step));
+    }
+    cloud.is_down = cloud.refuses_migrations = cloud.fails_after_migrations = false;
+    cloud.answers_after = 200ms;
+    world.load_all(50);
+    const auto in_step = [&](const Host* host) {
+      const HostState state = host->actor.state();
+      return scheduling(world, host->name().text) == Scheduling::open ? state == HostState::awake
+                                                                      : state == HostState::asleep;
+    };
+    CHECK(run_safely(
+        world,
+        [&] {
+          return asleep(world) >= 1 && world.pool().migrations.empty() &&
+                 std::ranges::all_of(world.pool().in_order(), in_step);
+        },
+        3h));
+  }
 }
 
 TEST_CASE("cloud: a VM that is placed just before the cordon keeps its host awake") {
@@ -270,7 +382,7 @@ TEST_CASE("cloud: a failure after libvirt has finished is reported, and spares t
 
 TEST_CASE("cloud: a drain makes room for a large flavor, one migration at a time") {
   World world{cloud_of(3), 20s};
-  world.cloud().headroom.memory = {15 << 20};
+  world.cloud().headroom.largest.memory = {15 << 20};
   for (const char* vm : {"a", "b"})
     for (const char* host : {"s1", "s2", "s3"})
       world.add(std::string{vm} + host, host);

@@ -3,8 +3,10 @@
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/doctor.h"
 #include "tests/openstack/recorded.h"
+#include "tests/vm_id.h"
 
 using actors::ports::CloudVm;
+using actors::ports::Headroom;
 using actors::ports::Scheduling;
 
 namespace {
@@ -29,7 +31,8 @@ TEST_CASE_FIXTURE(Reading, "openstack: hosts with their room, zones and servers"
   CHECK(h1.scheduling == Scheduling::cordoned);
   CHECK_FALSE(h1.allocated);
   CHECK(h1.zone == "cellar");
-  CHECK(h1.headroom == flavor);
+  CHECK(h1.headroom == Headroom{.largest = flavor});
+  CHECK(h2.headroom == Headroom{.largest = flavor, .burst = 3, .each = flavor});
   CHECK(h2.scheduling == Scheduling::open);
   CHECK(h2.free.memory.count == 256 << 10);
   CHECK(h2.duty.starts_with("the server " + server("db").text() + " is SHUTOFF there"));
@@ -52,6 +55,44 @@ TEST_CASE_FIXTURE(Reading, "openstack: later readings take four requests, and se
   CHECK(sent("changes-since=20").size() == 1);
   CHECK(h2.vms.size() == 1);
   CHECK(h2.duty.empty());
+}
+
+TEST_CASE_FIXTURE(Reading,
+                  "openstack: the largest burst of a month sets the room for new servers") {
+  const auto burst_of = [&](const std::vector<std::string>& times) {
+    Json all = recorded("servers"), one = all["servers"][0];
+    all["servers"].clear();
+    for (const std::string& time : times) {
+      one["id"] = vm_id(time.substr(8)).text();
+      all["servers"].emplace_back(one)["created"] = time;
+    }
+    replies["/servers/detail"] = {reply(all)};
+    replies["/os-services?"] = {services_with({{"updated_at", "2099-02-01T00:00:00"}})};
+    reader = {};
+    return read("h2").headroom.burst;
+  };
+  CHECK(burst_of({"2099-01-01T10:00:00", "2099-01-01T10:00:01"}) == 0);
+  CHECK(burst_of({"2099-01-09T10:00:00", "2099-01-09T10:04:00", "2099-01-09T10:08:00",
+                  "2099-01-20T10:00:00"}) == 2);
+  std::vector<std::string> nine;
+  for (char second = '1'; second <= '9'; ++second)
+    nine.push_back(std::string{"2099-01-09T10:00:0"} + second);
+  CHECK(burst_of(nine) == 4);  // one host
+}
+
+TEST_CASE_FIXTURE(Reading, "openstack: a server that found no host asks for a spare, for a while") {
+  Json all = recorded("servers");
+  all["servers"][0].update({{"OS-EXT-SRV-ATTR:host", nullptr}, {"created", "2099-01-01T10:00:00"}});
+  const auto spares = [&](const char* status, const char* now) {
+    all["servers"][0]["status"] = status;
+    replies["/servers/detail"] = {reply(all)};
+    replies["/os-services?"] = {services_with({{"updated_at", now}})};
+    return read("h1").headroom.spares;
+  };
+  CHECK(spares("BUILD", "2099-01-01T10:00:01") == 0);
+  CHECK(spares("ERROR", "2099-01-01T10:00:06") == 1);
+  CHECK(spares("DELETED", "2099-01-01T10:05:00") == 1);
+  CHECK(spares("DELETED", "2099-01-01T10:31:00") == 0);
 }
 
 TEST_CASE_FIXTURE(Reading, "openstack: a list of several pages is read to its end") {
