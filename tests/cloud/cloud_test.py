@@ -16,7 +16,7 @@ from cloud import Admin, Refusal  # noqa: E402
 
 ASLEEP = ("disabled", "nemuri: asleep")
 ENABLED = ("enabled", None)
-LONG = 420  # s
+LONG, BURST_TAKES = 420, 300  # s
 
 
 class Cloud(PoolTest):
@@ -32,20 +32,26 @@ class Cloud(PoolTest):
         cls.admin, cls.servers = Admin(), {}
         for name, host in (("a", "h1"), ("b", "h2")):
             cls.boot(name, host)
+        cls.booted = time.monotonic()
         cls.start_controller()
         cls.addClassCleanup(lambda: cls.controller.end())
 
     @classmethod
-    def settings(cls, awake=0, cloud="lab"):
+    def settings(cls, awake=0, cloud="lab", **migration):
         return {"hosts": cls.lab.equal_hosts(awake), "admission": {"max_cpu": "85%"}, "window": "10s", "hold": {"default": "10s"},
                 "host": {"unreachable_after": "10s"},
-                "migration": {"status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s"},
+                "migration": {"status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s", **migration},
                 "openstack": {"cloud": cloud, "clouds_file": f"{cls.lab.folder}/cloud/clouds.yaml", "postcopy": True}}
 
     @classmethod
-    def start_controller(cls, awake=0):
-        cls.controller = Controller(cls.lab, cls.settings(awake))
+    def start_controller(cls, **settings):
+        cls.controller = Controller(cls.lab, cls.settings(**settings))
         cls.tail = cls.controller.follow()
+
+    def restart_controller(self, **settings):
+        self.controller.end()
+        self.soon(lambda: {self.admin.server(uuid)["status"] for uuid in self.servers.values()} == {"ACTIVE"}, "Nova is idle")
+        self.start_controller(**settings)
 
     @classmethod
     def boot(cls, name, host=None):
@@ -91,7 +97,7 @@ class Cloud(PoolTest):
             out.write(self.lab.conf(self.settings(**settings)))
         return run(NEMURI, "doctor", "--config", config, check=False)
 
-    def test_1_servers_are_packed_by_postcopy_and_hosts_sleep(self):
+    def test_01_servers_are_packed_by_postcopy_and_hosts_sleep(self):
         self.packed()
         self.assertEqual(self.home("a"), self.home("b"))
         self.report(self.postcopy_of_any()["text"])
@@ -99,13 +105,13 @@ class Cloud(PoolTest):
     def postcopy_of_any(self):
         return self.postcopy_of(self.wait(actor="migration", to="copying")["name"], -1)
 
-    def test_2_doctor_checks_the_login_and_the_rights(self):
+    def test_02_doctor_checks_the_login_and_the_rights(self):
         good, bad = self.doctor(), self.doctor(cloud="member")
         self.assertEqual((good.returncode, bad.returncode), (0, 1), good.stdout + bad.stdout)
         self.assertIn("the login works", good.stdout)
         self.assertIn("the credential needs the role admin", bad.stdout)
 
-    def test_3_load_wakes_a_host_and_a_cut_postcopy_heals(self):
+    def test_03_load_wakes_a_host_and_a_cut_postcopy_heals(self):
         source = self.home("a")
         heal = self.slow_link(source, 24)
         for name in "ab":
@@ -121,7 +127,7 @@ class Cloud(PoolTest):
         for name in "ab":
             self.assertEqual(self.lab.verify(self.servers[name])["bad_pages"], 0)
 
-    def test_4_nothing_happens_while_nova_does_not_answer(self):
+    def test_04_nothing_happens_while_nova_does_not_answer(self):
         self.lab("cloud", "freeze", "nova-api")
         try:
             held = self.said(actor="pool", to="held")
@@ -134,20 +140,14 @@ class Cloud(PoolTest):
         self.said(held, actor="pool", to="leading")
         self.packed()
 
-    def test_5_a_new_server_starts_and_a_host_wakes_when_the_largest_flavor_has_no_room(self):
+    def test_05_a_new_server_starts_and_a_host_wakes_to_keep_room_for_a_burst(self):
+        """The burst is that of a and b. Their host has room for four servers."""
+        time.sleep(max(0, self.booted + BURST_TAKES - time.monotonic()))
         self.boot("c")
-        self.soon(lambda: len({self.home(name) for name in self.servers}) == 1 and len(self.sleepers()) == 2, "all are packed")
-        mark = self.tail.mark()
-        self.admin("POST", "compute", "/flavors", {"flavor": {"id": "2", "name": "large", "ram": 256, "vcpus": 1, "disk": 1}})
-        reserve = self.said(mark, actor="host", to="waking", text="reserve")
+        reserve = self.said(actor="host", to="waking", text="reserve")
         self.said(reserve, name=reserve["name"], text="uncordoned")
-        large = self.admin.boot("large", flavor="2")
-        self.assertEqual(self.admin.server(large)["OS-EXT-SRV-ATTR:host"], reserve["name"])
-        self.admin("DELETE", "compute", "/flavors/2")
-        self.admin("DELETE", "compute", f"/servers/{large}")
-        self.packed()
 
-    def test_6_a_server_is_deleted_while_it_migrates(self):
+    def test_06_a_server_is_deleted_while_it_migrates(self):
         uuid = self.servers.pop("c")
         with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]):
             switched = self.said(actor="migration", vm=uuid, to="resumed")
@@ -164,19 +164,60 @@ class Cloud(PoolTest):
             self.admin("DELETE", "compute", f"/servers/{uuid}")
         return status is None
 
-    def test_7_a_killed_controller_leaves_no_service_disabled_and_a_foreign_reason_stays(self):
+    def test_07_a_killed_controller_leaves_no_service_disabled_and_a_foreign_reason_stays(self):
         ours, foreign = self.sleepers()
-        self.admin("PUT", "compute", f"/os-services/{self.admin.service(foreign)['id']}",
-                   {"status": "disabled", "disabled_reason": "new disks"})
         self.controller.end(signal.SIGKILL)
         for host in (ours, foreign):
             self.lab("wake", host)  # now it is as if the controller had died between the cordon and the sleep
+        # Not before the wake: Nova's API waits for a host that has reported in the last minute.
+        self.admin("PUT", "compute", f"/os-services/{self.admin.service(foreign)['id']}",
+                   {"status": "disabled", "disabled_reason": "new disks"})
         self.start_controller(awake=3)
         self.soon(lambda: self.service(ours) == ENABLED, f"{ours} is enabled")
         time.sleep(20)
         self.assertEqual(self.service(foreign), ("disabled", "new disks"))
 
-    def test_8_a_user_migrates_a_server(self):
+    def test_08_a_server_that_finds_no_host_wakes_one_for_its_next_try(self):
+        self.restart_controller()
+        self.soon(self.sleepers, "a host sleeps")
+        host, = self.sleepers()
+        with self.assertRaisesRegex(RuntimeError, "No valid host"):
+            self.admin.boot("failed", host)
+        self.said(-1, name=host, text="uncordoned")
+        self.delete("failed")
+        self.boot("d", host)
+
+    def test_09_a_precopy_is_aborted_at_its_limit_and_the_next_one_ends(self):
+        uuid = self.servers["d"]
+        for limit, ends_as in (("80s", "cancelled"), ("1h", "completed")):
+            self.restart_controller(awake=3, mode="precopy", precopy_timeout_per_gib=limit)
+            self.said(-1, actor="vm", name=self.admin.server(uuid)["OS-EXT-SRV-ATTR:instance_name"], to="resting")
+            self.said(-1, actor="host", text="new disks")  # so nemuri has read the cloud
+            source = self.home("d")
+            with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]) as command:
+                try:
+                    self.said(-1, actor="migration", vm=uuid, to="copying")
+                    self.soon(lambda: self.has_ended(uuid, source, ends_as), f"Nova calls it {ends_as}")
+                finally:
+                    command.kill()
+            self.soon(lambda: self.admin.server(uuid)["status"] == "ACTIVE", "Nova has finished")
+            self.assertEqual(self.home("d") == source, ends_as == "cancelled")
+        self.delete(self.servers.pop("d"))  # an emulated guest may lose memory in a precopy
+
+    def has_ended(self, uuid, source, status):
+        """At the lab's own speed, a precopy never ends."""
+        records = self.admin("GET", "compute", f"/os-migrations?instance_uuid={uuid}")["migrations"]
+        last = max(records, key=lambda one: one["id"], default={}).get("status")
+        if last == "running" and status == "completed":
+            self.virsh(source, "migrate-setspeed", uuid, "1000", check=False)
+        return last == status
+
+    def delete(self, name_or_uuid):
+        uuid, = [one["id"] for one in self.admin("GET", "compute", "/servers")["servers"] if name_or_uuid in (one["name"], one["id"])]
+        self.admin("DELETE", "compute", f"/servers/{uuid}")
+        self.soon(lambda: self.is_deleted(uuid), "Nova has deleted it")
+
+    def test_10_a_user_migrates_a_server(self):
         name = min(self.servers)
         target = next(host for host in self.lab.names if host != self.home(name) and self.service(host) == ENABLED)
         self.lab("cloud", "call", "POST", f"compute/servers/{self.servers[name]}/action",
@@ -198,7 +239,7 @@ class Cloud(PoolTest):
         return sorted((uuid, one["name"]) for one in providers
                       for uuid in self.admin("GET", "placement", f"/resource_providers/{one['uuid']}/allocations")["allocations"])
 
-    def test_9_nova_placement_and_libvirt_agree(self):
+    def test_11_nova_placement_and_libvirt_agree(self):
         by_nova = {one["id"]: (one["OS-EXT-SRV-ATTR:host"], one["status"])
                    for one in self.admin("GET", "compute", "/servers/detail")["servers"]}
         self.assertEqual(by_nova, {uuid: (self.home(name), "ACTIVE") for name, uuid in self.servers.items()})
