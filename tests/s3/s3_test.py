@@ -6,6 +6,7 @@ its hello. Nothing here is a model: the guest's kernel suspends and resumes.
 """
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -126,7 +127,7 @@ class S3Test(unittest.TestCase):
 
     def boot(self):
         self.bmc.ipmitool("power", "on")
-        until(lambda: "guest: up" in self.guest.console(), 400, "the guest is up")
+        until(lambda: re.search(r"guest: up .* s\s*\n", self.guest.console()), 400, "the guest is up")
         self.kept = self.guest.ask("sha256sum /run/kept")
         self.assertRegex(self.kept, "^[0-9a-f]{64}  /run/kept$")
 
