@@ -381,6 +381,7 @@ class Ends(ByHand):
         self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
         self.lab.load("vm0", BUSY)
         self.wait(actor="migration", name="vm0", to="failed", text="old saved memory")
+        self.virsh("h1", "suspend", "vm0")  # an emulated guest may not survive a second pass
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
         until(lambda: self.seen() is None, 60, "nemuri knows no definition")

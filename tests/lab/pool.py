@@ -140,8 +140,12 @@ class PoolTest(unittest.TestCase):
     def settled(self, within=120):
         """Waits until all guests are at rest on h1, free to move, and all other hosts sleep."""
         until(lambda: is_settled(self.controller.status()), within, "the pool is at rest")
+        # The tail comes behind the status.
         for vm in self.guests:
-            self.wait(actor="vm", name=vm, to="resting")  # the tail comes behind the status
+            self.wait(actor="vm", name=vm, to="resting")
+        for host in self.lab.names[1:]:
+            until(lambda: [line["to"] for line in self.tail.find(actor="host", name=host)][-1:] == ["asleep"], within,
+                  f"the tail shows that {host} sleeps")
 
     def run_pool_by_hand(self, vm):
         """A controller that is ready for `nemuri migrate VM`, and moves nothing by itself. h1 and h2 never sleep."""
