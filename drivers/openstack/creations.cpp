@@ -37,8 +37,8 @@ void Creations::forget_old(seconds now) {
 }
 
 // The burst is the one with the most memory. It is cut to one host, because a cloud may have been
-// filled in one go. A server without a host counts in each zone, because Nova does not say where
-// it would have fitted.
+// filled in one go. A server that found no host asks for a spare in each zone, because Nova does
+// not say where it would have fitted.
 Headroom Creations::headroom(seconds now,
                              const std::map<std::string, Allocation>& capacities) const {
   Headroom out;
