@@ -9,6 +9,24 @@ using enum HostState;
 using enum ReasonCode;
 using reactor::Instant;
 
+namespace {
+
+// The state `awake` alone does not prove `on`: the samples may come from another machine.
+LastPower power_after(const HostChanged& change, LastPower before) {
+  switch (change.to) {
+    case awake:
+    case unreachable: return before;
+    case suspending: return LastPower::asleep;
+    case waking:
+    case faulty: return LastPower::may_be_on;
+    case switched_off: return LastPower::switched_off;
+    case asleep: break;
+  }
+  return before == LastPower::may_be_on && change.from != waking ? before : LastPower::asleep;
+}
+
+}  // namespace
+
 void HostActor::configure(const HostTurn& turn, HostConfig config) {
   config_ = std::move(config);
   update_profile(turn);
@@ -62,6 +80,16 @@ HostRecord& HostActor::edit_record() {
   return record_;
 }
 
+void HostActor::note_power(LastPower power) {
+  if (power != record_.last_power()) edit_record().set_last_power(power);
+}
+
+// An agent with a wrong `host` can write this report from another machine.
+bool HostActor::was_stopped() const {
+  return info_ && info_->state == ports::AgentState::stopped && !record_.machine().empty() &&
+         !is_other_machine(*info_, record_.machine());
+}
+
 // A long record is written less often. Otherwise a host with thousands of definitions could flood
 // Redis and the journal.
 void HostActor::save(const HostTurn& turn, SavedCopies copies) {
@@ -79,12 +107,13 @@ Instant HostActor::reconcile(const HostTurn& turn, const HostLoad& load, const D
   if (turn.now >= profile_.next_cycle_at.value_or(kNever)) update_profile(turn);
   if (info_wanted_ && turn.now >= read_info_at_) read_info(turn);
   if (in_maintenance() && state() == faulty) tell(turn, Released{});  // no wake during the repair
+  if (state() == unreachable && was_stopped()) note_power(LastPower::switched_off);
+  if (state() == unreachable) tell(turn, Recorded{record_.last_power()});
   tell(turn, Connected{connected()});
   if (has_fresh_sample(turn, load)) tell(turn, Sampled{load.sampled_at()});
   if (info_ && info_->state == ports::AgentState::down && demand.residents == 0)
     tell(turn, ReportedDown{});
-  if (record_.switched_off() || (info_ && info_->state == ports::AgentState::stopped))
-    tell(turn, ReportedStop{});
+  if (answers()) note_power(LastPower::on);
   tell(turn, needed(turn, demand));
   ready_in_ = time_until_ready(turn.now);
   report_idle(turn, demand.may_act && demand.vms == 0);
@@ -163,8 +192,7 @@ void HostActor::send(const HostTurn& turn, ports::CommandKind kind) {
   turn.out.ask(effect::SendCommand{config_.name, std::move(command)});
 }
 
-// Without `may_be_on`, the next controller would trust the agent's last report that the host
-// sleeps. The last info of a host that no longer answers tells whether a person has shut it down.
+// The last info of a host that no longer answers tells whether a person has shut it down.
 void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duration took) {
   const auto& [from, to, why] = change;
   const Waking& wake = power_.last_wake();
@@ -183,11 +211,7 @@ void HostActor::changed(const HostTurn& turn, const HostChanged& change, Duratio
   if (why.code == shutdown_timed_out) edit_record().slept(took);  // so that the timeout grows
   if (to == suspending && profile_.powers_off()) slept_boot_ = {};
   if (to == asleep) slept_boot_ = boot();
-  const bool unsure = to == waking || to == faulty;
-  const bool sure = to == awake || from == awake || (from == waking && to == asleep);
-  if (unsure != sure && unsure != record_.may_be_on()) edit_record().may_be_on(unsure);
-  if (to != unreachable && (to == switched_off) != record_.switched_off())
-    edit_record().switched_off(to == switched_off);
+  note_power(power_after(change, record_.last_power()));
   if (from == awake && to == unreachable) read_info_at(std::max(turn.now, read_info_at_));
   update_profile(turn);
   if (test_ == WakeTest::running)

@@ -189,6 +189,9 @@ class HostActor {
   void send(const HostTurn& turn, ports::CommandKind kind);
   void changed(const HostTurn& turn, const HostChanged& change, Duration took);
   HostRecord& edit_record();
+  void note_power(LastPower power);
+  /// True if the last report says that a person stopped the agent or shut the host down.
+  bool was_stopped() const;
 
   // These are in wake_test.cpp.
   bool may_begin_test(const HostTurn& turn) const;

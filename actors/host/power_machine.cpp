@@ -99,9 +99,8 @@ HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
   since_ = now;
   power_.reset();
   if (state_ == asleep) down_ = true;
-  if (state_ == switched_off) stopped_ = true;
   if (state_ == awake) {
-    down_ = wanted_ = stopped_ = false;
+    down_ = wanted_ = false;
     goodbye_at_.reset();
   }
   return std::move(turn.out);
@@ -114,7 +113,7 @@ void PowerMachine::note(const Turn& turn) {
   if (answer && answer->refusal == ports::RefusalKind::unable) refused_ = true;  // maybe very late
   if (const auto* person = turn.get<ManualUse>()) used(turn, *person);
   if (const auto* said = turn.get<PowerRead>(); said && said->power) power_ = said->power;
-  if (turn.get<ReportedStop>() && state_ == unreachable) stopped_ = true;
+  if (const auto* recorded = turn.get<Recorded>()) last_power_ = recorded->power;
   if (turn.get<Released>()) released_at_ = turn.now;
   if (turn.get<Released>() && state_ == faulty) {
     wanted_ = false;
@@ -180,25 +179,28 @@ bool PowerMachine::is_stuck(const PowerProfile& profile) const {
 // No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
 // the agent's last message before a suspend, only the power state shows that the host sleeps.
 PowerMachine::Next PowerMachine::on_unreachable(Turn& turn) {
-  if (heard(turn) && stopped_ && turn.profile.powers_off()) used(turn, {"somebody switched it on"});
+  const bool stopped = last_power_ == LastPower::switched_off;
+  if (heard(turn) && stopped && turn.profile.powers_off()) used(turn, {"somebody switched it on"});
   if (heard(turn))
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   if (turn.get<ReportedDown>()) return Step{asleep, {.code = reported_down}};
   const auto* said = turn.get<PowerRead>();
-  if (said && !said->power) return stopped_ ? Next{} : wake_unseen(turn);
+  if (said && !said->power) return stopped ? Next{} : wake_unseen(turn);
   if (said && said->power != ports::Power::on) return found_off(turn);
   poll_power(turn);
   return {};
 }
 
-// A host stays off if a person has shut it down, or if it went off while we watched. After a power
-// cut, its BMC is gone for a while or this controller is new, and then nemuri may wake the host. A
-// host with S3 may only have been suspended by somebody, with VMs on it. If samples still arrive,
-// they come from another machine, and prove nothing about this one.
+// A host stays off if a person has shut it down, or if it was on and went off while we watched.
+// After a power cut, its BMC is gone for a while or this controller is new, and then nemuri may
+// wake the host. A host with S3 may only have been suspended by somebody, with VMs on it. If
+// samples still arrive, they come from another machine, and prove nothing about this one.
 PowerMachine::Next PowerMachine::found_off(const Turn& turn) {
   const bool fell_silent = sampled_ && turn.now - *sampled_ >= turn.settings.unreachable_after;
-  const bool watched = turn.profile.powers_off() && fell_silent && waking_.turn_since() < since_;
-  if (!stopped_ && !watched) return Step{asleep, {.code = power_asleep}};
+  const bool watched = last_power_ == LastPower::on && turn.profile.powers_off() && fell_silent &&
+                       waking_.turn_since() < since_;
+  if (last_power_ != LastPower::switched_off && !watched)
+    return Step{asleep, {.code = power_asleep}};
   return Step{switched_off, {.code = vms_ > 0 ? went_off_in_use : went_off, .values = {vms_}}};
 }
 

@@ -4,14 +4,15 @@
 #pragma once
 
 #include "actors/host/waking.h"
+#include "actors/messages/host_record.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/host_wake.h"
 #include "actors/reason.h"
 
 namespace actors {
 
-// Events. Needed, Connected, Sampled, SamplesIgnored and the two reports describe a state and
-// may repeat. The others happen once.
+// Events. Needed, Connected, Sampled, SamplesIgnored, ReportedDown and Recorded describe a state
+// and may repeat. The others happen once.
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
@@ -29,8 +30,10 @@ struct Sampled {                         ///< a fresh sample; sent only after th
 struct SamplesIgnored {  ///< why its samples are ignored (sample_guard.h)
   std::optional<Reason> why;
 };
-struct ReportedDown {};   ///< its agent's last report was that the host goes to sleep
-struct ReportedStop {};   ///< a person has stopped its agent, or has switched the host off
+struct ReportedDown {};  ///< its agent's last report was that the host goes to sleep
+struct Recorded {
+  LastPower power = LastPower::unknown;
+};
 struct CommandAnswered {  ///< the answer of the agent
   ports::ReplyKind kind = ports::ReplyKind::accepted;
   ports::RefusalKind refusal = ports::RefusalKind::none;
@@ -51,9 +54,9 @@ struct Released {};  ///< no person needs the host any more, so a failed wake is
 struct PowerRead {
   std::optional<ports::Power> power;  ///< none: not known
 };
-using HostEvent = std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown,
-                               ReportedStop, CommandAnswered, CommandLost, WakeFailed, ManualUse,
-                               Released, PowerRead, reactor::Tick>;
+using HostEvent = std::variant<Needed, Connected, Sampled, SamplesIgnored, ReportedDown, Recorded,
+                               CommandAnswered, CommandLost, WakeFailed, ManualUse, Released,
+                               PowerRead, reactor::Tick>;
 
 /// `suspending`, `asleep` and `waking` also mean: shutting down, off and booting.
 /// `switched_off`: off, but not by nemuri. Only a person wakes such a host.
@@ -132,7 +135,7 @@ class PowerMachine {
     archive("stranger", self.stranger_)("test_sleep_ms", self.test_sleep_)("reserve",
                                                                            self.reserve_);
     archive("doubt", self.sample_fault_)("hand", self.manual_use_)("refused", self.refused_);
-    archive("wanted", self.wanted_)("stopped", self.stopped_)("power", self.power_);
+    archive("wanted", self.wanted_)("last_power", self.last_power_)("power", self.power_);
     archive("released_at", self.released_at_)("in_use", self.in_use_);
   }
 
@@ -195,8 +198,8 @@ class PowerMachine {
   bool down_ = false;                           ///< was `asleep`, and has not been `awake` since
   std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
   std::optional<reactor::Instant> asked_power_;
-  std::optional<ports::Power> power_;            ///< the last reading in the current state
-  bool stopped_ = false;                         ///< see ReportedStop; ends when it is awake
+  std::optional<ports::Power> power_;  ///< the last reading in the current state
+  LastPower last_power_ = LastPower::unknown;
   std::optional<reactor::Instant> released_at_;  ///< when an operator last told the host to sleep
   reactor::Instant not_before_{};                ///< earliest time of the next suspend
   std::optional<Reason> manual_use_;  ///< a person's last use of the host, and when it expires

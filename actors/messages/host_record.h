@@ -42,6 +42,19 @@ struct WakeMethodRecord {
 /// The highest value of `power.max_cycles_per_day`.
 inline constexpr std::int64_t kMostCyclesPerDay = 48;
 
+/// What nemuri last knew for certain about a host's power. A later controller needs it to tell who
+/// took the host down, because the agent's last report can be lost or overwritten.
+enum class LastPower {
+  unknown,
+  on,            ///< its agent and its libvirt answered
+  asleep,        ///< nemuri told it to sleep, or found it asleep
+  may_be_on,     ///< nemuri tried to wake it or failed to suspend it; its agent may be dead
+  switched_off,  ///< a person stopped its agent or switched it off, or it went off by itself
+};
+constexpr auto names(LastPower) {
+  return std::array{"unknown"sv, "on"sv, "asleep"sv, "may_be_on"sv, "switched_off"sv};
+}
+
 class HostRecord {
  public:
   /// A new mode forgets the measured times and the result of the wake test.
@@ -68,13 +81,8 @@ class HostRecord {
   void use(reactor::Instant until) { used_until_ = until; }
   reactor::Instant used_until() const { return used_until_.value_or(reactor::Instant{}); }
 
-  /// True if nemuri tried to wake the host or failed to suspend it, and the host has not answered
-  /// since. Such a host may be on, with a dead agent.
-  bool may_be_on() const { return may_be_on_.value_or(false); }
-  void may_be_on(bool may) { may_be_on_ = may; }
-  /// True if the host went off without a command of nemuri, and has not answered since.
-  bool switched_off() const { return switched_off_.value_or(false); }
-  void switched_off(bool off) { switched_off_ = off; }
+  LastPower last_power() const { return last_power_.value_or(LastPower::unknown); }
+  void set_last_power(LastPower power) { last_power_ = power; }
 
   /// True from `nemuri recover HOST` until the host answers again. It counts as empty meanwhile.
   bool is_dead() const { return dead_.value_or(false); }
@@ -124,9 +132,9 @@ class HostRecord {
     archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.methods_);
     archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
     archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
-    archive("may_be_on", self.may_be_on_)("duties", self.duties_);
+    archive("last_power", self.last_power_)("duties", self.duties_);
     archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
-    archive("alarm_works", self.alarm_works_)("switched_off", self.switched_off_);
+    archive("alarm_works", self.alarm_works_);
     archive("witnesses", self.witnesses_)("dead", self.dead_);
   }
 
@@ -141,7 +149,8 @@ class HostRecord {
   RecentTimes took_;
   std::vector<WakeMethodRecord> methods_;
   // These fields are none if they are not set, or if an older version saved the record.
-  std::optional<bool> maintenance_, may_be_on_, switched_off_, alarm_works_, dead_;
+  std::optional<bool> maintenance_, alarm_works_, dead_;
+  std::optional<LastPower> last_power_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;
   std::optional<std::string> machine_, duties_;
   std::optional<BootId> boot_;

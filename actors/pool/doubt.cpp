@@ -95,7 +95,8 @@ std::optional<Reason> why_none_leaves(const Pool& pool, const HostId& host) {
 }
 
 std::optional<Reason> why_may_be_on(const Host& host) {
-  if (host.actor.state() != HostState::asleep || !host.actor.record().may_be_on())
+  if (host.actor.state() != HostState::asleep ||
+      host.actor.record().last_power() != LastPower::may_be_on)
     return std::nullopt;
   return Reason{.code = ReasonCode::may_be_on,
                 .about = host.name().text,

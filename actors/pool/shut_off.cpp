@@ -21,8 +21,8 @@ bool lists(const Host& host, const VmId& vm) {
 // woken counts as asleep until libvirt answers, but its agent already lists its VMs.
 bool may_run_unseen(const Host& host, const std::optional<VmId>& vm) {
   const HostState state = host.actor.state();
-  const bool sleeps = state == HostState::suspending ||
-                      (state == HostState::asleep && !host.actor.record().may_be_on());
+  const bool sleeps =
+      state == HostState::suspending || (state == HostState::asleep && !why_may_be_on(host));
   if (host.actor.connected()) return false;
   return !host.actor.info() || !sleeps ||
          (host.actor.info()->state == ports::AgentState::up && (!vm || lists(host, *vm)));

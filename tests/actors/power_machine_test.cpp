@@ -268,7 +268,7 @@ HostEvent any_event(Dice& dice) {
     case 7: return CommandLost{"gone"};
     case 8: return PowerRead{static_cast<Power>(dice.roll(3))};
     case 11: return PowerRead{};
-    case 13: return ReportedStop{};
+    case 13: return Recorded{LastPower::switched_off};
     case 12: return ManualUse{"by a test"};
     case 9:
       return SamplesIgnored{dice.one_in(2) ? std::optional{Reason{.code = ReasonCode::samples_zero}}

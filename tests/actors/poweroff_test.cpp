@@ -364,3 +364,18 @@ TEST_CASE("poweroff: a growth is forgotten after a day, and ends at the day's hi
     CHECK(growth.likely() == Mcores{at > 90min && at < 24h ? 4'000 : 0});
   }
 }
+
+TEST_CASE(
+    "poweroff: another machine's shutdown report does not make nemuri's poweroff a person's") {
+  World world = at_night(of_servers(2));
+  world.run(1min);
+  ports::HostInfo report = world.seen("s2").actor.info().value();
+  report.host = {"s1"};  // as from an agent with a wrong `host`
+  report.state = ports::AgentState::stopped;
+  report.boot = {"another"};
+  report.facts->machine = "another";
+  world.models().store().write(report);
+  world.run_without_controller(1s);
+  world.run(1min);
+  CHECK(world.state("s1") == HostState::asleep);
+}

@@ -77,6 +77,12 @@ TEST_CASE("chaos: 300 seeds: nothing broken, all settled") {
   CHECK(lost > 0);
 }
 
+TEST_CASE("chaos: a misnamed agent reports under the name of a host that is off: it still wakes") {
+  for (const ChaosSeed seed :
+       {ChaosSeed{8'109'395, 12}, {8'300'451, 25}, {8'301'027, 25}, {8'302'755, 25}})
+    CHECK(joined(run_chaos(seed).unsettled) == "");
+}
+
 TEST_CASE("chaos: the source crashes just before the target closes the connection: it settles") {
   CHECK(joined(run_chaos({345'002'775, kRate}).unsettled) == "");
 }

@@ -133,7 +133,9 @@ void Running::confirm(std::string answer, std::function<void(const std::string&)
 Peers::Hosts Running::hosts_to_keep_off() const {
   Peers::Hosts out;
   for (const auto& [id, host] : controller_.reconciler().pool().hosts)
-    if (host.actor.in_maintenance() || host.actor.record().switched_off()) out.push_back(id);
+    if (host.actor.in_maintenance() ||
+        host.actor.record().last_power() == actors::LastPower::switched_off)
+      out.push_back(id);
   return out;
 }
 

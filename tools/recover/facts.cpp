@@ -200,7 +200,8 @@ HostPicture picture_of(const Tools& tools, const HostId& id,
   const actors::Host& host = pool.hosts.at(id);
   const HostState state = host.actor.state();
   const auto sampled = host.load.sampled_at();
-  const bool said_goodbye = host.actor.info() && !host.actor.record().may_be_on() &&
+  const bool said_goodbye = host.actor.info() &&
+                            host.actor.record().last_power() != actors::LastPower::may_be_on &&
                             host.actor.info()->state == actors::ports::AgentState::down;
   return {.name = id.text,
           .connected = host.actor.connected(),
