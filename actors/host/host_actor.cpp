@@ -154,7 +154,7 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
 void HostActor::report_idle(const HostTurn& turn, bool may_act) {
   if (!may_act || !connected()) return reported_idle_.reset();
   auto why = left_awake(turn.now, turn.settings.power);
-  if (!why) return reported_idle_.reset();
+  if (!why || may_begin_test(turn)) return reported_idle_.reset();
   if (std::exchange(reported_idle_, why->code) != why->code) report(turn, *std::move(why));
 }
 

@@ -25,10 +25,12 @@ bool HostActor::must_test_alarm() const {
   return profile_.powers_off() && profile_.max_sleep > Duration{} && !record_.alarm_works();
 }
 
-// An operator may also test a host that sleeps already, or that stays awake for a while.
+// An operator may also test a host that sleeps already, or that stays awake for a while. The test
+// of the clock that follows a test waits for a person who uses the host.
 bool HostActor::may_begin_test(const HostTurn& turn) const {
   const PowerSettings& power = turn.settings.power;
   const bool idle = power_.idle(turn.now, profile_, power).has_value();
+  if (test_alarm_ && power_.used_until() > turn.now) return false;
   if (test_ == WakeTest::asked) return idle || state() == asleep || left_awake(turn.now, power);
   return idle && test_ == WakeTest::none && power.wake_test == WakeTestMode::required &&
          (!record_.proven(turn.now, power) || must_test_alarm()) && turn.now >= test_at_;

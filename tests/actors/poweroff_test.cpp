@@ -379,3 +379,22 @@ TEST_CASE(
   world.run(1min);
   CHECK(world.state("s1") == HostState::asleep);
 }
+
+TEST_CASE("poweroff: between its two tests, a host does not say that it stays awake") {
+  World world = with_servers(of_servers(1, WakeTestMode::required));
+  reach(world, HostState::waking);
+  const auto promises = world.count("s1", sleep_too_short);
+  reach(world, HostState::suspending);
+  CHECK(world.count("s1", sleep_too_short) == promises);
+}
+
+TEST_CASE("poweroff: `nemuri wake` during the first test delays the test of the clock") {
+  Settings settings = of_servers(1, WakeTestMode::required);
+  settings.power.manual_grace = 10min;
+  World world = with_servers(settings);
+  reach(world, HostState::waking);
+  world.give(input::HostWanted{{"s1"}});
+  CHECK_FALSE(world.run_until([&] { return world.state("s1") == HostState::suspending; }, 599s));
+  CHECK(world.count("s1", wake_test_passed) == 1);
+  CHECK(world.run_until([&] { return world.count("s1", alarm_works) == 1; }, 20min));
+}
