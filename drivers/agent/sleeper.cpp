@@ -76,8 +76,22 @@ class RtcAlarm {
   explicit RtcAlarm(const std::string& sys) : folder_(sys + "/class/rtc/rtc0") {}
 
   /// Sets the alarm and checks it. If somebody else has set an earlier alarm, that one stays,
-  /// because it also wakes the host. Failure: the host has no such clock, or it refuses the alarm.
+  /// because it also wakes the host. Some clocks look only a month or a day ahead, and get an
+  /// earlier alarm. Failure: the host has no such clock, or it refuses every alarm.
   Failure set(Duration after) {
+    Failure failure = set_exactly(after);
+    for (const Duration longest : {std::chrono::hours{27 * 24}, std::chrono::hours{23}})
+      if (failure && longest < after) failure = set_exactly(longest);
+    return failure;
+  }
+
+  /// Switches the alarm off if we have set it.
+  void clear() const {
+    if (ours_) (void)write_file(folder_ + "/wakealarm", "0");
+  }
+
+ private:
+  Failure set_exactly(Duration after) {
     const auto now = read_number(folder_ + "/since_epoch");
     if (!now) return "no clock that could wake this host: " + folder_ + " is missing" + kWayOut;
     const auto at = *now + std::chrono::duration_cast<std::chrono::seconds>(after).count();
@@ -89,12 +103,6 @@ class RtcAlarm {
     return failure;
   }
 
-  /// Switches the alarm off if we have set it.
-  void clear() const {
-    if (ours_) (void)write_file(folder_ + "/wakealarm", "0");
-  }
-
- private:
   Failure write(std::int64_t at_s) const {
     const std::string path = folder_ + "/wakealarm", seconds = std::to_string(at_s);
     if (auto failure = write_file(path, "0")) return failure;
