@@ -331,6 +331,15 @@ int call(virDomainPtr domain, DomainAct act, bool paused) {
   return -1;
 }
 
+// QEMU locks its images itself, and has only words for a conflict. virtlockd has an error code.
+Errc why_not_started(const Conn& conn, const Fault& fault) {
+  if (!alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT) return Errc::outcome_unknown;
+  const auto says = [&](const char* words) { return fault.text.find(words) != std::string::npos; };
+  const bool locked = fault.code == VIR_ERR_RESOURCE_BUSY ||
+                      says("Is another process using the image") || says("Failed to lock byte");
+  return locked ? Errc::busy : Errc::refused;
+}
+
 /// Handles every DomainAct except switch_over.
 Result<Unit> change_state(const Conn& conn, const ActCall& wanted, const OwnJob* job) {
   const VmId& vm = wanted.vm;
@@ -347,6 +356,8 @@ Result<Unit> change_state(const Conn& conn, const ActCall& wanted, const OwnJob*
   if (stops(act) && domain.get() != nullptr && virDomainIsActive(domain.get()) == 0) return Unit{};
   if (!alive(conn) && domain.get() == nullptr)
     return failed(Errc::unreachable, tried, fault, kRelinks);
+  if (act == DomainAct::start)
+    return failed(why_not_started(conn, fault), tried, fault, "check its definition and its disks");
   const bool unknown = !alive(conn) || fault.code == VIR_ERR_OPERATION_TIMEOUT;
   return failed(unknown ? Errc::outcome_unknown : Errc::refused, tried, fault,
                 "look in which state the VM is");
@@ -371,8 +382,8 @@ Result<Unit> start(const Conn& conn, const std::string& xml) {
   const Domain domain{virDomainCreateXML(conn.get(), xml.c_str(), 0)};
   if (domain.get() != nullptr) return Unit{};
   const Fault fault = last_fault();
-  return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown,
-                "starting a VM from its saved definition", fault, "look whether it is there");
+  return failed(why_not_started(conn, fault), "starting a VM from its saved definition", fault,
+                "look whether it is there");
 }
 
 // Checks the UUID first: libvirt would silently replace a definition with the same name and UUID.
@@ -384,7 +395,7 @@ Result<Unit> create(const Conn& conn, const std::string& xml) {
   if (domain.get() != nullptr && boot(domain.get()) == 0) return Unit{};
   const Fault fault = last_fault();
   if (domain.get() != nullptr) undefine(domain.get());
-  return failed(alive(conn) ? Errc::refused : Errc::outcome_unknown, "creating the VM", fault,
+  return failed(why_not_started(conn, fault), "creating the VM", fault,
                 "check its definition and its disks");
 }
 

@@ -35,6 +35,7 @@ using reactor::Unit;
 namespace {
 
 constexpr std::size_t kMostMigrationCalls = 20'000;  // the core has the real limit
+constexpr int kStartTimeouts = 30;  // times `libvirt.call_timeout`, so five minutes
 
 constexpr Duration kSwitchRetry{40};
 constexpr Duration kSwitchRetryLongest{250};  // for a migration that begins slowly
@@ -110,6 +111,28 @@ void Hypervisor::call(const HostId& host, const std::string& what, std::optional
       [held = link->connection, run = std::move(run)] { return run(held->conn()); }, answered);
 }
 
+// A start takes minutes with huge pages, or while an NFS server is in its grace time. On its own
+// connection it delays no other call, so we can wait for its answer.
+void Hypervisor::call_start(const HostId& host, std::function<Result<Unit>(const Conn&)> run,
+                            Done<Unit> done) {
+  const auto fail = [&](const Error& error) { scope_.post([done, error] { done(error); }); };
+  const auto link = peers_.find(host);
+  if (!link) return fail(not_connected("starting a VM", host));
+  const Owner id = ++last_owner_;
+  const bool begun = migrate_pool_.submit(
+      [uri = link->uri, id, run = std::move(run)]() -> Result<Unit> {
+        const auto conn = connect(uri, id);
+        return conn.ok() ? run(conn.value()) : conn.error();
+      },
+      [this, done](const Result<Unit>& result) {
+        events_.catch_up();
+        scope_.post([done, result] { done(result); });
+      });
+  if (!begun) return fail({Errc::unreachable, "starting a VM: too many calls to libvirt hang"});
+  scope_.after(settings_.call_timeout, [this, id] { events_.cut_if_connecting(id); });
+  scope_.after(kStartTimeouts * settings_.call_timeout, [this, id] { events_.cut(id); });
+}
+
 void Hypervisor::look_up(const HostId& host, const VmId& vm, Done<DomainStatus> done) {
   call<DomainStatus>(host, "looking at VM " + vm.text(), Errc::unreachable,
                      about(libvirt::look_up, vm),
@@ -170,6 +193,10 @@ void Hypervisor::inspect(const InspectCall& call, Done<Inspection> done) {
 // paused the VM, perhaps while no controller ran.
 void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
   const auto& [host, vm, act, name] = wanted;
+  if (act == DomainAct::start)
+    return call_start(
+        host, [wanted](const Conn& conn) { return libvirt::act(conn, wanted, nullptr); },
+        std::move(done));
   const auto job = jobs_.contains(vm) ? jobs_.at(vm) : nullptr;
   // A QEMU that waits for pages ignores SIGTERM, so libvirt needs over 10 s to destroy it. No later
   // poll can show who destroyed it, so wait for the answer.
@@ -187,8 +214,8 @@ void Hypervisor::act(const actors::ports::ActCall& wanted, Done<Unit> done) {
 
 void Hypervisor::start(const HostId& host, const std::string& xml,
                        actors::ports::Definition definition, Done<Unit> done) {
-  call<Unit>(
-      host, "starting a VM", Errc::outcome_unknown,
+  call_start(
+      host,
       [xml, definition](const Conn& conn) -> reactor::Result<Unit> {
         using actors::ports::Definition;
         if (const std::string why = why_not_ours(xml); !why.empty())

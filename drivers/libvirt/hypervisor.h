@@ -3,6 +3,7 @@
 //
 // Nothing here blocks the loop. libvirt's calls run in three separate groups of threads:
 // connections (host_connections.h), short calls (control_queue.h) and migrations (migrate_call.h).
+// A start runs like a migration, on its own connection.
 // Every call ends, whatever the other side does. If the host is gone, keepalives end the call. If
 // libvirtd hangs, we shut down the socket. The destructor shuts down all sockets and waits for the
 // threads. This takes long only if a thread is in a DNS lookup or a TCP connect. A running
@@ -82,6 +83,9 @@ class Hypervisor final : public actors::ports::Hypervisor {
   template <class T>
   void call(const actors::HostId& host, const std::string& what, std::optional<reactor::Errc> late,
             std::function<reactor::Result<T>(const Conn&)> run, actors::ports::Done<T> done);
+  void call_start(const actors::HostId& host,
+                  std::function<reactor::Result<reactor::Unit>(const Conn&)> run,
+                  actors::ports::Done<reactor::Unit> done);
   void await_removal(const actors::HostId& host, const actors::VmId& vm, reactor::Duration pause);
   HostConnectionEvents connection_events();
   void announced(const actors::HostId& host, const Announcement& announcement);
