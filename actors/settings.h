@@ -14,6 +14,9 @@ using reactor::Duration;
 inline constexpr std::int64_t kWindowCoverPct = 80;  ///< no decision if samples cover less
 inline constexpr Duration kReturnRetry{1'000};       ///< a VM that found no host asks again
 inline constexpr Duration kPreflightWait{1'000};     ///< longest wait for a host's capabilities
+/// A start waits this long for the lock of a disk. Storage keeps the locks of a dead client:
+/// Linux's NFSv4 server for its lease of 90 s, GlusterFS for 42 s, and CephFS for up to 300 s.
+inline constexpr Duration kLockLasts{360'000}, kLockRetry{10'000};
 
 enum class Role { warehouse, server };
 constexpr auto names(Role) {

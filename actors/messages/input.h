@@ -409,7 +409,7 @@ struct Ticked {
 namespace reactor {
 using namespace std::string_view_literals;
 constexpr auto names(Errc) {
-  return std::array{"busy"sv,     "refused"sv,  "unreachable"sv, "outcome_unknown"sv,
+  return std::array{"busy"sv,     "locked"sv,   "refused"sv, "unreachable"sv, "outcome_unknown"sv,
                     "vanished"sv, "malformed"sv};
 }
 }  // namespace reactor

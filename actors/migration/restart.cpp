@@ -46,7 +46,11 @@ void Restart::failed(reactor::Instant now, ports::DomainAct act, Errc why) {
     for (Side* side : {&source_, &target_})
       side->advance(Remains::destroying, Remains::seen);
   if (act != ports::DomainAct::start || start_ != Start::sent) return;
-  start_ = why == Errc::refused ? Start::refused : Start::due;
+  const bool awaits_lock = why == Errc::locked && ++lock_tries_ < kLockLasts / kLockRetry;
+  if (awaits_lock) wait_until_ = now + kLockRetry;
+  if (awaits_lock && std::exchange(counts_, false)) --tries_;
+  start_ =
+      why == Errc::refused || (why == Errc::locked && !awaits_lock) ? Start::refused : Start::due;
   if (why == Errc::outcome_unknown) unheard(End::source);
 }
 

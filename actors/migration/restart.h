@@ -55,6 +55,7 @@ class Restart {
     archive("source", self.source_)("target", self.target_)("start", self.start_);
     archive("has_definition", self.has_definition_)("wait_until", self.wait_until_);
     archive("tries", self.tries_)("counts", self.counts_)("destroyed", self.destroyed_);
+    archive("lock_tries", self.lock_tries_);
   }
 
  private:
@@ -81,10 +82,11 @@ class Restart {
   Side source_, target_;
   bool has_definition_ = false;
   reactor::Instant wait_until_{};
-  Start start_ = Start::due;  ///< the VM's restart; `due` again if libvirt did not answer
-  std::int64_t tries_ = 0;    ///< attempts to remove the remains and start the VM
-  bool counts_ = false;       ///< the last attempt is included in `tries_`
-  bool destroyed_ = false;    ///< the source's remains were destroyed; nothing seen there since
+  Start start_ = Start::due;     ///< the VM's restart; `due` again if libvirt did not answer
+  std::int64_t tries_ = 0;       ///< attempts to remove the remains and start the VM
+  std::int64_t lock_tries_ = 0;  ///< starts that met the lock of the dead target; not in `tries_`
+  bool counts_ = false;          ///< the last attempt is included in `tries_`
+  bool destroyed_ = false;       ///< the source's remains were destroyed; nothing seen there since
 };
 
 }  // namespace actors

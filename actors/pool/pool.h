@@ -51,13 +51,15 @@ enum class StartStep {
   wanted,   ///< its host may still sleep
   checked,  ///< its host is awake, and the other hosts were asked once more
   no_room,  ///< other VMs have to leave first
+  locked,   ///< the storage has refused the lock of a disk; the start is repeated
   ordered,  ///< libvirt starts it
-  late,     ///< libvirt has not answered in time
+  late,     ///< the connection to libvirt ended before its answer
   started   ///< libvirt says that it runs, but no poll has shown it yet
 };
 constexpr auto names(StartStep) {
   using namespace std::string_view_literals;
-  return std::array{"wanted"sv, "checked"sv, "no_room"sv, "ordered"sv, "late"sv, "started"sv};
+  return std::array{"wanted"sv,  "checked"sv, "no_room"sv, "locked"sv,
+                    "ordered"sv, "late"sv,    "started"sv};
 }
 
 enum class StartKind {
@@ -75,10 +77,13 @@ struct Start {
   Kib memory{};  ///< maximum; 0: not known yet
   StartKind kind = StartKind::start;
   StartStep step = StartStep::wanted;
-  reactor::Instant until{};  ///< time limit of checked, no_room, late and started
+  reactor::Instant until{};  ///< time limit of the step
+  std::optional<reactor::Instant> locked_since{};
+  std::optional<Reason> waits{};  ///< what people were last told
   static void fields(auto& archive, auto& self) {
     archive("name", self.name)("memory_kib", self.memory)("kind", self.kind);
-    archive("step", self.step)("until", self.until);
+    archive("step", self.step)("until", self.until)("locked_since", self.locked_since);
+    archive("waits", self.waits);
   }
 };
 

@@ -112,11 +112,11 @@ class Hypervisor : public Migrator {
 
   /// Acts on one domain. Errors: refused (the domain is not there, or its state does not
   /// allow the action), unreachable, outcome_unknown. A start may take minutes, and its error may
-  /// also be busy: somebody else has the lock of a disk.
+  /// also be `locked`, for a disk.
   virtual void act(const ActCall& call, Done<reactor::Unit> done) = 0;
 
   /// Starts a domain from its XML. Errors: refused (it is there already, or can't be
-  /// started), busy (as for act()), unreachable, outcome_unknown.
+  /// started), locked, unreachable, outcome_unknown.
   virtual void start(const HostId& host, const std::string& xml, Definition definition,
                      Done<reactor::Unit> done) = 0;
 };

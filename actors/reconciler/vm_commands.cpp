@@ -17,6 +17,11 @@ constexpr Duration kStartTakes{120'000};  // a busy host may need long for a lar
 constexpr Duration kLeavesWithin{15'000};
 // How long a start waits for a connected host to say whether it has the VM.
 constexpr Duration kAnswersWithin{30'000};
+constexpr Duration kUsualStart{5'000};  // people are told of a start that takes longer
+
+constexpr const char* kLockAdvice =
+    "a disk is locked; check that the VM runs nowhere, and that no other VM or program uses the "
+    "disk; an NFSv3 server keeps a dead host's locks until one of them restarts; ";
 
 bool is_starting(const Host& host) {
   return std::ranges::any_of(host.to_start,
@@ -56,11 +61,12 @@ void VmCommands::take(const input::StartAsked& event) {
 void VmCommands::want(const HostId& on, const VmId& vm, const Start& start) {
   Host* host = pool_.find(on);
   if (!host) return;
-  host->to_start.try_emplace(vm, start);
+  Start& known = host->to_start.try_emplace(vm, start).first->second;
   context_.touch_use(*host);
   say(*host, vm,
       {.code = start.kind == StartKind::autostart ? ReasonCode::autostart_begun
                                                   : ReasonCode::start_asked});
+  if (known.waits) say(*host, vm, *known.waits);  // somebody has repeated the command
 }
 
 // Asks every connected host whether the VM runs there. Somebody may be starting it with `virsh
@@ -86,16 +92,34 @@ void VmCommands::go_on(Host& host) {
   const HostState state = host.actor.state();
   const bool comes =
       state == HostState::asleep || state == HostState::waking || state == HostState::suspending;
-  if (host.to_start.empty() || (comes && !host.actor.in_maintenance())) return;
   const std::map<VmId, Start> all = host.to_start;
-  for (const auto& [vm, start] : all)
-    if (start.step > StartStep::ordered) {
-      check_started(host, vm, start);
+  for (const auto& [vm, before] : all) {
+    Start& start = host.to_start.at(vm);
+    if (comes && !host.actor.in_maintenance()) {
+      wait(host, vm, {ReasonCode::start_awaits_host});
+    } else if (start.step > StartStep::ordered) {
+      check_started(host, vm, before);
+    } else if (start.step >= StartStep::locked && context_.now < start.until) {
+      context_.queue.set_deadline(host, start.until);
+    } else if (start.step == StartStep::ordered) {
+      wait(host, vm, {ReasonCode::start_slow});
     } else if (!is_starting(host)) {
-      step(host, vm, host.to_start.at(vm));
-    } else if (start.step == StartStep::checked) {
-      host.to_start.at(vm).step = StartStep::wanted;  // the check is too old when its turn comes
+      step(host, vm, start);
+    } else {
+      if (start.step == StartStep::checked) start.step = StartStep::wanted;  // too old by then
+      wait(host, vm, {ReasonCode::start_queued});
     }
+  }
+}
+
+// Says each wait once. The attempts during the wait for a lock are a part of that wait.
+void VmCommands::wait(Host& host, const VmId& vm, Reason why) {
+  Start& start = host.to_start.at(vm);
+  const bool is_attempt =
+      why.code == ReasonCode::start_slow || why.code == ReasonCode::start_queued;
+  if (start.locked_since && is_attempt) return;
+  why.about = host.name().text;
+  if (std::exchange(start.waits, why) != why) say(host, vm, std::move(why));
 }
 
 // Somebody else may have started the VM since the operator asked, or removed its saved memory. A
@@ -104,10 +128,14 @@ void VmCommands::step(Host& host, const VmId& vm, Start& start) {
   if (host.actor.in_maintenance()) return refuse(host, vm, "the host is in maintenance");
   if (host.actor.state() != HostState::awake || !host.actor.connected())
     return refuse(host, vm, "the host does not answer");
+  if (start.step == StartStep::locked) start.step = StartStep::wanted;
   if (const auto other = may_run_on(pool_, vm, start.kind)) {
     if (!is_asked(pool_, *other, vm)) return refuse(host, vm, why_it_may_run(pool_, vm, *other));
     if (start.step == StartStep::checked) return wait_for_answer(host, vm, start, *other);
-    if (!pool_.hosts.at(*other).actor.connected()) return;
+    const bool boots = !pool_.hosts.at(*other).actor.connected();
+    if (boots && start.step != StartStep::no_room)
+      wait(host, vm, {.code = ReasonCode::start_awaits_other, .detail = other->text});
+    if (boots) return;
   }
   const std::string why =
       start.step == StartStep::checked ? why_not_boot(pool_, host, vm, start.kind) : "";
@@ -156,11 +184,13 @@ void VmCommands::wait_for_room(Host& host, const VmId& vm, Start& start) {
                   "the host has too little free memory, and nemuri cannot make room; stop another "
                   "VM or program there");
   }
-  if (first) say(host, vm, {.code = ReasonCode::start_needs_room});
+  wait(host, vm, {ReasonCode::start_needs_room});
 }
 
 void VmCommands::command(const Host& host, const VmId& vm, Start& start) {
   start.step = StartStep::ordered;
+  start.until = context_.now + kUsualStart;
+  if (!start.locked_since) start.waits.reset();
   if (start.kind == StartKind::create) return context_.ask(effect::Create{host.name(), vm});
   context_.ask(effect::Act{{host.name(), vm, DomainAct::start, start.name}});
 }
@@ -180,6 +210,7 @@ void VmCommands::take(const input::ActDone& event) {
 
 void VmCommands::answered(Host& host, const VmId& vm,
                           const std::optional<input::Failure>& failure) {
+  if (failure && failure->code == reactor::Errc::locked) return wait_for_lock(host, vm, *failure);
   if (failure && failure->code != reactor::Errc::outcome_unknown) {
     // Somebody may have moved the VM's definition unnoticed, so ask all hosts.
     for (const auto& [id, other] : pool_.hosts)
@@ -190,6 +221,20 @@ void VmCommands::answered(Host& host, const VmId& vm,
   start.step = failure ? StartStep::late : StartStep::started;
   start.until = context_.now + kStartTakes;
   context_.may_run(vm, host);
+}
+
+// An autostart has its own retries, and would delay the other VMs of its host.
+void VmCommands::wait_for_lock(Host& host, const VmId& vm, const input::Failure& failure) {
+  Start& start = host.to_start.at(vm);
+  if (!start.locked_since) start.locked_since = context_.now;
+  const reactor::Instant end = *start.locked_since + kLockLasts;
+  if (start.kind == StartKind::autostart || context_.now >= end)
+    return refuse(host, vm, kLockAdvice + in_quotes(failure.detail));
+  start.step = StartStep::locked;
+  start.until = context_.now + kLockRetry;
+  wait(host, vm,
+       {.code = ReasonCode::start_locked, .values = {kLockLasts.count()}, .clears_at = end});
+  context_.touch(host);
 }
 
 void VmCommands::check_started(Host& host, const VmId& vm, const Start& start) {
@@ -203,6 +248,7 @@ void VmCommands::check_started(Host& host, const VmId& vm, const Start& start) {
   } else if (context_.now >= start.until) {
     refuse(host, vm, "libvirt has not started it in time, and still may");
   } else {
+    if (start.step == StartStep::late) wait(host, vm, {ReasonCode::start_slow});
     context_.queue.set_deadline(host, start.until);
   }
 }

@@ -34,6 +34,8 @@ class VmCommands {
   bool has_room(const Host& host, const Start& start) const;
   void ask_hosts(const VmId& vm);
   void step(Host& host, const VmId& vm, Start& start);
+  void wait(Host& host, const VmId& vm, Reason why);
+  void wait_for_lock(Host& host, const VmId& vm, const input::Failure& failure);
   void wait_for_answer(Host& host, const VmId& vm, Start& start, const HostId& other);
   void wait_for_room(Host& host, const VmId& vm, Start& start);
   void command(const Host& host, const VmId& vm, Start& start);

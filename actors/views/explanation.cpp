@@ -68,6 +68,18 @@ class Explanation {
     return whole(vm.name, name_of(actor.state()), actor.since());
   }
 
+  Json of(const InactiveVm& vm) {
+    const auto waits = why_not_yet(pool_, vm);
+    const std::string why = why_not_start(pool_, vm);
+    if (waits) say("now", *waits);
+    if (!why.empty()) say(vm.host.text, "cannot start it now: " + why);
+    if (!waits && why.empty())
+      say(vm.host.text, "defines it; type `nemuri start " + vm_word(vm.name, vm.id) + "`");
+    Json out = whole(vm.name, vm.defined ? "shut_off" : "incomplete", now_);
+    out.erase("for_ms");
+    return out;
+  }
+
   Result<Destination> destination(const VmId& id, const HostId& wanted) const {
     const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
     if (reconciler_.pool_state() == PoolState::paused)
@@ -235,6 +247,17 @@ Result<VmId> find_vm(const Pool& pool, const std::string& name) {
 
 }  // namespace
 
+Result<InactiveVm> find_inactive(const Pool& pool, const std::string& name) {
+  const auto uuid = VmId::parse(name);
+  auto found = inactive_vms(pool);
+  std::erase_if(found, [&](const auto& vm) { return uuid ? vm.id != *uuid : vm.name != name; });
+  if (found.empty())
+    return Error{Errc::refused, "no VM '" + name + "' is shut off; see nemuri status"};
+  if (std::ranges::any_of(found, [&](const auto& other) { return other.id != found.front().id; }))
+    return several(name);
+  return found.front();
+}
+
 Result<VmId> vm_to_stop(const Pool& pool, const std::string& name) {
   const auto uuid = VmId::parse(name);
   for (const auto& [id, vm] : pool.vms)
@@ -267,8 +290,9 @@ Result<Json> explanation_of(Instant now, const Reconciler& reconciler, const std
   if (const auto host = pool.hosts.find(HostId{name}); host != pool.hosts.end())
     return Explanation{now, reconciler}.of(host->second);
   const auto vm = find_vm(pool, name);
-  if (!vm.ok()) return vm.error();
-  return Explanation{now, reconciler}.of(vm.value(), pool.vms.at(vm.value()));
+  if (vm.ok()) return Explanation{now, reconciler}.of(vm.value(), pool.vms.at(vm.value()));
+  const auto off = find_inactive(pool, name);
+  return off.ok() ? Result{Explanation{now, reconciler}.of(off.value())} : vm.error();
 }
 
 Result<Destination> destination_of(Instant now, const Reconciler& reconciler, const std::string& vm,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "actors/reconciler/reconciler.h"
+#include "actors/views/status.h"
 
 namespace actors {
 
@@ -28,5 +29,8 @@ reactor::Result<Destination> destination_of(reactor::Instant now, const Reconcil
 /// Errors: refused.
 reactor::Result<HostId> host_for(const Pool& pool, const ports::VmRequirements& vm,
                                  const HostId& host);
+
+/// The VM with this name or UUID that runs nowhere. Errors: refused.
+reactor::Result<InactiveVm> find_inactive(const Pool& pool, const std::string& name);
 
 }  // namespace actors

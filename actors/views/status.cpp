@@ -185,14 +185,29 @@ void add_manual_migrations(const Pool& pool, Json& out) {
     }
 }
 
-Json inactive_status(const Pool& pool, const InactiveVm& vm) {
+Json inactive_status(Instant now, const Pool& pool, const InactiveVm& vm) {
   Json out{{"id", vm.id.text()}, {"name", vm.name}, {"host", vm.host.text}};
   out["state"] = vm.defined ? "shut_off" : "incomplete";
+  if (const auto waits = why_not_yet(pool, vm)) out["waits"] = wait_of(now, *waits);
   if (const std::string why = why_not_start(pool, vm); !why.empty())
     out["why_not"] = why;
   else
     out["start"] = "nemuri start " + (vm.defined->named ? vm_word(vm.name, vm.id) : vm.id.text());
   return out;
+}
+
+// No host defines the VM of `nemuri create` before it starts.
+void add_new_vms(Instant now, const Pool& pool, Json& out) {
+  for (const Host* host : pool.in_order())
+    for (const auto& [id, start] : host->to_start) {
+      if (pool.vms.contains(id) || last_host_of(pool.inventory.at(id))) continue;
+      const InactiveVm vm{id, start.name, host->name(), std::nullopt};
+      out.push_back({{"id", id.text()},
+                     {"name", start.name},
+                     {"host", host->name().text},
+                     {"state", "shut_off"},
+                     {"waits", wait_of(now, why_not_yet(pool, vm).value())}});
+    }
 }
 
 Json alert_status(Instant now, const Alert& alert) {
@@ -228,6 +243,15 @@ std::string why_not_start(const Pool& pool, const InactiveVm& vm) {
           ? " has a part of its migration, and another host may have the rest"
           : " has a copy of it that is starting or incomplete, and no other host shows the rest";
   return vm.host.text + what + type_recover(vm.name, vm.id);
+}
+
+std::optional<Reason> why_not_yet(const Pool& pool, const InactiveVm& vm) {
+  const Host& host = pool.hosts.at(vm.host);
+  if (const auto start = host.to_start.find(vm.id); start != host.to_start.end())
+    return start->second.waits.value_or(
+        Reason{.code = ReasonCode::start_begun, .about = vm.host.text});
+  if (!host.autostart.pending.contains(vm.id)) return std::nullopt;
+  return Reason{.code = ReasonCode::autostart_pending, .about = vm.host.text};
 }
 
 Json wait_of(Instant now, const Reason& reason) {
@@ -268,7 +292,8 @@ Json status_of(Instant now, const Reconciler& reconciler) {
   for (const Host* host : pool.in_order())
     out["hosts"].push_back(host_status(now, pool, *host));
   for (const InactiveVm& vm : inactive_vms(pool))
-    out["shut_off"].push_back(inactive_status(pool, vm));
+    out["shut_off"].push_back(inactive_status(now, pool, vm));
+  add_new_vms(now, pool, out["shut_off"]);
   for (const auto& [id, vm] : pool.vms)
     out["vms"].push_back(vm_status(now, reconciler, id, vm));
   for (const auto& [id, migration] : pool.migrations)

@@ -23,6 +23,8 @@ struct InactiveVm {
 };
 std::vector<InactiveVm> inactive_vms(const Pool& pool);
 std::string why_not_start(const Pool& pool, const InactiveVm& vm);
+/// What the start of the VM waits for. None: nemuri is not about to start it.
+std::optional<Reason> why_not_yet(const Pool& pool, const InactiveVm& vm);
 
 /// Returns why something waits, as JSON: {"code":..,"why":..,"clears_in_ms":..}
 Json wait_of(reactor::Instant now, const Reason& reason);

@@ -337,7 +337,7 @@ Errc why_not_started(const Conn& conn, const Fault& fault) {
   const auto says = [&](const char* words) { return fault.text.find(words) != std::string::npos; };
   const bool locked = fault.code == VIR_ERR_RESOURCE_BUSY ||
                       says("Is another process using the image") || says("Failed to lock byte");
-  return locked ? Errc::busy : Errc::refused;
+  return locked ? Errc::locked : Errc::refused;
 }
 
 /// Handles every DomainAct except switch_over.

@@ -52,7 +52,9 @@ struct World::Run final : drivers::sim::AgentOutlet {
       if (stops(call.act)) return answer(Unit{});  // no guest reacts
       if (call.act != DomainAct::start) return PortsOfOneStart::act(call, answer);
       const Duration takes = run.hosts[call.host].start_takes;
-      if (takes > 10s)
+      if (run.vms[call.vm].locked)
+        return run.loop.after(takes, [=] { answer(Error{Errc::locked, "Failed to get lock"}); });
+      if (run.hosts[call.host].loses_start_call)
         run.loop.after(10s, [late = std::exchange(answer, [](const auto&) {})] {
           late(Error{Errc::outcome_unknown, "no answer"});
         });

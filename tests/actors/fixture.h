@@ -21,7 +21,8 @@ struct HostQuirks {
   std::vector<std::string> machines{"pc"};  ///< that its QEMU knows
   std::int64_t libvirt_version = 9'000'000;
   bool tells_power = true, answers_inspections = true;
-  actors::Duration start_takes = 2s;  ///< of a VM; the call gives up after 10 s
+  actors::Duration start_takes = 2s;  ///< of a VM
+  bool loses_start_call = false;      ///< the connection of a start ends after 10 s
 };
 
 struct VmQuirks {
@@ -30,6 +31,7 @@ struct VmQuirks {
   std::vector<std::string> labels;
   bool console_open = false;
   bool hidden = false;  ///< from its host's samples
+  bool locked = false;  ///< the storage refuses the lock of its disk
 };
 
 class World {

@@ -301,12 +301,13 @@ TEST_CASE("manual: old saved memory was removed, which libvirt does not report: 
   CHECK(world.run_until([&] { return !world.place("a").empty(); }, 10s));
 }
 
-TEST_CASE("manual: libvirt needs long for a start: that is no failure, unless it never ends") {
+TEST_CASE("manual: the answer to a start is lost: that is no failure, unless it never ends") {
   World world = with_active_vm();
   world.shut_off("a");
   world.run(1s);
   const auto off = [&] { return status(world)["shut_off"][0]; };
   world.host("s1").start_takes = 1min;
+  world.host("s1").loses_start_call = true;
   SUBCASE("it ends") {}
   SUBCASE("it never ends") {
     world.host("s1").start_takes = 24h;

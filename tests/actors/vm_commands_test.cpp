@@ -14,7 +14,7 @@ constexpr Kib kTwoGib{2 * 1024 * 1024};
 
 /// Each host has room for two VMs. `a` and `b` run on h1, and the other hosts sleep.
 World small_hosts(int hosts, std::vector<VmRule> rules = {}) {
-  Settings settings{.policy = "pack", .rules = std::move(rules)};
+  Settings settings{.rules = std::move(rules)};
   settings.power.wake_test = WakeTestMode::off;
   for (int n = 1; n <= hosts; ++n)
     settings.hosts.push_back({.name = {"h" + std::to_string(n)}, .wake_methods = {"wol"}});
@@ -226,4 +226,71 @@ TEST_CASE(
   REQUIRE(listed.size() == 1);
   CHECK(listed[0]["name"] == "a");
   CHECK(listed[0].value("why_not", "").starts_with("h1 has a copy of it"));
+}
+
+namespace {
+
+/// What the status and `nemuri explain` say about `c`. Both must agree.
+std::string c_waits(const World& world) {
+  const std::string why = status_of(world.now(), world.reconciler())["shut_off"][0]["waits"]["why"];
+  CHECK(explanation_of(world.now(), world.reconciler(), "c").value()["lines"][0]["why"] == why);
+  return why;
+}
+
+World with_room_for_c() {
+  World world = small_hosts(2);
+  world.stop("b");
+  world.define("c", "h1");
+  world.run(1s);
+  return world;
+}
+
+}  // namespace
+
+TEST_CASE("start: waits for the lock of a dead host, and says so once") {
+  World world = with_room_for_c();
+  world.vm("c").locked = true;
+  world.host("h1").start_takes = 12s;
+  world.give(input::StartAsked{vm_id("c"), {"h1"}});
+  world.run(90s);
+  CHECK(c_waits(world).starts_with("waits up to 6 min 0 s for the lock of a disk"));
+  world.vm("c").locked = false;
+  world.run(40s);
+  CHECK(world.place("c") == "h1");
+  CHECK(world.count("c", ReasonCode::start_locked) == 1);
+  CHECK(world.count("c", ReasonCode::start_slow) == 1);
+  world.check_replays();
+}
+
+TEST_CASE("start: a lock that stays ends the start with libvirt's words, and delays no other VM") {
+  World world = with_room_for_c();
+  world.define("d", "h1", 0);
+  world.run(1s);
+  world.vm("c").locked = true;
+  for (const char* vm : {"c", "d"})
+    world.give(input::StartAsked{vm_id(vm), {"h1"}});
+  world.run(30s);
+  CHECK(world.place("d") == "h1");
+  world.run(6min);
+  CHECK(world.changes("c").back().reason.code == ReasonCode::not_started);
+  CHECK(world.changes("c").back().reason.detail.ends_with("\"Failed to get lock\""));
+}
+
+TEST_CASE("start: says that it waits for another host that boots") {
+  World world = with_room_for_c();
+  world.fail("h2", FaultKind::wake_never);
+  world.give(input::HostWanted{{"h2"}});
+  world.give(input::StartAsked{vm_id("c"), {"h1"}});
+  world.run(20s);
+  CHECK(c_waits(world).starts_with("waits until h2 is awake, and shows"));
+  CHECK(world.count("c", ReasonCode::start_awaits_other) == 1);
+}
+
+TEST_CASE("create: the status shows the new VM while its host boots") {
+  World world = small_hosts(2);
+  world.fail("h2", FaultKind::wake_never);
+  REQUIRE(create(world, "c") == "h2");
+  const Json vm = status_of(world.now(), world.reconciler())["shut_off"][0];
+  CHECK(vm["name"] == "c");
+  CHECK(vm["waits"]["why"] == "waits until h2 is awake");
 }

@@ -228,13 +228,9 @@ Requests::Answer Requests::start(const Request& request) {
       return Error{Errc::refused, "a VM '" + name + "' runs or migrates on " +
                                       vm.actor.host().text + "; see nemuri explain " +
                                       actors::shell_word(name)};
-  auto found = actors::inactive_vms(pool);
-  std::erase_if(found, [&](const auto& vm) { return uuid ? vm.id != *uuid : vm.name != name; });
-  if (found.empty())
-    return Error{Errc::refused, "no VM '" + name + "' is shut off; see nemuri status"};
-  const actors::InactiveVm& vm = found.front();
-  if (std::ranges::any_of(found, [&](const auto& other) { return other.id != vm.id; }))
-    return Error{Errc::refused, "several VMs have the name '" + name + "'; give the UUID"};
+  const auto found = actors::find_inactive(pool, name);
+  if (!found.ok()) return found.error();
+  const actors::InactiveVm& vm = found.value();
   if (!vm.defined || !actors::may_try_start(pool, *vm.defined->last, vm.id))
     return Error{Errc::refused, actors::as_name(vm.name) + " is defined on " + vm.host.text +
                                     ", but not started: " + actors::why_not_start(pool, vm)};

@@ -158,9 +158,10 @@ void print_shut_off(const Json& status) {
   fmt::print("\n{:<20}{:<14}TO START IT{}\n", "SHUT OFF", "HOST",
              in_cloud ? "" : " (if you saved it to a file: virsh restore FILE)");
   for (const Json& vm : vms)
-    fmt::print(
-        "{:<19} {:<13} {}\n", shown_name(vm), vm.value("host", ""),
-        vm.contains("why_not") ? "not now: " + vm.value("why_not", "") : vm.value("start", ""));
+    fmt::print("{:<19} {:<13} {}\n", shown_name(vm), vm.value("host", ""),
+               vm.contains("waits")     ? reason_text(vm["waits"])
+               : vm.contains("why_not") ? "not now: " + vm.value("why_not", "")
+                                        : vm.value("start", ""));
 }
 
 void print_migrations(const Json& status) {
@@ -278,8 +279,8 @@ int explain(const StatusOptions& options) {
   if (!answer.ok()) return fail("explain", answer.error().detail);
   const Json& all = answer.value();
   if (options.json) return print_as_json(all);
-  fmt::print("{}: {} for {}\n", shown_name(all), all.value("state", ""),
-             age_text(all.value("for_ms", std::int64_t{0})));
+  fmt::print("{}: {}{}\n", shown_name(all), all.value("state", ""),
+             all.contains("for_ms") ? " for " + time_of(all, "for_ms") : "");
   std::size_t wide = 0;
   for (const Json& line : all["lines"])
     wide = std::max(wide, actors::as_name(line.value("about", "")).size() + 2);

@@ -19,7 +19,7 @@ class Executor {
   /// Wakes the hosts, looks again, and acts only if it finds the same. `progress` must stay valid
   /// until it is over.
   void begin(Question question, Findings confirmed, Progress& progress);
-  /// Takes each line of the tail, to learn why a start failed.
+  /// Takes each line of the tail, to learn what a start waits for, and why it failed.
   void note(const actors::Change& change);
 
  private:
