@@ -27,12 +27,14 @@ bool Moves::use_policy() {
 // Inputs come before the turn measures its hosts, and the target may have changed in the last one.
 void Moves::take(const input::MoveAsked& event) {
   if (!pool_.vms.contains(event.vm)) return;
-  if (const Host* target = pool_.find(event.to))
-    vms_.tell_admission(event.to, pool_.measure(*target));
+  const Host* target = pool_.find(event.to);
+  if (target) vms_.tell_admission(event.to, pool_.measure(*target));
   vms_.tell_admission(
       event.to,
       Asked{event.vm, pool_.need_of(event.vm), Motive::asked, {.code = moved_by_command}});
   const VmActor& vm = pool_.vms.at(event.vm).actor;
+  if (vm.state() != VmState::resting && target && !target->actor.answers())
+    context_.report(event.vm, vm.host(), {.code = awaits_host, .about = event.to.text});
   if (vm.state() != VmState::resting) return;
   const Reason refused{.code = host_unusable, .about = event.to.text};
   context_.report(event.vm, vm.host(), refused);

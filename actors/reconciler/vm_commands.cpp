@@ -96,7 +96,7 @@ void VmCommands::go_on(Host& host) {
   for (const auto& [vm, before] : all) {
     Start& start = host.to_start.at(vm);
     if (comes && !host.actor.in_maintenance()) {
-      wait(host, vm, {ReasonCode::start_awaits_host});
+      wait(host, vm, {ReasonCode::awaits_host});
     } else if (start.step > StartStep::ordered) {
       check_started(host, vm, before);
     } else if (start.step >= StartStep::locked && context_.now < start.until) {

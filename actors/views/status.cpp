@@ -128,6 +128,9 @@ Json vm_status(Instant now, const Reconciler& reconciler, const VmId& id, const 
   else if (const auto left = superseded_on(pool.inventory.at(id)))
     out["waits"] = {{"why", "an incomplete copy is left on " + left->text +
                                 "; if it stays, nemuri tail says what to do"}};
+  else if (const auto target = pool.hosts.find(vm.actor.target());
+           target != pool.hosts.end() && target->second.actor.state() != HostState::awake)
+    out["waits"] = wait_of(now, {.code = ReasonCode::awaits_host, .about = target->first.text});
   else if (const auto reason = vm.actor.waits(now))
     out["waits"] = wait_of(now, *reason);
   else if (known && host->second.actor.in_maintenance() && vm.last_error)

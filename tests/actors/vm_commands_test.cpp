@@ -294,3 +294,13 @@ TEST_CASE("create: the status shows the new VM while its host boots") {
   CHECK(vm["name"] == "c");
   CHECK(vm["waits"]["why"] == "waits until h2 is awake");
 }
+
+TEST_CASE("migrate: says that it waits for its target's boot") {
+  World world = small_hosts(2);
+  world.fail("h2", FaultKind::wake_never);
+  world.give(input::MoveAsked{vm_id("a"), {"h2"}});
+  world.run(5s);
+  CHECK(to_text(world.changes("a").back().reason) == "waits until h2 is awake");
+  const Json status = status_of(world.now(), world.reconciler(), {}, {vm_id("a")});
+  CHECK(status["vms"][0]["waits"]["why"] == "waits until h2 is awake");
+}
