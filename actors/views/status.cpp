@@ -51,10 +51,11 @@ Json host_status(Instant now, const Pool& pool, const Host& host) {
   out["state"] = name_of(host.actor.state());
   out["for_ms"] = age(now, host.actor.since());
   out["capacity_mcores"] = pool.capacity(host).count;
-  add_load(out, host.load.average(pool.settings));
-  out["cpu_wait_mcores"] = host.load.cpu_wait().count;
+  const bool is_awake = host.actor.state() == HostState::awake;  // otherwise its samples are old
+  if (is_awake) add_load(out, host.load.average(pool.settings));
+  out["cpu_wait_mcores"] = is_awake ? host.load.cpu_wait().count : 0;
   add_io(out, host, host.load.io());
-  if (const auto pct = pool.load_pct(host)) out["load_pct"] = *pct;
+  if (const auto pct = pool.load_pct(host); pct && is_awake) out["load_pct"] = *pct;
   out["memory_kib"] = host.actor.info() ? host.actor.info()->memory.count : 0;
   out["allocated_kib"] = host.use.memory.count;
   out["memory_used_kib"] = pool.memory_of(host).count;

@@ -1,5 +1,8 @@
 // Servers without S3, with default settings: they shut down in 30 s, and boot for minutes.
+#include <nlohmann/json.hpp>
+
 #include "actors/policy/growth.h"
+#include "actors/views/status.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -397,4 +400,14 @@ TEST_CASE("poweroff: `nemuri wake` during the first test delays the test of the 
   CHECK_FALSE(world.run_until([&] { return world.state("s1") == HostState::suspending; }, 599s));
   CHECK(world.count("s1", wake_test_passed) == 1);
   CHECK(world.run_until([&] { return world.count("s1", alarm_works) == 1; }, 20min));
+}
+
+TEST_CASE("poweroff: the status shows no load for a host that is off") {
+  Settings settings = of_servers(1);
+  settings.power.idle_before_sleep = 1min;
+  const World world = at_night(settings);
+  const Json hosts = status_of(world.now(), world.reconciler())["hosts"];
+  CHECK(hosts[0].contains("load_pct"));
+  CHECK_FALSE(hosts[1].contains("load_pct"));
+  CHECK_FALSE(hosts[1].contains("cpu_mcores"));
 }

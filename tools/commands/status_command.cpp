@@ -65,8 +65,7 @@ std::string reason_text(const Json& wait) {
 std::string waits(const Json& in) {
   constexpr std::int64_t kLeastMcores = 50;
   std::string out = in.contains("waits") ? reason_text(in["waits"]) : "";
-  const bool sleeps = in.value("state", "") == "asleep";
-  if (sleeps || in.value("cpu_wait_mcores", std::int64_t{0}) < kLeastMcores) return out;
+  if (in.value("cpu_wait_mcores", std::int64_t{0}) < kLeastMcores) return out;
   return cores(in, "cpu_wait_mcores") + " more cores" + (out.empty() ? "" : "; " + out);
 }
 
