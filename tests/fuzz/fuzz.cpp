@@ -154,8 +154,8 @@ vms:
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
   experiments::Simulation run{scenario, {.journal = false}};
   const actors::EnergyBooks books{{}};
-  commands::Requests requests{run.loop(), run.controller(), books,
-                              [] { return actors::Json::object(); }, "/proc/no-file-for-pauses"};
+  commands::Requests requests{run.loop(), run.controller(), books, [](actors::Json&) {},
+                              "/proc/no-file-for-pauses"};
   std::istringstream lines{std::string{text}};
   std::string line;
   for (int i = 0; i < 10 && std::getline(lines, line); ++i) {

@@ -62,12 +62,12 @@ bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Insta
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   const actors::EnergyBooks& books, std::function<Json()> peers,
+                   const actors::EnergyBooks& books, std::function<void(Json&)> complete_status,
                    std::string pause_file)
     : loop_(loop),
       controller_(controller),
       books_(books),
-      peers_(std::move(peers)),
+      complete_status_(std::move(complete_status)),
       pause_file_(std::move(pause_file)) {
   continue_pause();
 }
@@ -117,7 +117,7 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
 
 Requests::Answer Requests::status() const {
   Json out = actors::status_of(loop_.now(), controller_.reconciler());
-  out.update(peers_());
+  complete_status_(out);
   return out;
 }
 

@@ -11,10 +11,10 @@ namespace commands {
 
 class Requests {
  public:
-  /// `peers`: gives Peers::view() for the status. `pause_file`: where earlier versions saved the
-  /// pause.
+  /// `complete_status`: adds what the controller's core does not know. `pause_file`: where earlier
+  /// versions saved the pause.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyBooks& books, std::function<actors::Json()> peers,
+           const actors::EnergyBooks& books, std::function<void(actors::Json&)> complete_status,
            std::string pause_file);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
@@ -42,7 +42,7 @@ class Requests {
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyBooks& books_;
-  std::function<actors::Json()> peers_;
+  std::function<void(actors::Json&)> complete_status_;
   std::string pause_file_;
   bool changed_ = false;
 };

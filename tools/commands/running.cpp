@@ -71,7 +71,12 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
       page_(loop, node.web_address(), controller_, energy_, dry_run_, node.peers(),
             !options_.simulate.empty()),
       requests_(
-          loop, controller_, energy_.books(), [&node] { return node.peers().view(); },
+          loop, controller_, energy_.books(),
+          [this](actors::Json& status) {
+            status.update(node_.peers().view());
+            for (const actors::Json& vm : recover_.unrecovered())
+              status["shut_off"].push_back(vm);
+          },
           config_.drivers.state_dir + "/pause") {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
 
 namespace recover {
@@ -77,6 +78,26 @@ Service::Service(reactor::Scheduler& loop, actors::Controller& controller, actor
 
 void Service::tick(reactor::Duration wall) {
   if (!tools_.controller.reconciler().blind()) keeper_.tick(tools_.loop.now(), wall, tools_.pool());
+}
+
+Json Service::unrecovered() const {
+  const actors::Pool& pool = tools_.pool();
+  Json out = Json::array();
+  for (const auto& [vm, kept] : definitions_.all()) {
+    const auto host = pool.hosts.find(kept.host);
+    if (!kept.runs || host == pool.hosts.end() || !host->second.actor.record().is_dead()) continue;
+    const auto starts_it = [id = vm](const auto& one) { return one.second.to_start.contains(id); };
+    if (pool.vms.contains(vm) || last_host_of(pool.inventory.at(vm)) ||
+        std::ranges::any_of(pool.hosts, starts_it))
+      continue;
+    out.push_back({{"id", vm.text()},
+                   {"name", kept.name},
+                   {"host", kept.host.text},
+                   {"state", "shut_off"},
+                   {"why_not", "it ran on " + kept.host.text + ", which is dead" +
+                                   actors::type_recover(kept.name, vm)}});
+  }
+  return out;
 }
 
 std::optional<std::string> Service::answer(const std::string& text) {

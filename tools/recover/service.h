@@ -19,6 +19,8 @@ class Service {
   void note(const actors::Change& change) { executor_.note(change); }
   /// Takes and returns a line of JSON. None: the request is not for `nemuri recover`.
   std::optional<std::string> answer(const std::string& text);
+  /// The VMs that ran on a dead host, and that no host has since. As `shut_off` in the status.
+  actors::Json unrecovered() const;
 
  private:
   struct Request;
