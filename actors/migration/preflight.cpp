@@ -133,8 +133,7 @@ ports::ResourceStatus without_useless_taint(const Move& move, ports::ResourceSta
 // A cloud connects ports and volumes on the target when the migration begins, and checks the rest
 // itself. But nemuri does not let it copy a local disk, which takes far longer than a plan expects.
 bool is_left_to_cloud(const Move& move, const ports::ResourceStatus& status) {
-  return move.by_cloud && !is_firmware(status.resource.kind) &&
-         status.condition != ports::Condition::local_file;
+  return move.by_cloud && !is_firmware(status.resource.kind) && !is_local_file(status.condition);
 }
 
 // A probe has just read the VM's definition. The host info may be older, and has only the blockers.

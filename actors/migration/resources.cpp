@@ -26,8 +26,8 @@ constexpr Problem kNotMounted{"{it} is not on shared storage on {host}",
                               "mount the shared storage on {host}, at the same path"};
 constexpr Problem kOtherData{
     "{it} on {host} is not the same as on the VM's host",
-    "give both hosts the same storage, or equal copies of a read-only file; if it is the same "
-    "storage under another address, {rule}"};
+    "give both hosts the same storage, or equal copies of a read-only file; if you are sure that "
+    "it is the same, {rule}"};
 constexpr Problem kOtherFirmware{"{it} on {host} has another version, and may reject the VM",
                                  "install the same QEMU and firmware packages on all hosts",
                                  Severity::precopy};
@@ -54,6 +54,12 @@ Problem problem_of(Condition condition) {
     case Condition::local_file:
       return {"{it} is a local disk of {host}",
               "put it on storage that all hosts share, such as NFS, GlusterFS or Ceph"};
+    case Condition::exported_file:
+      return {
+          "{host} exports {it} by NFS, but uses it as a local disk, which libvirt does not migrate",
+          "rename the folder on {host}, export it by its new name, and mount that at the old path "
+          "on all hosts, also on {host}; a newer libvirt (Debian 13) also takes the folder as "
+          "`shared_filesystems` in qemu.conf"};
     case Condition::local_device:
       return {"{it} is a local disk of {host}",
               "put it on storage that all hosts share; if all hosts have this very device, {rule}"};
@@ -140,6 +146,12 @@ ResourceStatus status_in(const ports::ProbeResult& result, const Resource& resou
   return found == result.resources.end() ? ResourceStatus{resource, Condition::timeout} : *found;
 }
 
+bool is_same(const ResourceStatus& here, const ResourceStatus& there) {
+  return here.identity == there.identity ||
+         (here.aliases && there.aliases &&
+          std::ranges::find_first_of(*here.aliases, *there.aliases) != here.aliases->end());
+}
+
 // With root_squash, NFS may deny both agents what it allows both QEMUs.
 std::optional<Finding> compare(const Move& move, const ResourceStatus& here, ResourceStatus there) {
   const HostId& target = move.target.host;
@@ -150,7 +162,7 @@ std::optional<Finding> compare(const Move& move, const ResourceStatus& here, Res
   const bool both_denied = there.condition == Condition::denied && here.condition != Condition::ok;
   if (!is_acceptable(move, there) && !both_denied)
     return describe(problem_of(there.condition), there, target);
-  if (here.identity == there.identity)
+  if (is_same(here, there))
     return both_denied && here.resource.writable ? std::optional{describe(kUnproven, there, target)}
                                                  : std::nullopt;
   if (is_firmware(here.resource.kind)) return describe(kOtherFirmware, there, target);

@@ -71,6 +71,7 @@ enum class Condition {
   read_only,      ///< only for a writable resource
   denied,         ///< the agent may not open it; QEMU may still have the right
   local_file,     ///< a writable file that is not on a shared file system
+  exported_file,  ///< a local_file in a folder that its host exports by NFS
   local_device,   ///< a block device that is not known to be on a SAN
   local_network,  ///< a NAT, routed or isolated network
   stp,            ///< a bridge that blocks each new port for a while
@@ -80,14 +81,17 @@ enum class Condition {
   tainted,        ///< QEMU got monitor commands that libvirt does not understand
 };
 constexpr auto names(Condition) {
-  return std::array{
-      "ok"sv,           "missing"sv,    "unavailable"sv,  "timeout"sv,       "read_only"sv,
-      "denied"sv,       "local_file"sv, "local_device"sv, "local_network"sv, "stp"sv,
-      "stale_length"sv, "deleted"sv,    "replaced"sv,     "tainted"sv};
+  return std::array{"ok"sv,           "missing"sv,       "unavailable"sv, "timeout"sv,
+                    "read_only"sv,    "denied"sv,        "local_file"sv,  "exported_file"sv,
+                    "local_device"sv, "local_network"sv, "stp"sv,         "stale_length"sv,
+                    "deleted"sv,      "replaced"sv,      "tainted"sv};
+}
+constexpr bool is_local_file(Condition condition) {
+  return condition == Condition::local_file || condition == Condition::exported_file;
 }
 /// True if no other host can have the same resource.
 constexpr bool is_local(Condition condition) {
-  return condition == Condition::local_file || condition == Condition::local_device ||
+  return is_local_file(condition) || condition == Condition::local_device ||
          condition == Condition::local_network;
 }
 
@@ -99,11 +103,13 @@ struct ResourceStatus {
   /// The part of the host that serves this resource and those of other VMs: the mount point of a
   /// shared file system, a LUN, or see is_backend(). Empty: there is none.
   std::string backend{};
+  /// Further identities. Hosts that reach one storage in different ways have one of them in common.
+  std::optional<std::vector<std::string>> aliases{};
   friend bool operator==(const ResourceStatus&, const ResourceStatus&) = default;
   static void fields(auto& archive, auto& self) {
     Resource::fields(archive, self.resource);
     archive("condition", self.condition)("detail", self.detail)("identity", self.identity);
-    archive("backend", self.backend);
+    archive("backend", self.backend)("aliases", self.aliases);
   }
 };
 

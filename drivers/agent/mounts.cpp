@@ -105,4 +105,12 @@ bool is_shared(const AgentSettings& settings, const Mount& mount, const std::str
                              [&](const std::string& folder) { return is_below(resolved, folder); });
 }
 
+// Each line of the table begins with a folder.
+bool is_exported(const AgentSettings& settings, const std::string& resolved) {
+  std::istringstream table{read_file(settings.nfs_exports).value_or("")};
+  for (std::string folder, rest; table >> folder && std::getline(table, rest);)
+    if (is_below(resolved, unescaped(folder))) return true;
+  return false;
+}
+
 }  // namespace drivers::agent

@@ -36,4 +36,7 @@ Mount mount_of(const AgentSettings& settings, const std::string& resolved);
 /// shared, or `shared_filesystems` in qemu.conf says so.
 bool is_shared(const AgentSettings& settings, const Mount& mount, const std::string& resolved);
 
+/// True if this host's NFS server exports a folder with this resolved path.
+bool is_exported(const AgentSettings& settings, const std::string& resolved);
+
 }  // namespace drivers::agent

@@ -49,27 +49,48 @@ reactor::Fd open_as_owner(const std::string& path, int flags) {
   return file;
 }
 
-// Returns an errno, or 0. A client may answer stat() and open() from its cache, but only the server
-// knows locks and free space. A read-only GlusterFS volume refuses the question about locks.
-int try_to_use(const std::string& path, bool writable) {
+struct Opened {
+  int error = 0;              ///< an errno
+  std::string fingerprint{};  ///< equal for all clients of one storage; empty: not known
+};
+
+// A client may answer stat() and open() from its cache, but only the server knows locks and free
+// space. A read-only GlusterFS volume refuses the question about locks.
+//
+// QEMU locks the images that it writes. Only clients of the same server see that lock, so it tells
+// the image from its replica. A file that nobody writes is as good as its replica.
+Opened try_to_use(const std::string& path, bool writable) {
   const reactor::Fd file = open_as_owner(path, writable ? O_RDWR : O_RDONLY);
   struct statvfs space{};
-  if (file.get() < 0 || fstatvfs(file.get(), &space) != 0) return errno;
+  struct stat state{};
+  if (file.get() < 0 || fstatvfs(file.get(), &space) != 0 || fstat(file.get(), &state) != 0)
+    return {errno};
   struct flock lock{};
   lock.l_type = F_WRLCK;
-  const bool failed = writable && fcntl(file.get(), F_OFD_GETLK, &lock) != 0;
-  return failed && errno != EINVAL && errno != ENOSYS ? errno : 0;
+  if (writable && fcntl(file.get(), F_OFD_GETLK, &lock) != 0)
+    return {errno == EINVAL || errno == ENOSYS ? 0 : errno};
+  if (writable && lock.l_type != F_UNLCK) return {0, fmt::format("inode {} locked", state.st_ino)};
+  return {0, fmt::format("inode {} size {} mtime {}.{}", state.st_ino, state.st_size,
+                         state.st_mtim.tv_sec, state.st_mtim.tv_nsec)};
 }
 
 // A replica of an NFS server has the same inode numbers, so its address and path count instead. The
-// other file systems have many servers, and give each client the same inode numbers.
-std::string identity_on(const Mount& mount, const std::string& path, ino_t inode) {
+// other file systems have many servers, and give each client the same inode numbers. The name from
+// fstab is an alias, because one name may lead each host to another address of the server.
+void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std::string& path,
+              ino_t inode) {
   const std::string address = mount.option("addr");
-  if (address.empty()) return fmt::format("{} inode {}", mount.type, inode);
-  const std::size_t begin = mount.source.find('/', mount.source.starts_with("//") ? 2 : 0);
-  const std::filesystem::path there = mount.source.substr(std::min(begin, mount.source.size())) +
-                                      '/' + path.substr(mount.point.size());
-  return address + ':' + there.lexically_normal().string();
+  file.identity = fmt::format("{} inode {}", mount.type, inode);
+  if (address.empty()) return;
+  const std::size_t begin =
+      std::min(mount.source.find('/', mount.source.starts_with("//") ? 2 : 0), mount.source.size());
+  const std::filesystem::path there =
+      mount.source.substr(begin) + '/' + path.substr(mount.point.size());
+  file.identity = address + ':' + there.lexically_normal().string();
+  if (inode == 0) return;
+  if (!file.aliases) file.aliases.emplace();
+  file.aliases->push_back(fmt::format("{}{} inode {}", mount.source.substr(0, begin),
+                                      there.lexically_normal().string(), inode));
 }
 
 // The target's QEMU reads the length of an image once, when it takes over. The kernel and
@@ -91,11 +112,15 @@ bool caches_length(const AgentSettings& settings, const Mount& mount) {
 Probed use_shared(const AgentSettings& settings, const Resource& file, const Mount& mount,
                   int error) {
   if (file.writable && mount.is_read_only()) return found(Condition::read_only);
-  Probed out = from_errno(error != 0 ? error : try_to_use(reach(settings, file.id), file.writable));
+  const Opened use =
+      error != 0 ? Opened{error} : try_to_use(reach(settings, file.id), file.writable);
+  Probed out = from_errno(use.error);
+  if (!use.fingerprint.empty()) out.status.aliases.emplace({use.fingerprint});
   const bool works =
       out.status.condition == Condition::ok || out.status.condition == Condition::denied;
-  return works && file.grows && caches_length(settings, mount) ? found(Condition::stale_length)
-                                                               : out;
+  if (works && file.grows && caches_length(settings, mount))
+    out.status.condition = Condition::stale_length;
+  return out;
 }
 
 // QEMU loads these without a word in the VM's definition. Distributions use different folders.
@@ -136,13 +161,14 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
   const RegularFile regular{path, state.st_ino, state.st_size};
   if (const Mount mount = mount_of(settings, path); is_shared(settings, mount, path)) {
     Probed out = use_shared(settings, resolved, mount, error);
-    out.status.identity = identity_on(mount, path, state.st_ino);
+    identify(out.status, mount, path, state.st_ino);
     out.status.backend = mount.point;
     if (error == 0) out.file = regular;
     return out;
   }
   if (error != 0) return from_errno(error);
-  if (file.writable || state.st_size > kLargestCopy) return found(Condition::local_file);
+  if (file.writable || state.st_size > kLargestCopy)
+    return found(is_exported(settings, path) ? Condition::exported_file : Condition::local_file);
   // Not ctime: libvirt changes a file's owner at each start of a VM.
   const std::string version =
       fmt::format("{} {} {} {}.{}", state.st_dev, state.st_ino, state.st_size, state.st_mtim.tv_sec,

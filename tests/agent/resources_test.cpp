@@ -12,6 +12,7 @@
 #include "drivers/agent/files.h"
 #include "drivers/agent/inspection.h"
 #include "drivers/libvirt_objects.h"
+#include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/fd.h"
 #include "tests/temp_folder.h"
@@ -47,6 +48,7 @@ struct WrittenHost {
     out.proc = folder.file("proc");
     out.sys = folder.file("sys");
     out.qemu_conf = folder.file("qemu.conf");
+    out.nfs_exports = folder.file("etab");
     out.pid_folder = folder.path;
     out.probe_limit = std::chrono::minutes{1};
     return out;
@@ -148,6 +150,39 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: an old copy of the image is not the i
   h2.mount(kNfs, "/srv/share rw");
   allowed = {"*"};
   expect(vm, "no: /srv/shared/vm.qcow2 is not on shared storage on h2 [/srv/shared]");
+}
+
+TEST_CASE_FIXTURE(WrittenPair,
+                  "resources: one NFS server is the same under every name and address") {
+  const std::string vm = sample("storage-not-mounted");
+  share_image(kNfs);
+  const reactor::Fd qemu{open(h1.path("/srv/shared/vm.qcow2").c_str(), O_RDWR)};
+  for (const bool runs : {false, true}) {
+    struct flock lock{
+        .l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = 100, .l_len = 2, .l_pid = 0};
+    if (runs) REQUIRE(fcntl(qemu.get(), F_OFD_SETLK, &lock) == 0);
+    for (const char* way :
+         {"nfs4 nas:/vms rw,addr=127.0.1.1", "nfs storage-net:/srv/vms rw,addr=fd00::9"}) {
+      h2.mount(way);
+      expect(vm, "yes");
+    }
+    const auto alias = h2.prober.probe(h2.libvirt.get(), drivers::xml::read_images(vm))[0].aliases;
+    CHECK(alias.value().front().ends_with("locked") == runs);  // a replica has no lock
+  }
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: an NFS server that uses its own folder gets advice") {
+  const std::string vm = sample("storage-not-mounted");
+  share_image(kNfs);
+  for (WrittenHost* server : {&h1, &h2}) {
+    server->mount("ext4 /dev/sdb1 rw");
+    server->put("etab", "/srv/iso\t*(ro)\n/srv/shared\t10.0.0.0/24(rw,sync)\n");
+    expect(vm, server == &h1 ? "no: h1 exports /srv/shared/vm.qcow2"
+                             : "no: h2 exports /srv/shared/vm.qcow2");
+    server->put("qemu.conf", "shared_filesystems = [ \"/srv/shared\" ]\n");
+    expect(vm, "yes");
+    server->mount(kNfs);
+  }
 }
 
 TEST_CASE_FIXTURE(WrittenPair, "resources: links and spaces lead to the right mount") {

@@ -20,7 +20,7 @@ bool is_out_of_reach(const Definition* kept, const actors::Pool& pool) {
 std::optional<std::string> tie_of(const actors::Vm& vm) {
   using enum actors::ports::Condition;
   for (const actors::ports::ResourceStatus& one : vm.attachments.blockers)
-    if (one.condition == local_file || one.condition == local_device)
+    if (is_local_file(one.condition) || one.condition == local_device)
       return "it has the local disk " + actors::in_quotes(one.resource.id);
   return vm.unmovable;
 }
