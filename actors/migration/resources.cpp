@@ -104,6 +104,13 @@ std::string noun_of(const Resource& resource) {
   return resource.id.starts_with('/') ? id : fmt::format("{} {}", name_of(resource.kind), id);
 }
 
+Problem problem_of(const ResourceStatus& status) {
+  if (status.resource.kind != ResourceKind::address || status.condition != Condition::missing)
+    return problem_of(status.condition);
+  return {"{host} has no {it}, on which the VM's console listens",
+          "let <graphics> listen on 127.0.0.1 or 0.0.0.0"};
+}
+
 Finding describe(const Problem& problem, const ResourceStatus& status, const HostId& host) {
   const Resource& resource = status.resource;
   const auto fill = [&](std::string_view text) {
@@ -161,7 +168,7 @@ std::optional<Finding> compare(const Move& move, const ResourceStatus& here, Res
     return describe(kNotMounted, there, target);
   const bool both_denied = there.condition == Condition::denied && here.condition != Condition::ok;
   if (!is_acceptable(move, there) && !both_denied)
-    return describe(problem_of(there.condition), there, target);
+    return describe(problem_of(there), there, target);
   if (is_same(here, there))
     return both_denied && here.resource.writable ? std::optional{describe(kUnproven, there, target)}
                                                  : std::nullopt;

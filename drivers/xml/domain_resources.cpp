@@ -97,6 +97,25 @@ constexpr auto kReferences = std::to_array<Reference>({
     {ResourceKind::address, "devices/graphics/listen[@type='address']/@address", own_address},
 });
 
+// `listen` and `socket` as attributes stand for a <listen> element.
+void expand_listen(xml_node graphics) {
+  for (const auto& [attribute, type] : {std::pair{"socket", "socket"}, {"listen", "address"}}) {
+    if (!graphics.attribute(attribute)) continue;
+    xml_node listen = graphics.child("listen");
+    if (!listen) (listen = graphics.append_child("listen")).append_attribute("type") = type;
+    if (listen.attribute("type").value() == std::string_view{type} && !listen.attribute(type))
+      listen.append_attribute(type) = graphics.attribute(attribute).value();
+  }
+}
+
+// Adds what libvirt's parser adds to a file that a person wrote, as far as kReferences needs it.
+void expand_short_forms(xml_node domain) {
+  for (const xml_node& graphics : domain.child("devices").children("graphics"))
+    expand_listen(graphics);
+  for (const auto& found : domain.select_nodes("devices/*[@type='unix']/source[not(@mode)]"))
+    found.node().append_attribute("mode") = "connect";
+}
+
 std::vector<const char*> default_ports(std::string_view protocol) {
   if (protocol == "rbd") return {"3300", "6789"};
   if (protocol == "nbd") return {"10809"};
@@ -159,6 +178,7 @@ std::vector<Resource> read_resources(std::string_view xml) {
   pugi::xml_document document;
   document.load_buffer(xml.data(), xml.size());
   const xml_node domain = document.child("domain");
+  expand_short_forms(domain);
   std::set<Resource> found = images_of(domain);
   for (const Reference& reference : kReferences)
     for (const std::string& text : texts_at(domain, reference.xpath))

@@ -42,6 +42,15 @@ std::int64_t kib(const xml_node& amount, const char* number) {
   return prefix == unit.npos ? bounded / 1024 : bounded;
 }
 
+// Without <memory>, libvirt sums the NUMA cells.
+Kib memory_of(const xml_node& domain) {
+  std::int64_t sum = kib(domain.child("memory"), "");
+  if (sum > 0) return {sum};
+  for (const xml_node& cell : domain.child("cpu").child("numa").children("cell"))
+    sum = std::min(sum + kib(cell, "memory"), actors::kMostAmount);
+  return {sum};
+}
+
 std::string lower_case(std::string text) {
   for (char& c : text)
     c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
@@ -288,7 +297,7 @@ std::optional<DomainFacts> read_domain(std::string_view xml, const std::string& 
   if (uuid) requirements.vm = *uuid;
   const xml_node vcpu = domain.child("vcpu");
   out.vcpus = std::max(vcpu.attribute("current").as_int(vcpu.text().as_int(1)), 1);
-  requirements.memory = {kib(domain.child("memory"), "")};
+  requirements.memory = memory_of(domain);
   requirements.virt = attribute(domain, "type");
   const xml_node type = domain.child("os").child("type");
   requirements.arch = attribute(type, "arch");

@@ -90,7 +90,9 @@ std::string with(Text devices, Text more = "") {
 struct WrittenPair {
   /// "yes", or the most severe finding: "no: WHAT [BACKEND]".
   std::string verdict(Text xml, Text next_start = "") {
-    const auto here = Inspection{h1.prober, h1.libvirt.get()}.all_of({xml, next_start});
+    return verdict(xml, Inspection{h1.prober, h1.libvirt.get()}.all_of({xml, next_start}));
+  }
+  std::string verdict(Text xml, const actors::ports::ProbeResult& here) {
     const actors::ports::ProbeResult there{
         .resources = h2.prober.probe(h2.libvirt.get(), resources_of(here))};
     const auto requirements = drivers::xml::read_domain(xml).value().requirements;
@@ -182,6 +184,41 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: an NFS server that uses its own folde
     server->put("qemu.conf", "shared_filesystems = [ \"/srv/shared\" ]\n");
     expect(vm, "yes");
     server->mount(kNfs);
+  }
+}
+
+TEST_CASE_FIXTURE(WrittenPair, "resources: a file with a console on one host's address") {
+  const std::string xml = sample("vnc-on-host-address");
+  const auto here = h1.prober.probe(h1.libvirt.get(), drivers::xml::read_resources(xml));
+  CHECK(verdict(xml, {.resources = here})
+            .starts_with("no: h2 has no address 192.0.2.1, on which the VM's console"));
+}
+
+TEST_CASE_FIXTURE(WrittenHost, "resources: a short definition needs what libvirt makes of it") {
+  const auto needs = [](Text xml) {
+    auto all = drivers::xml::read_resources(xml);
+    std::erase_if(all, [](const auto& one) { return is_firmware(one.kind); });
+    return std::pair{all, drivers::xml::read_domain(xml).value().requirements.memory};
+  };
+  for (Text device :
+       {std::string{"<graphics type='vnc' listen='192.0.2.1'/>"},
+        {"<graphics type='vnc' listen='192.0.2.1'><listen type='address'/></graphics>"},
+        {"<graphics type='vnc' socket='/run/consoles/a'/>"},
+        {"<serial type='unix'><source path='/run/a.sock'/></serial>"},
+        {"<disk><source file='/srv/a.img'/><target dev='hda'/></disk>"}}) {
+    CAPTURE(device);
+    const std::string file =
+        "<domain type='test'><name>a</name><vcpu>2</vcpu><os><type>hvm</type></os><cpu><numa>"
+        "<cell cpus='0' memory='1' unit='G'/><cell cpus='1' memory='512' unit='M'/></numa></cpu>"
+        "<devices>" +
+        device + "</devices></domain>";
+    const drivers::Owned<virDomain> domain{virDomainDefineXML(libvirt.get(), file.c_str()),
+                                           virDomainFree};
+    REQUIRE(domain);
+    const auto completed = needs(drivers::take_text(virDomainGetXMLDesc(domain.get(), 0)).value());
+    CHECK(completed.first.size() == 1);
+    CHECK((needs(file) == completed));
+    virDomainUndefine(domain.get());
   }
 }
 
