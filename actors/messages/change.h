@@ -40,12 +40,26 @@ enum class AlertKind {
   snapshots,
   not_started,
   unschedulable,
-  degraded
+  degraded,
+  unreachable,
+  maintenance_stuck,
+  migrations_failing
 };
 constexpr auto names(AlertKind) {
-  return std::array{"stranded"sv,    "lost"sv,          "twice"sv,     "faulty"sv,
-                    "held"sv,        "ping_pong"sv,     "not_ready"sv, "snapshots"sv,
-                    "not_started"sv, "unschedulable"sv, "degraded"sv};
+  return std::array{"stranded"sv,
+                    "lost"sv,
+                    "twice"sv,
+                    "faulty"sv,
+                    "held"sv,
+                    "ping_pong"sv,
+                    "not_ready"sv,
+                    "snapshots"sv,
+                    "not_started"sv,
+                    "unschedulable"sv,
+                    "degraded"sv,
+                    "unreachable"sv,
+                    "maintenance_stuck"sv,
+                    "migrations_failing"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

@@ -4,9 +4,9 @@
 #include <array>
 #include <utility>
 
-#include "actors/host/power_machine.h"
+#include "actors/pool/pool.h"
 #include "actors/ports/json_text.h"
-#include "actors/vm/vm_actor.h"
+#include "actors/ports/text.h"
 
 namespace actors {
 
@@ -17,6 +17,14 @@ namespace {
 
 constexpr Duration kStorageIsLate{120'000};  // after a power cut, the first starts may fail
 constexpr Duration kPeerIsLate{600'000};     // longer than a reboot of its machine
+constexpr Duration kVmsAreSilent{30'000};    // longer than a restart of libvirtd or the agent
+constexpr Duration kNoVmLeaves{1'200'000};   // a target's boot, and then 100 GiB at 1 Gbit/s
+constexpr std::int64_t kFailuresInARow = 3;
+constexpr Duration kRetriesEnd{7'200'000};  // far longer than a VM's cool-down
+
+Change about_host(const std::string& host, Reason why) {
+  return {ActorKind::host, host, host, {}, {}, std::move(why), {}, {}};
+}
 
 // A VM is `unmanaged` while it runs on two hosts, or somebody's migration of it is broken. Returns
 // true if the VM leaves this state, or stays in it for a new reason that ends such an alert.
@@ -34,6 +42,9 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
                               const std::vector<Change>& changes) {
   for (const Change& change : changes)
     take(now, settings, change);
+  for (auto next = failures_.begin(); next != failures_.end();)
+    if (const auto& [host, failures] = *next++; now - failures.last >= kRetriesEnd)
+      end_failures(HostId{host}, "no migration from it has failed for two hours");
   std::vector<Alert> out;
   for (Open& one : open_) {
     const Alert& alert = one.alert;
@@ -49,7 +60,7 @@ std::vector<Alert> Alerts::on(Instant now, const AlertSettings& settings,
 std::vector<Alert> Alerts::open() const {
   std::vector<Alert> out;
   for (const Open& one : open_)
-    out.push_back(one.alert);
+    if (one.alert.times > 0) out.push_back(one.alert);
   return out;
 }
 
@@ -69,8 +80,66 @@ bool Alerts::take_step(Instant now, const AlertSettings& settings, Open& one) {
 }
 
 void Alerts::dropped(const HostId& host) {
-  for (const AlertKind kind : {AlertKind::faulty, AlertKind::not_ready, AlertKind::unschedulable})
-    clear(kind, host.text, {.code = host_removed});
+  failures_.erase(host);
+  for (const Open& one : open_)
+    if (one.alert.actor == ActorKind::host)
+      clear(one.alert.kind, host.text, {.code = host_removed});
+}
+
+// A new controller knows the VMs of a silent host only from its agent's last report. An empty host
+// may be silent because a person works on it.
+void Alerts::watch(Instant now, const Host& host, bool blind) {
+  const HostActor& actor = host.actor;
+  const bool silent = actor.state() == HostState::unreachable && !blind;
+  if (!silent && !actor.in_maintenance() && open_.empty()) return;
+  const std::string& name = host.name().text;
+  const std::int64_t residents = std::ssize(host.use.residents);
+  const std::int64_t vms = std::max(residents, actor.info() ? std::ssize(actor.info()->vms) : 0);
+  const bool excused =
+      actor.in_maintenance() || actor.record().last_power() == LastPower::switched_off;
+  const auto over = [&](AlertKind kind, const char* why) {
+    clear(kind, name, {.code = trouble_over, .detail = why});
+  };
+  if (silent && (vms > 0 || !excused))
+    raise_if_it_lasts(AlertKind::unreachable, {stays_silent, {vms}, name}, now,
+                      vms > 0 ? kVmsAreSilent : kPeerIsLate);
+  else
+    over(AlertKind::unreachable, actor.answers() ? "it answers again" : "see nemuri status");
+  if (actor.in_maintenance() && residents > 0)
+    raise_if_it_lasts(AlertKind::maintenance_stuck, {maintenance_stuck, {residents}, name}, now,
+                      kNoVmLeaves);
+  else
+    over(AlertKind::maintenance_stuck, residents > 0 ? "its maintenance has ended" : "it is empty");
+}
+
+// The wait begins again when the reason changes, for example because a VM has left.
+void Alerts::raise_if_it_lasts(AlertKind kind, const Reason& why, Instant now, Duration after) {
+  std::erase_if(open_, [&](const Open& one) {
+    const Alert& alert = one.alert;
+    return alert.kind == kind && alert.id == why.about && alert.times == 0 && alert.reason != why;
+  });
+  raise(kind, about_host(why.about, why), now, now + after);
+}
+
+// One alert for each source, because a firewall or a wrong certificate stops all of its VMs.
+void Alerts::count_failures(Instant now, const Change& change) {
+  if (change.from == change.to) return;
+  if (change.to == name_of(Phase::complete))
+    return end_failures({change.host}, "a migration from it is complete");
+  if (change.to != name_of(Phase::failed)) return;
+  Failures& failures = failures_[{change.host}];
+  failures = {failures.count + 1, now};
+  if (failures.count < kFailuresInARow) return;
+  const Reason why{migrations_failing,
+                   {failures.count},
+                   {},
+                   as_name(change.name) + ": " + to_text(change.reason)};
+  raise(AlertKind::migrations_failing, about_host(change.host, why), now, now);
+}
+
+void Alerts::end_failures(const HostId& host, const std::string& why) {
+  clear(AlertKind::migrations_failing, host.text, {.code = trouble_over, .detail = why});
+  failures_.erase(host);
 }
 
 void Alerts::take(Instant now, const AlertSettings& settings, const Change& change) {
@@ -103,6 +172,7 @@ void Alerts::take_vm(Instant now, const Change& change) {
 
 // If the reason contains a command for an operator, repeats the `stranded` alert at once.
 void Alerts::take_migration(Instant now, const Change& change) {
+  count_failures(now, change);
   const ReasonCode code = change.reason.code;
   constexpr std::array kForPeople{needs_operator, ran_meanwhile,   resume_stuck,
                                   half_open,      migration_hangs, runs_twice};

@@ -1,25 +1,35 @@
 // Decides when an alert is sent (`alert.command`), when it is repeated, and when it ends.
 //
-// Alerts reads the changes of each turn. Each alert is an effect of that turn, so the journal shows
-// it. docs/alerts.md says when each alert begins and ends.
+// Alerts reads the changes of each turn, and the state of the hosts that a turn touches. Each alert
+// is an effect of that turn, so the journal shows it. docs/alerts.md says when each alert begins
+// and ends.
 #pragma once
+
+#include <map>
 
 #include "actors/messages/change.h"
 #include "actors/settings.h"
 
 namespace actors {
 
+struct Host;
+
 class Alerts {
  public:
   /// Returns the alerts to send. Call it at the end of each turn.
   std::vector<Alert> on(reactor::Instant now, const AlertSettings& settings,
                         const std::vector<Change>& changes);
+  /// Begins or ends the alerts about trouble that lasts on this host. `blind`: no host's samples
+  /// reach the controller.
+  void watch(reactor::Instant now, const Host& host, bool blind);
   /// The host was removed from conf.yaml: ends its alerts.
   void dropped(const HostId& host);
-  /// Alerts that have begun and not ended. `times` is 0 if nobody was told yet.
+  /// Alerts that were sent, and have not ended.
   std::vector<Alert> open() const;
 
-  static void fields(auto& archive, auto& self) { archive("open", self.open_); }
+  static void fields(auto& archive, auto& self) {
+    archive("open", self.open_)("failures", self.failures_);
+  }
 
  private:
   struct Open {
@@ -31,17 +41,30 @@ class Alerts {
     }
   };
 
+  /// Migrations from one host that have failed in a row.
+  struct Failures {
+    std::int64_t count = 0;
+    reactor::Instant last{};
+    static void fields(auto& archive, auto& self) {
+      archive("count", self.count)("last", self.last);
+    }
+  };
+
   /// Advances the alert to its next step. Returns true if the alert must be sent now.
   static bool take_step(reactor::Instant now, const AlertSettings& settings, Open& one);
   void take(reactor::Instant now, const AlertSettings& settings, const Change& change);
   void take_migration(reactor::Instant now, const Change& change);
+  void count_failures(reactor::Instant now, const Change& change);
+  void end_failures(const HostId& host, const std::string& why);
   void take_vm(reactor::Instant now, const Change& change);
   void take_host(reactor::Instant now, const Change& change);
   void take_pool(reactor::Instant now, const AlertSettings& settings, const Change& change);
   void raise(AlertKind kind, const Change& change, reactor::Instant now, reactor::Instant first);
+  void raise_if_it_lasts(AlertKind kind, const Reason& why, reactor::Instant now, Duration after);
   void clear(AlertKind kind, const std::string& id, const Reason& why);
 
   std::vector<Open> open_;  ///< oldest first; at most one of a kind for each VM, host or pool
+  std::map<HostId, Failures> failures_;
 };
 
 /// The alert as JSON for `alert.command`, without a newline. `since` and `wall` count from 1970.

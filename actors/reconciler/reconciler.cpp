@@ -104,6 +104,7 @@ void Reconciler::reconcile(Host& host) {
   if (!blind()) checks_.check_after_boot(host);
   if (!blind()) checks_.recheck(host);
   hosts_.reconcile(host);
+  alerts_.watch(context_.now, host, blind());
   cloud_.reconcile(host);
   if (!blind() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);

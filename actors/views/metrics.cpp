@@ -160,10 +160,9 @@ void add_migrations(Text& text, const Controller& controller) {
 void add_alerts(Text& text, const Alerts& alerts) {
   text.metric("nemuri_alert", "gauge", "Always 1. One line for each alert that is open.");
   for (const Alert& alert : alerts.open())
-    if (alert.times > 0)
-      text.line(label("alert", name_of(alert.kind)) + ',' + label("id", alert.id) + ',' +
-                    label("name", alert.name),
-                "1");
+    text.line(label("alert", name_of(alert.kind)) + ',' + label("id", alert.id) + ',' +
+                  label("name", alert.name),
+              "1");
 }
 
 }  // namespace

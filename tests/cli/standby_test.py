@@ -83,7 +83,6 @@ class Standby(WithServers):
         self.assertNotEqual(cli(self.port, "GET", "nemuri:{default}:lease"), holder)
         self.until(lambda: self.status("b").get("state") == "paused")
         self.until(lambda: self.readiness("b") == [True, False])
-        self.until(lambda: "degraded" in [one["alert"] for one in self.status("b")["alerts"]])
 
     def test_the_state_of_its_own_redis_moves_along(self):
         a = self.start("a", "leading")
