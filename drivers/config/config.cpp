@@ -9,6 +9,7 @@
 
 #include "actors/ports/text.h"
 #include "drivers/config/contradictions.h"
+#include "drivers/config/edit.h"
 #include "drivers/config/hosts.h"
 #include "drivers/config/old_names.h"
 #include "drivers/config/rules.h"
@@ -118,13 +119,38 @@ std::variant<Loaded, Faults> load(const std::string& path, const std::string& le
   if (!std::filesystem::is_regular_file(status)) return whole_file("is not a regular file");
   const auto text = reactor::read_file(path, kMostBytes);
   if (!text.ok()) return whole_file(text.error().detail);
-  return read_text(text.value(), [&](Loaded& into) {
+  std::optional<Fault> denied;
+  auto read = read_text(text.value(), [&](Loaded& into) {
     const std::string pki = into.drivers.state_dir + kPki;
     if (std::filesystem::exists(pki + "/cacert.pem", gone)) into.drivers.libvirt.pki_path = pki;
-    Members members = read_members(into.drivers.state_dir);
+    const auto found = read_members(into.drivers.state_dir);
+    if (!found.ok()) denied = Fault{0, 0, "", found.error().detail};
+    Members members = found.ok() ? found.value() : Members{};
     members.erase(left_out);
     return members;
   });
+  if (denied) return Faults{*denied};
+  return read;
+}
+
+// If the file is no valid YAML, the sections that are needed most may still be.
+std::optional<Loaded> load_leniently(const std::string& path) {
+  std::error_code gone;
+  if (!std::filesystem::is_regular_file(path, gone)) return std::nullopt;
+  const auto text = reactor::read_file(path, kMostBytes);
+  if (!text.ok()) return std::nullopt;
+  Loaded out;
+  const auto take = [&](const std::string& part) {
+    const auto document = strange_character(part) ? Faults{} : parsed(part);
+    const auto* root = std::get_if<YAML::Node>(&document);
+    Reader ignored;
+    if (root && root->IsMap()) read_settings(ignored, *root, "", {"hosts", "rules", "meters"}, out);
+    return root != nullptr;
+  };
+  if (!take(text.value()))
+    for (const char* key : {"pool", "state_dir", "socket", "alert"})
+      take(only_key(text.value(), key));
+  return out;
 }
 
 std::string to_text(const Fault& fault, std::string_view file) {

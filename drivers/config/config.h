@@ -40,6 +40,10 @@ std::variant<Loaded, Faults> read(std::string_view text);
 /// joined the pool (members.h), except for `left_out`.
 std::variant<Loaded, Faults> load(const std::string& path, const std::string& left_out = {});
 
+/// Reads what it can of a file that may have faults, but no hosts, rules or meters. That is enough
+/// to find a controller's socket, or to send an alert. None: the file cannot be read.
+std::optional<Loaded> load_leniently(const std::string& path);
+
 /// "conf.yaml:12:5: paper2011.return_threshold: ..."
 std::string to_text(const Fault& fault, std::string_view file);
 /// Formats all faults.

@@ -6,16 +6,28 @@
 
 namespace drivers::config {
 
-std::string without_key(const std::string& text, const std::string& key) {
+namespace {
+
+std::string lines_by_key(const std::string& text, const std::string& key, bool of_key) {
   std::istringstream lines{text};
   std::string out;
   bool inside = false;
   for (std::string line; std::getline(lines, line);) {
     const bool goes_on = line.empty() || line.starts_with(' ') || line.starts_with('#');
     inside = line.starts_with(key + ":") || (inside && goes_on);
-    if (!inside || line.empty() || line.starts_with('#')) out += line + "\n";
+    if (inside == of_key || line.empty() || line.starts_with('#')) out += line + "\n";
   }
   return out;
+}
+
+}  // namespace
+
+std::string without_key(const std::string& text, const std::string& key) {
+  return lines_by_key(text, key, false);
+}
+
+std::string only_key(const std::string& text, const std::string& key) {
+  return lines_by_key(text, key, true);
 }
 
 std::string with_values(const std::string& text, const std::string& section,

@@ -8,6 +8,8 @@ namespace drivers::config {
 
 /// Removes a key of the top level, with the indented lines after it.
 std::string without_key(const std::string& text, const std::string& key);
+/// Removes all other keys.
+std::string only_key(const std::string& text, const std::string& key);
 
 /// Sets these keys in a section, and keeps its other keys. An empty value removes its key. `text`
 /// must be valid YAML.

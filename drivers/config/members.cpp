@@ -13,17 +13,26 @@ std::string member_file(const std::string& state_dir, const std::string& name) {
   return state_dir + kMembers + "/" + name + ".json";
 }
 
-Members read_members(const std::string& state_dir) {
+reactor::Result<Members> read_members(const std::string& state_dir) {
+  const auto unreadable = [](const std::string& why) {
+    return reactor::Error{reactor::Errc::refused,
+                          "the pool's hosts are unknown, because " + why +
+                              "; type the command as root, and let the user nemuri own its files"};
+  };
   Members out;
-  std::error_code missing;
-  for (const auto& file : std::filesystem::directory_iterator{state_dir + kMembers, missing}) {
+  std::error_code error;
+  for (const auto& file : std::filesystem::directory_iterator{state_dir + kMembers, error}) {
     const std::string name = file.path().stem();
     if (file.path().extension() != ".json" || bad_name(name)) continue;
     const auto text = reactor::read_file(file.path());
+    if (!text.ok() && text.error().code == reactor::Errc::refused)
+      return unreadable(file.path().string() + " " + text.error().detail);
     if (Member member;
         text.ok() && actors::from_json_text(text.value(), member) && !fault_of(member))
       out.emplace(name, std::move(member));
   }
+  if (error == std::errc::permission_denied)
+    return unreadable(state_dir + kMembers + " cannot be read: " + error.message());
   return out;
 }
 

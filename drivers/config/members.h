@@ -6,6 +6,7 @@
 #include <string>
 
 #include "drivers/member.h"
+#include "reactor/result.h"
 
 namespace drivers::config {
 
@@ -18,8 +19,8 @@ inline constexpr const char* kPki = "/pki";
 using Members = std::map<std::string, Member>;
 
 std::string member_file(const std::string& state_dir, const std::string& name);
-/// Leaves out files that cannot be read, or that have a fault.
-Members read_members(const std::string& state_dir);
+/// Leaves out files that have a fault. Errors: refused (this user may not read them).
+reactor::Result<Members> read_members(const std::string& state_dir);
 /// None: all values are well-formed. Otherwise what is wrong.
 std::optional<std::string> fault_of(const Member& member);
 

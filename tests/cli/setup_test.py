@@ -195,6 +195,15 @@ class Setup(unittest.TestCase):
         self.fails(self.nemuri("pool", "dry-run", "off"), "nothing was done")
         self.assertEqual(read(self.config), "typo: 1\n" + before)
 
+    @unittest.skipUnless(os.geteuid() == 0, "needs root, to become another user")
+    def test_a_user_without_rights_is_told_so(self):
+        os.chmod(self.folder, 0o755)
+        program = shutil.copy(NEMURI, self.folder)
+        for words in (["doctor"], ["energy"], ["init"], ["pool", "dry-run", "off"], ["wake", "--all"], ["status"]):
+            done = run(program, *words, "--config", self.config, user="nobody")
+            self.assertNotEqual(done.returncode, 0, words)
+            self.assertRegex(done.stderr, "Permission denied.* root", words)
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -59,7 +59,8 @@ void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
 }
 
 std::vector<std::string> advice_on_setup(const Loaded& config) {
-  const auto members = drivers::config::read_members(config.drivers.state_dir);
+  const auto read = drivers::config::read_members(config.drivers.state_dir);
+  const auto members = read.ok() ? read.value() : drivers::config::Members{};  // load() has checked
   std::string plain, with_bmc;
   for (const actors::HostConfig& host : config.settings.hosts) {
     const auto member = members.find(host.name.text);

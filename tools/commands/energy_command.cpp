@@ -2,6 +2,7 @@
 // They read the files that the controller writes.
 #include <fmt/chrono.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -177,9 +178,11 @@ int print_power_line(const std::string& host, const PowerLine& line) {
 }
 
 int no_figures(const char* command, const std::string& folder) {
+  if (access(folder.c_str(), R_OK) != 0 && errno == EACCES)
+    return fail(command, folder + " cannot be read: Permission denied; type the command as root");
   return fail(command, "no figures for this time in " + folder +
                            ". The controller writes them at the end of each minute; check that it "
-                           "runs, and that you may read this folder");
+                           "runs");
 }
 
 }  // namespace

@@ -85,10 +85,11 @@ Result<Unit> create_authority(const std::string& state_dir, const std::string& p
 
 Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
   const auto members = drivers::config::read_members(state_dir);
+  if (!members.ok()) return members.error();
   std::remove(secret_file(state_dir, host).c_str());
-  if (!members.contains(host) || !authority_of(state_dir)) return Unit{};
+  if (!members.value().contains(host) || !authority_of(state_dir)) return Unit{};
   std::vector<std::string> keys = revoked_keys(state_dir);
-  keys.push_back(members.at(host).public_key);
+  keys.push_back(members.value().at(host).public_key);
   return drivers::redis::write_private_file(state_dir + kPki + "/revoked.json",
                                             actors::json_text(keys));
 }
@@ -98,13 +99,14 @@ Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
     : config_(config),
       keys_(config.settings.pool),
       reload_(std::move(reload)),
-      members_(drivers::config::read_members(state_dir())),
       members_changed_(changed_at(state_dir() + kMembers)),
       redis_(loop, redis, {.up = [this] { publish_certificates(); }, .down = [](const auto&) {}}, 0,
              drivers::redis::Voice::silent),
       looks_(loop, [this] { look(); }),
       renewals_(loop, [this] { publish_certificates(); }) {
   constexpr reactor::Duration kOften{250}, kDaily{24 * 3'600'000};
+  if (const auto members = drivers::config::read_members(state_dir()); members.ok())
+    members_ = members.value();
   looks_.start(kOften, kOften);
   renewals_.start(kDaily, kDaily);
 }
@@ -126,8 +128,9 @@ void Enrolment::look() {
 void Enrolment::follow_members() {
   const auto changed = changed_at(state_dir() + kMembers);
   if (std::exchange(members_changed_, changed) == changed) return;
-  auto members = drivers::config::read_members(state_dir());
-  if (std::exchange(members_, members) == members) return;
+  const auto members = drivers::config::read_members(state_dir());
+  if (!members.ok()) return drivers::log::error("{}", members.error().detail);
+  if (std::exchange(members_, members.value()) == members.value()) return;
   reload_();
   publish_certificates();
 }

@@ -8,6 +8,7 @@
 #include "drivers/redis/private_files.h"
 #include "reactor/fd.h"
 #include "tools/commands/commands.h"
+#include "tools/commands/load_config.h"
 
 namespace commands {
 
@@ -49,8 +50,7 @@ std::optional<std::string> read_note(const std::string& socket, std::string_view
 }
 
 std::optional<drivers::DriverSettings> default_pool() {
-  const auto read = drivers::config::load(kConfigFile);
-  const auto* config = std::get_if<drivers::config::Loaded>(&read);
+  const auto config = drivers::config::load_leniently(kConfigFile);
   return config ? std::optional{config->drivers} : std::nullopt;
 }
 
@@ -71,10 +71,9 @@ std::string socket_without_config(const PoolAddress& pool) {
 Result<PoolAddress> with_socket(PoolAddress pool) {
   if (pool.socket.empty() && pool.config.empty()) pool.socket = socket_without_config(pool);
   if (!pool.socket.empty()) return pool;
-  const auto read = drivers::config::load(pool.config);
-  if (const auto* faults = std::get_if<drivers::config::Faults>(&read))
-    return Error{Errc::malformed, drivers::config::to_text(*faults, pool.config, "; ")};
-  pool.socket = std::get<drivers::config::Loaded>(read).drivers.tail_socket();
+  const auto config = load_for_any_user(pool.config);
+  if (!config.ok()) return config.error();
+  pool.socket = config.value().drivers.tail_socket();
   return pool;
 }
 

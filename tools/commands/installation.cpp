@@ -24,6 +24,9 @@ using reactor::Unit;
 Result<Unit> write_settings(const std::string& path, const std::string& text) {
   std::error_code error;
   const std::string real = std::filesystem::weakly_canonical(path, error), next = real + ".new";
+  if (access(std::filesystem::path{real}.parent_path().c_str(), W_OK) != 0 && errno == EACCES)
+    return Error{Errc::refused,
+                 "cannot change " + path + ": Permission denied; type the command as root"};
   struct stat old{};
   if (stat(real.c_str(), &old) != 0)
     old.st_mode = 0644, old.st_uid = geteuid(), old.st_gid = getegid();

@@ -5,6 +5,7 @@
 
 #include <cstdio>
 
+#include "drivers/config/members.h"
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/failure.h"
 #include "drivers/power/secret.h"
@@ -27,6 +28,16 @@ std::optional<Loaded> load_config(const std::string& path, const std::string& st
   const auto& faults = std::get<drivers::config::Faults>(read);
   std::fprintf(stderr, "%s\n", drivers::config::to_text(faults, path).c_str());
   return std::nullopt;
+}
+
+reactor::Result<Loaded> load_for_any_user(const std::string& path) {
+  auto read = drivers::config::load(path);
+  if (auto* loaded = std::get_if<Loaded>(&read)) return std::move(*loaded);
+  if (auto part = drivers::config::load_leniently(path);
+      part && !drivers::config::read_members(part->drivers.state_dir).ok())
+    return *std::move(part);
+  return reactor::Error{reactor::Errc::malformed,
+                        to_text(std::get<drivers::config::Faults>(read), path, "; ")};
 }
 
 std::optional<Loaded> load_config_as_service(const std::string& path) {

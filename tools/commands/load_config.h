@@ -6,6 +6,7 @@
 #include <string>
 
 #include "drivers/config/config.h"
+#include "reactor/result.h"
 
 namespace commands {
 
@@ -14,6 +15,10 @@ namespace commands {
 /// this folder. That is for pools without conf.yaml (`nemuri run --simulate`).
 std::optional<drivers::config::Loaded> load_config(const std::string& path,
                                                    const std::string& state_dir = {});
+
+/// For commands that need no hosts. It also works for a user who may not read the state folder.
+/// Errors: malformed, with the file's faults.
+reactor::Result<drivers::config::Loaded> load_for_any_user(const std::string& path);
 
 /// Like load_config(), but root then continues as the user of the service. So a command can use
 /// exactly the passwords, keys and programs that the controller can use.
