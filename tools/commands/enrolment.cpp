@@ -204,6 +204,10 @@ std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& hos
       {},
       how_it_sleeps(host, config_.settings.power,
                     {.qemu_user = {}, .address_here = {}, .can_suspend = member.has_s3})};
+  if (host.wake_methods.empty() && !member.bmc.empty())
+    out.sleep =
+        "can sleep when nemuri has a login for its BMC. Type on the management node: nemuri "
+        "init --bmc-user USER --bmc-password-file FILE";
   const auto authority = authority_of(state_dir());
   if (!authority) return out;
   out.files.push_back({"ca.pem", authority->certificate});

@@ -165,9 +165,10 @@ int init(const InitOptions& options) {
   std::puts(config->settings.dry_run
                 ? "This is a dry run: nemuri moves no VM, and puts no host to sleep."
                 : "This is no dry run: nemuri moves VMs as soon as hosts have joined.");
-  return std::puts("Next, with the host names of all your hosts: nemuri host add NAME...") < 0
-             ? kFailed
-             : 0;
+  const char* next = config->settings.hosts.empty()
+                         ? "Next, with the host names of all your hosts: nemuri host add NAME..."
+                         : "Next: nemuri doctor";
+  return std::puts(next) < 0 ? kFailed : 0;
 }
 
 int set_dry_run(const std::string& config, bool on) {

@@ -65,7 +65,7 @@ class SavingLimits {
     if (never_sleeps(host.config(), real_.settings.power)) return " is in `power.never_sleep`";
     if (host.config().may_sleep) return " has no S3; remove its `sleep_mode`";
     return host.config().wake_methods.empty()
-               ? " never sleeps: it has no way to be woken (`wake`), and `may_sleep: false`"
+               ? " never sleeps: nemuri has no way to wake it; see `nemuri doctor`"
                : " never sleeps: it has `may_sleep: false`, or its `wake` is faulty";
   }
 
