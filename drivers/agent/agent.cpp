@@ -94,7 +94,9 @@ void Agent::have_inventory(const Result<Inventory>& inventory) {
   const bool first = !watch_.known();
   if (!inventory.ok()) {
     if (!first) return;  // have_domains() asks again in a second
-    log::warn("cannot read the host info yet: {}", inventory.error().detail);
+    if (!std::exchange(awaits_libvirt_, true))
+      log::warn("waiting for libvirt, which may need a minute to probe QEMU: {}",
+                inventory.error().detail);
     return loop_.after(kInventoryAgain, [this] { look_at_inventory(); });
   }
   auto vms = inventory.value().vms;

@@ -72,6 +72,7 @@ class Agent {
   actors::ports::HostInfo info_;
   std::string machine_;
   bool orders_heard_ = false, ending_ = false;
+  bool awaits_libvirt_ = false;  ///< only prevents repeated lines in the log
   /// From the last suspend command: refuse to sleep if somebody typed within this time.
   std::optional<reactor::Duration> manual_grace_;
   reactor::Duration slept_so_far_{};  ///< BOOTTIME minus the clock that stops during a sleep

@@ -29,7 +29,8 @@ drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration 
 }
 
 constexpr const char* kNoUri =
-    "its agent has not reported; on the host, see journalctl -u nemuri-agent";
+    "its agent has not reported; a new libvirt first probes QEMU for a minute; after that, see "
+    "journalctl -u nemuri-agent on the host";
 
 // Makes the texts from a host and its libvirt safe to print on a terminal.
 void clean(HostSeen& host) {
