@@ -104,8 +104,12 @@ Error cannot_open(const std::string& path) {
 
 }  // namespace
 
-std::string installed_variant() {
-  return !is_in_path("redis-server") && is_in_path("valkey-server") ? "valkey" : "redis";
+// Debian's redis-server would start a server that nobody uses. That package has only a link to a
+// program of redis-tools, so nemuri's package has its own link.
+std::string server_program() {
+  for (const char* program : {"redis-server", "valkey-server", "/usr/libexec/nemuri/redis-server"})
+    if (is_in_path(program)) return program;
+  return "redis-server";
 }
 
 std::int64_t memory_limit(const RedisSettings& redis, std::size_t hosts) {

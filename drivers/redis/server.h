@@ -24,14 +24,14 @@
 
 namespace drivers::redis {
 
-/// Returns "valkey" if PATH has valkey-server but no redis-server, and otherwise "redis".
-std::string installed_variant();
+/// redis-server or valkey-server from PATH, or else the link in nemuri's Debian package.
+std::string server_program();
 
 struct ServerSettings {
   std::string state_dir;  ///< mode 0700; locked by this controller (see Holder)
   std::string pool;
   std::string user = "nemuri-controller";
-  std::string program = installed_variant() + "-server";
+  std::string program = server_program();
   std::int64_t most_bytes = 2LL << 30;  ///< see memory_limit()
 };
 

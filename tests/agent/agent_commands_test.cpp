@@ -10,9 +10,10 @@ using Texts = std::vector<std::string>;
 TEST_CASE("agent: suspend: accepted, down, acknowledged, command, info anew, resumed") {
   Bench bench;
   write_script(bench.folder.file("suspend"),
-               drivers::redis::installed_variant() + "-cli -s " + bench.server.socket_path() +
-                   " HGET '" + kKeys.host(kHost) + "' state >" + bench.folder.file("seen") +
-                   "; sleep 0.4; cat /proc/uptime >" + bench.folder.file("woke"));
+               std::string{"$(command -v redis-cli || echo valkey-cli) -s "} +
+                   bench.server.socket_path() + " HGET '" + kKeys.host(kHost) + "' state >" +
+                   bench.folder.file("seen") + "; sleep 0.4; cat /proc/uptime >" +
+                   bench.folder.file("woke"));
   REQUIRE(bench.start_and_wait());
   const auto before = bench.controller.info();
   const auto command = bench.suspend();

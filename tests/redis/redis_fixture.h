@@ -75,7 +75,7 @@ class RedisServer {
 
   /// Starts it (again) and waits until it accepts connections.
   void start() {
-    std::vector<std::string> words{drivers::redis::installed_variant() + "-server",
+    std::vector<std::string> words{drivers::redis::server_program(),
                                    "--port",
                                    std::to_string(port_),
                                    "--bind",

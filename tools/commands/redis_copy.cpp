@@ -49,7 +49,7 @@ bool become_owner(const struct stat& folder) {
 [[noreturn]] void run_copy_script(int line, const struct stat& folder, const std::string& data) {
   for (const int standard : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     dup2(line, standard);
-  const std::string program = drivers::redis::installed_variant() + "-server";
+  const std::string program = drivers::redis::server_program();
   if (setsid() >= 0 && chdir("/") == 0 && become_owner(folder))
     execl("/bin/sh", "sh", "-c", kCopyScript, "sh", program.c_str(), data.c_str(), nullptr);
   dprintf(STDERR_FILENO, "%s\n", std::strerror(errno));
