@@ -119,6 +119,7 @@ set_tests_properties(libvirt PROPERTIES ENVIRONMENT
                      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
 
 python_test(cli cli cli/cli_test.py)
+python_test(cli_power_cut cli cli/power_cut_test.py)
 python_test(cli_replay "cli;long" cli/replay_test.py)
 python_test(cli_join cli cli/setup_test.py -k joins_with_one_line)
 python_test(cli_standby cli cli/standby_test.py -k hands_over)

@@ -43,7 +43,9 @@ enum class AlertKind {
   degraded,
   unreachable,
   maintenance_stuck,
-  migrations_failing
+  migrations_failing,
+  damaged,  ///< this and `down` are sent before a controller leads, so no journal has them
+  down
 };
 constexpr auto names(AlertKind) {
   return std::array{"stranded"sv,
@@ -59,7 +61,9 @@ constexpr auto names(AlertKind) {
                     "degraded"sv,
                     "unreachable"sv,
                     "maintenance_stuck"sv,
-                    "migrations_failing"sv};
+                    "migrations_failing"sv,
+                    "damaged"sv,
+                    "down"sv};
 }
 
 enum class AlertStep { raised, repeated, cleared };

@@ -90,7 +90,7 @@ Result<std::string> own_name(const std::string& path) {
 Error in_use(const std::string& lock) {
   const auto pid = read_small_file(lock);
   const std::string who = pid.ok() && !pid.value().empty() ? " (pid " + pid.value() + ")" : "";
-  return {Errc::refused,
+  return {Errc::locked,
           lock + ": another nemuri run" + who +
               " uses this state folder; end it, or give this one a folder of its own"};
 }

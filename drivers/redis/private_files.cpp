@@ -67,6 +67,8 @@ Result<Unit> write_private_file(const std::string& path, std::string_view text) 
     return error;
   }
   if (rename(fresh.c_str(), path.c_str()) != 0) return failed(path, "replace the file");
+  const auto folder = std::filesystem::absolute(path).parent_path();
+  fsync(reactor::Fd{open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)}.get());
   return Unit{};
 }
 

@@ -16,7 +16,7 @@ inline constexpr unsigned kPassThrough = 0011;
 /// and others must have no rights there but those in the mode `allowed`.
 reactor::Result<reactor::Unit> make_private_folder(const std::string& path, unsigned allowed = 0);
 
-/// Replaces the file atomically, with mode 0600.
+/// Replaces the file atomically, with mode 0600. The new file survives a power cut.
 reactor::Result<reactor::Unit> write_private_file(const std::string& path, std::string_view text);
 
 /// Returns the file's text without newlines at its end. Empty if there is no such file.

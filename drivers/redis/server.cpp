@@ -191,6 +191,7 @@ void Server::bring_up() {
 
 Result<Unit> Server::spawn(int lock) {
   adopted_ = false;
+  std::ranges::move(repair_redis_data(settings_.state_dir), std::back_inserter(damage_));
   const std::string path = folder_ + "/redis.log";
   const Fd log{open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600)};
   if (log.get() < 0) return cannot_open(path);

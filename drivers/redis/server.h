@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "actors/ports/done.h"
@@ -19,6 +20,7 @@
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
+#include "drivers/redis/damage.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 
@@ -54,8 +56,7 @@ class Server {
   Server& operator=(const Server&) = delete;
 
   /// Starts or adopts the server. `done` gets its address when it takes commands.
-  /// Errors: refused, with the reason (such as a broken append-only file). Then the server does not
-  /// run.
+  /// Errors: refused, with the reason. Then the server does not run.
   void start(actors::ports::Done<Endpoint> done);
 
   void limit_memory(std::int64_t most_bytes);
@@ -63,6 +64,8 @@ class Server {
   /// Ends the server with SIGTERM, and with SIGKILL after 10 s. `done` runs once.
   void stop(std::function<void()> done);
 
+  /// What was repaired before a start of the server, since the last call.
+  std::vector<Damage> take_damage() { return std::exchange(damage_, {}); }
   bool adopted() const { return adopted_; }
   pid_t pid() const { return process_.pid(); }
 
@@ -94,6 +97,7 @@ class Server {
   std::unique_ptr<Connection> admin_;
   Phase phase_ = Phase::idle;
   bool adopted_ = false;
+  std::vector<Damage> damage_;
   actors::ports::Done<Endpoint> started_;
   std::function<void()> stopped_;
   std::string why_;  ///< why the start failed; reported when the process has ended

@@ -184,7 +184,7 @@ TEST_CASE("own server: killed while we run: started again, data and agents are b
 }
 
 TEST_CASE("own server: what can't run says why") {
-  const State state, open_folder, broken;
+  const State state, open_folder;
   Loop loop;
   ServerSettings settings = state.settings();
   settings.program = "/nonexistent/redis-server";
@@ -195,12 +195,4 @@ TEST_CASE("own server: what can't run says why") {
   chmod(open_folder.path().c_str(), 0755);
   Server readable{loop, open_folder.settings()};
   CHECK(started(loop, readable).error().detail.find("chmod 700") != std::string::npos);
-
-  std::filesystem::create_directories(broken.path() + "/redis/appendonlydir");
-  for (const char* folder : {"", "/redis", "/redis/appendonlydir"})
-    chmod((broken.path() + folder).c_str(), 0700);
-  std::ofstream{broken.path() + "/redis/appendonlydir/appendonly.aof.manifest"} << "junk\n";
-  Server spoiled{loop, broken.settings()};
-  const std::string why = started(loop, spoiled).error().detail;
-  CHECK_MESSAGE(why.find("AOF") != std::string::npos, why);
 }

@@ -47,9 +47,6 @@ void DryRun::second() {
 
 void DryRun::begin() {
   const auto earlier = read_savings(state_dir_);
-  if (std::error_code none; !earlier && exists(savings_file(state_dir_), none))
-    drivers::log::warn("{} is damaged, so the dry run counts its savings from now on",
-                       savings_file(state_dir_).string());
   shadow_.emplace(earlier.value_or(experiments::Savings{.since = wall_clock()}),
                   [this](const actors::Change& change) {
                     actors::JournalEntry entry;

@@ -9,6 +9,7 @@
 #include "actors/controller/journal.h"
 #include "drivers/log.h"
 #include "drivers/process/service.h"
+#include "tools/commands/start_alerts.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -77,8 +78,21 @@ reactor::Result<reactor::Unit> Node::open() {
   chmod(config_.drivers.state_dir.c_str(), shared ? 0711 : 0700);
   auto opened = commands_.open();
   if (opened.ok()) opened = tail_.open();
-  if (opened.ok()) drivers::process::report_ready(loop_);
+  if (!opened.ok()) return opened;
+  drivers::process::report_ready(loop_);
+  clear_down(alert_, config_);
+  report(parts_.damage);
+  if (parts_.own_redis != nullptr)
+    loop_.on_tick([this] { report(parts_.own_redis->take_damage()); });
   return opened;
+}
+
+void Node::report(const std::vector<drivers::redis::Damage>& damage) {
+  for (const auto& [text, grave] : damage) {
+    const actors::Reason why{.code = actors::ReasonCode::file_damaged, .detail = text};
+    say("running", "running", why);
+    if (grave) raise_damaged(alert_, config_, why);
+  }
 }
 
 void Node::publish(const std::string& line) {

@@ -1,9 +1,11 @@
 // The parts of `nemuri run` that exist from its start to its end, whether it leads or not: the
-// sockets, the reports to other controllers, and the wake of all hosts when Redis is gone.
+// sockets, alert.command, the reports to other controllers, and the wake of all hosts when Redis is
+// gone.
 #pragma once
 
 #include "actors/messages/change.h"
 #include "actors/ports/host_wake.h"
+#include "drivers/local/exec_alert.h"
 #include "drivers/local/line_server.h"
 #include "drivers/redis/proxy.h"
 #include "drivers/redis/server.h"
@@ -17,7 +19,8 @@ struct NodeParts {
   const drivers::redis::Holder& holder;
   drivers::redis::Server* own_redis;  ///< null: Redis is external
   drivers::redis::Endpoint redis;
-  drivers::redis::Proxy* proxy;  ///< null: redis.listen is empty
+  drivers::redis::Proxy* proxy;                ///< null: redis.listen is empty
+  std::vector<drivers::redis::Damage> damage;  ///< that was found in the state folder
 };
 
 /// A standby or a leader, as the sockets see it.
@@ -40,6 +43,7 @@ class Node {
   drivers::config::Loaded& config() { return config_; }
   const NodeParts& parts() const { return parts_; }
   Peers& peers() { return peers_; }
+  drivers::local::ExecAlert& alert_command() { return alert_; }
 
   /// `web.listen`. If that names another controller, this one uses its own address instead.
   std::string web_address() const;
@@ -58,12 +62,14 @@ class Node {
   void wake_all_if_blind(actors::ports::HostWake& wake);
 
  private:
+  void report(const std::vector<drivers::redis::Damage>& damage);
   void wake_all(actors::ports::HostWake& wake, reactor::Duration blind);
 
   reactor::Loop& loop_;
   drivers::config::Loaded config_;
   const NodeParts parts_;
   Peers peers_;
+  drivers::local::ExecAlert alert_{loop_, config_.drivers.alert};
   NodeRole* role_ = nullptr;
   drivers::local::LineServer tail_, commands_;
   bool open_ = false;

@@ -14,6 +14,8 @@
 #include "tools/commands/running.h"
 #include "tools/commands/simulation_setup.h"
 #include "tools/commands/standby.h"
+#include "tools/commands/start_alerts.h"
+#include "tools/commands/state_folder.h"
 
 namespace commands {
 
@@ -23,6 +25,7 @@ using drivers::redis::Holder;
 using drivers::redis::Proxy;
 using drivers::redis::Server;
 using reactor::Result;
+using reactor::Unit;
 
 namespace {
 
@@ -89,45 +92,63 @@ Result<std::unique_ptr<Proxy>> open_proxy(const Job& job, const Endpoint& redis)
 }
 
 // Stops our Redis before anything is destroyed, because stop() runs the loop.
-int end_run(reactor::Loop& loop, Server* server, const std::string& failure) {
+Result<Unit> end_run(reactor::Loop& loop, Server* server, Result<Unit> outcome) {
   if (server != nullptr) stop(loop, *server);
-  return failure.empty() ? 0 : fail("run", failure);
+  return outcome;
 }
 
-int serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* server,
-          const Result<Endpoint>& redis) {
-  if (!redis.ok()) return fail("run", redis.error().detail);
+Result<Unit> serve(reactor::Loop& loop, const Job& job, const Holder& holder, Server* server) {
+  auto damage = repair_state_folder(job.config.drivers.state_dir);
+  const auto redis =
+      server != nullptr ? start(loop, *server)
+                        : drivers::redis::endpoint_of(job.config.drivers, job.config.settings.pool);
+  if (!redis.ok()) return redis.error();
   const auto proxy = open_proxy(job, redis.value());
-  if (!proxy.ok()) return end_run(loop, server, proxy.error().detail);
-  Node node{
-      loop, job.config, job.options.config, {holder, server, redis.value(), proxy.value().get()}};
+  if (!proxy.ok()) return end_run(loop, server, proxy.error());
+  Node node{loop,
+            job.config,
+            job.options.config,
+            {holder, server, redis.value(), proxy.value().get(), std::move(damage)}};
   leave_note(job);
   actors::ports::Relay relay;
   const auto hosts = job.make_hosts(loop, job.config, proxy.value().get(), relay);
   loop.on_tick([&] { node.wake_all_if_blind(hosts->wake()); });
   const auto may_lead = Standby::wait(loop, node, job.options.config);
-  if (!may_lead.ok()) return end_run(loop, server, may_lead.error().detail);
-  if (!may_lead.value()) return end_run(loop, server, {});
+  if (!may_lead.ok()) return end_run(loop, server, may_lead.error());
+  if (!may_lead.value()) return end_run(loop, server, Unit{});
   Running running{loop, job.options, node, *hosts, relay};
   if (job.length) loop.after(*job.length, [&running] { running.wind_down(); });
   const auto opened = running.open();
   if (opened.ok()) loop.run();
-  return end_run(loop, server, opened.ok() ? "" : opened.error().detail);
+  return end_run(loop, server, opened);
 }
 
-int serve_with_own_redis(reactor::Loop& loop, const Job& job, const Holder& holder) {
-  Server server{loop, server_settings(job.config)};
-  const Result<Endpoint> redis = start(loop, server);
-  return serve(loop, job, holder, &server, redis);
-}
-
-int run(const Job& job) {
-  auto holder = Holder::take(job.config.drivers.state_dir);
-  if (!holder.ok()) return fail("run", holder.error().detail);
+Result<Unit> serve(const Job& job) {
+  const auto holder = Holder::take(job.config.drivers.state_dir);
+  if (!holder.ok()) return holder.error();
   reactor::Loop loop;
-  if (job.config.drivers.redis.url.empty()) return serve_with_own_redis(loop, job, holder.value());
-  const auto redis = drivers::redis::endpoint_of(job.config.drivers, job.config.settings.pool);
-  return serve(loop, job, holder.value(), nullptr, redis);
+  std::optional<Server> server;
+  if (job.config.drivers.redis.url.empty()) server.emplace(loop, server_settings(job.config));
+  return serve(loop, job, holder.value(), server ? &*server : nullptr);
+}
+
+// If the state folder is locked, the pool has a controller.
+int run(const Job& job) {
+  const auto served = serve(job);
+  if (served.ok()) return 0;
+  fail("run", served.error().detail);
+  if (served.error().code != reactor::Errc::locked) raise_down(job.config, served.error().detail);
+  return kFailed;
+}
+
+// A faulty edit of conf.yaml may go unnoticed until the next power cut.
+void raise_down_for_faults(const std::string& path) {
+  const auto config = drivers::config::load_leniently(path);
+  if (!config || config->drivers.alert.argv.empty()) return;
+  if (!drivers::process::become_service_user(config->drivers.state_dir).ok()) return;
+  const auto holder = Holder::take(config->drivers.state_dir);
+  if (holder.ok() || holder.error().code != reactor::Errc::locked)
+    raise_down(*config, path + " has faults; type `nemuri run --check`");
 }
 
 int check(const std::string& path, const Loaded& config) {
@@ -142,6 +163,7 @@ int check(const std::string& path, const Loaded& config) {
 
 int run_real(const RunOptions& options) {
   auto config = load_config_as_service(options.config);
+  if (!config && !options.check) raise_down_for_faults(options.config);
   if (!config) return kBadUsage;
   if (options.dry_run) config->settings.dry_run = true;
   for (const auto& warning : config->warnings)

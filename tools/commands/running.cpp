@@ -58,7 +58,6 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
       hosts_(hosts),
       relay_(relay),
       stream_(loop, store_settings(config_, node.parts(), [this] { step_down(); }), relay_),
-      alert_(loop, config_.drivers.alert),
       controller_(loop, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_, hosts_.cloud()},
                   setup()),
       recover_(loop, controller_, {hosts_.hypervisor(), hosts_.wake(), stream_, stream_},
@@ -99,14 +98,14 @@ Running::~Running() {
 }
 
 actors::ControllerSetup Running::setup() {
-  return {
-      .settings = config_.settings,
-      .version = NEMURI_VERSION,
-      .wall_clock = wall_clock,
-      .tail = [this](const std::string& line) { publish(line); },
-      .alert = [this](const std::string& line, auto done) { alert_.tell(line, std::move(done)); },
-      .changed = [this](const actors::Change& change) { recover_.note(change); },
-      .utc_offset = utc_offset};
+  return {.settings = config_.settings,
+          .version = NEMURI_VERSION,
+          .wall_clock = wall_clock,
+          .tail = [this](const std::string& line) { publish(line); },
+          .alert = [this](const std::string& line,
+                          auto done) { node_.alert_command().tell(line, std::move(done)); },
+          .changed = [this](const actors::Change& change) { recover_.note(change); },
+          .utc_offset = utc_offset};
 }
 
 void Running::publish(const std::string& line) {
@@ -206,7 +205,7 @@ void Running::take(Loaded config) {
   config.drivers.redis = config_.drivers.redis;
   config_ = std::move(config);
   hosts_.configure(config_);
-  alert_.configure(config_.drivers.alert);
+  node_.alert_command().configure(config_.drivers.alert);
   energy_.configure(config_.drivers.energy);
   if (const auto admitted = node_.admit_hosts(drivers::redis::Missing::create); !admitted.ok())
     drivers::log::error("cannot update the passwords of the hosts: {}", admitted.error().detail);

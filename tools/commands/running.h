@@ -7,7 +7,6 @@
 #include "actors/controller/controller.h"
 #include "actors/ports/relay.h"
 #include "drivers/config/config.h"
-#include "drivers/local/exec_alert.h"
 #include "drivers/redis/redis_store.h"
 #include "reactor/loop.h"
 #include "tools/commands/commands.h"
@@ -57,7 +56,6 @@ class Running final : public NodeRole {
   PoolHosts& hosts_;
   actors::ports::Relay& relay_;
   drivers::redis::RedisStore stream_;
-  drivers::local::ExecAlert alert_;
   actors::Controller controller_;
   recover::Service recover_;
   EnergyRecorder energy_;
