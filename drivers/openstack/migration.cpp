@@ -12,13 +12,15 @@ using reactor::Unit;
 namespace {
 
 constexpr reactor::Duration kPollEvery = 1s;
-// These count polls: until the record appears, until the migration runs, and failures in a row.
-constexpr int kMostUnlisted = 60, kMostQueued = 900, kMostUnanswered = 600;
+// These count polls: until the record appears, until the migration runs, failures in a row, and
+// until the record changes. Nova notes the progress of a running migration every five seconds.
+constexpr int kMostUnlisted = 60, kMostQueued = 900, kMostUnanswered = 600, kMostUnchanged = 900;
 
 struct Record {
   std::int64_t id = 0;  ///< 0: there is none
-  std::string status, target;
+  std::string status, target, updated_at;
 
+  // Nova calls an aborted migration `cancelled` only if it polls libvirt before the job is gone.
   bool has_failed() const {
     return status == "error" || status == "failed" || status == "cancelled";
   }
@@ -33,7 +35,8 @@ std::map<std::int64_t, Record> records_of(Api& api, const VmId& vm) {
       Service::nova, "/os-migrations?migration_type=live-migration&instance_uuid=" + vm.text());
   std::map<std::int64_t, Record> out;
   for (const Json& one : answer.at("migrations"))
-    out[one.at("id")] = {one.at("id"), text_at(one, "status"), text_at(one, "dest_compute")};
+    out[one.at("id")] = {one.at("id"), text_at(one, "status"), text_at(one, "dest_compute"),
+                         text_at(one, "updated_at")};
   return out;
 }
 
@@ -109,6 +112,11 @@ class Watch {
       static_cast<void>(attempt([&] { return abort(api_, call_.vm, record); }));
       give_up("Nova has kept the migration `" + record.status + "` for 15 minutes");
     }
+    unchanged_ =
+        std::exchange(updated_at_, record.updated_at) == record.updated_at ? unchanged_ + 1 : 0;
+    if (unchanged_ == kMostUnchanged)
+      give_up("Nova has left the migration `" + record.status +
+              "` for 15 minutes; restart nova-compute on " + call_.source.text);
     if (is_switched(call_.mode))
       static_cast<void>(attempt([&] { return force(api_, call_.vm, record); }));
     return record.status == "completed";
@@ -122,8 +130,8 @@ class Watch {
   Api& api_;
   const actors::ports::MigrateCall& call_;
   std::int64_t before_;
-  std::string target_;
-  int polls_ = 0, unanswered_ = 0;
+  std::string target_, updated_at_;
+  int polls_ = 0, unanswered_ = 0, unchanged_ = 0;
   bool listed_ = false;
 };
 

@@ -189,28 +189,34 @@ class Cloud(PoolTest):
 
     def test_09_a_precopy_is_aborted_at_its_limit_and_the_next_one_ends(self):
         uuid = self.servers["d"]
-        for limit, ends_as in (("80s", "cancelled"), ("1h", "completed")):
+        # Nova calls an aborted migration `failed` if its poll misses the moment in which libvirt shows the abort.
+        for limit, ends_as in (("80s", ("cancelled", "failed")), ("1h", ("completed",))):
             self.restart_controller(awake=3, mode="precopy", precopy_timeout_per_gib=limit)
             self.said(-1, actor="vm", name=self.admin.server(uuid)["OS-EXT-SRV-ATTR:instance_name"], to="resting")
             self.said(-1, actor="host", text="new disks")  # so nemuri has read the cloud
-            source = self.home("d")
+            source, before = self.home("d"), self.records(uuid)
             with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]) as command:
                 try:
                     self.said(-1, actor="migration", vm=uuid, to="copying")
-                    self.soon(lambda: self.has_ended(uuid, source, ends_as), f"Nova calls it {ends_as}")
+                    status = self.soon(lambda: self.last_end(uuid, source, before, speed_up=limit == "1h"), "Nova closes its record")
+                    self.report(f"limit {limit}: Nova calls it {status}")
+                    self.assertIn(status, ends_as)
                 finally:
                     command.kill()
             self.soon(lambda: self.admin.server(uuid)["status"] == "ACTIVE", "Nova has finished")
-            self.assertEqual(self.home("d") == source, ends_as == "cancelled")
+            self.assertEqual(self.home("d") == source, status != "completed")
+            self.assertEqual(self.tail.find(text="the cloud has not completed"), [])
         self.delete(self.servers.pop("d"))  # an emulated guest may lose memory in a precopy
 
-    def has_ended(self, uuid, source, status):
-        """At the lab's own speed, a precopy never ends."""
-        records = self.admin("GET", "compute", f"/os-migrations?instance_uuid={uuid}")["migrations"]
-        last = max(records, key=lambda one: one["id"], default={}).get("status")
-        if last == "running" and status == "completed":
+    def records(self, uuid):
+        return {one["id"]: one["status"] for one in self.admin("GET", "compute", f"/os-migrations?instance_uuid={uuid}")["migrations"]}
+
+    def last_end(self, uuid, source, before, speed_up):
+        """How the migration after the records `before` has ended; None: not yet. At the lab's own speed, a precopy never ends."""
+        status = next((status for number, status in self.records(uuid).items() if number not in before), None)
+        if status == "running" and speed_up:
             self.virsh(source, "migrate-setspeed", uuid, "1000", check=False)
-        return last == status
+        return status if status in ("completed", "cancelled", "failed", "error") else None
 
     def delete(self, name_or_uuid):
         uuid, = [one["id"] for one in self.admin("GET", "compute", "/servers")["servers"] if name_or_uuid in (one["name"], one["id"])]

@@ -40,6 +40,14 @@ TEST_CASE_FIXTURE(Moving,
   CHECK(forced() == 3);
 }
 
+TEST_CASE_FIXTURE(Moving, "nova: a record that stays open is noticed") {
+  auto& states = play("migration_completed");
+  states.erase(states.end() - 2, states.end());
+  const Error error = failure();
+  CHECK(error.code == Errc::outcome_unknown);
+  CHECK(error.detail.starts_with("Nova has left the migration `running` for 15 minutes"));
+}
+
 TEST_CASE_FIXTURE(Moving, "nova: a precopy is never forced") {
   play("migration_completed");
   migrate(MigrationMode::precopy);
