@@ -79,25 +79,25 @@ if(MISSING)
   message(FATAL_ERROR "Install these libraries, with their headers: ${MISSING}")
 endif()
 
-# These files are compiled alone (see compile_together()): they take long, two libraries contain them, or
-# their system headers clash with others.
-set_source_files_properties(
-  actors/controller/journal.cpp actors/reconciler/state.cpp actors/policy/pack_state.cpp drivers/agent/suspend_machine.cpp
-  drivers/agent/incoming.cpp tools/commands/requests.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# These files are compiled alone (see compile_together()): two libraries contain the first, and the system
+# headers of the second clash with others.
+set_source_files_properties(drivers/agent/suspend_machine.cpp drivers/agent/incoming.cpp
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
+set(GROUP_SIZE 28 CACHE STRING "most files that are compiled together; fewer make a change quicker to build")
 
-# Compiles the files of a folder together, in equal groups of at most ten. This halves the build time.
-# With larger groups, a change in one file would take more than 20 s.
-function(compile_together target folder)
-  file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.cpp)
+# Compiles the files of these folders together, in equal groups. Most of the compiler's time goes into the
+# templates that all files share.
+function(compile_together target folders)
+  list(TRANSFORM folders APPEND /*.cpp)
+  file(GLOB sources CONFIGURE_DEPENDS ${folders})
   target_sources(${target} PRIVATE ${sources})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   list(LENGTH sources count)
   foreach(source ${sources})
     list(FIND sources ${source} place)
-    math(EXPR group "${place} * ((${count} + 9) / 10) / ${count}")
-    string(MAKE_C_IDENTIFIER ${folder}_${group} name)
-    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${name})
+    math(EXPR group "${place} * ((${count} + ${GROUP_SIZE} - 1) / ${GROUP_SIZE}) / ${count}")
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${target}_${group})
   endforeach()
 endfunction()
 
@@ -128,9 +128,7 @@ endfunction()
 # One library a layer, and one a driver; what a layer may include is what it links to.
 function(nemuri_library name folders)
   add_library(${name} STATIC)
-  foreach(folder ${folders})
-    compile_together(${name} ${folder})
-  endforeach()
+  compile_together(${name} "${folders}")
   target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${name} PUBLIC ${ARGN})
   compile_quickly(${name})

@@ -14,9 +14,9 @@ namespace {
 // A pattern must begin with a UUID's first 8 characters to match it. Otherwise `db*` would match
 // some UUIDs by chance.
 bool fits_label(const std::string& pattern, const std::string& label) {
-  constexpr std::size_t kDigits = 8;
+  constexpr std::size_t kFirstGroup = 8;
   if (!VmId::parse(label)) return fnmatch(pattern.c_str(), label.c_str(), 0) == 0;
-  return strncasecmp(pattern.c_str(), label.c_str(), kDigits) == 0 &&
+  return strncasecmp(pattern.c_str(), label.c_str(), kFirstGroup) == 0 &&
          fnmatch(pattern.c_str(), label.c_str(), FNM_CASEFOLD) == 0;
 }
 

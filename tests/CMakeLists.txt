@@ -6,14 +6,14 @@ set(CMAKE_UNITY_BUILD OFF)
 
 add_library(test_main STATIC main.cpp)
 target_link_libraries(test_main PUBLIC doctest::doctest)
-target_compile_definitions(test_main PUBLIC NEMURI_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+target_compile_definitions(test_main PUBLIC NEMURI_SOURCE_DIR="${CMAKE_SOURCE_DIR}" DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
-# Compiles the test files of a folder together, twenty at a time (tests/together.awk): a quarter of the time.
+# Compiles the test files of a folder together, GROUP_SIZE at a time (tests/together.awk): a quarter of the time.
 function(together name out)
   file(GLOB rest CONFIGURE_DEPENDS ${name}/*_test.cpp)
   set(made)
   while(rest)
-    list(SUBLIST rest 0 20 some)
+    list(SUBLIST rest 0 ${GROUP_SIZE} some)
     list(REMOVE_ITEM rest ${some})
     list(LENGTH rest left)
     set(file ${CMAKE_CURRENT_BINARY_DIR}/${name}_${left}.cpp)

@@ -17,7 +17,7 @@ forbid reactor '#include "(actors|drivers|tools)/' 'the loop knows nothing of VM
 forbid actors '#include "(drivers|tools)/' 'actors reach the world through actors/ports'
 forbid actors '#include <(uv|hiredis|libvirt|curl|spdlog)' 'no I/O in actors'
 forbid actors '#include "reactor/' 'actors run on any scheduler, and read no files' \
-  '"reactor/(cached_map|fingerprint|invariant|result|scheduler|time)\.h"'
+  '"reactor/(cached_map|fingerprint|invariant|overloaded|result|scheduler|time)\.h"'
 
 # Each room of the actors, from the ground up, and those it may look into besides itself, the ports
 # and what lies in actors/ (settings, reasons).

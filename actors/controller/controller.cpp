@@ -5,6 +5,7 @@
 
 #include "actors/controller/tables.h"
 #include "actors/ports/text.h"
+#include "reactor/overloaded.h"
 
 namespace actors {
 
@@ -17,12 +18,6 @@ using reactor::Unit;
 namespace {
 
 constexpr std::size_t kLongestBacklog = 64 << 20;
-
-template <class... Calls>
-struct Overloaded : Calls... {
-  explicit Overloaded(Calls... calls) : Calls(calls)... {}
-  using Calls::operator()...;
-};
 
 template <class T>
 std::optional<input::Failure> failure_of(const Result<T>& result) {
@@ -275,7 +270,7 @@ void Controller::blind(std::string why) {
 
 void Controller::carry(const Effect& effect) {
   ports::Hypervisor& hypervisor = ports_.hypervisor;
-  const Overloaded calls{
+  const reactor::Overloaded calls{
       [&](const effect::Connect& it) { hypervisor.open(it.host, it.uri); },
       [&](const effect::Disconnect& it) { hypervisor.close(it.host); },
       [&](const effect::Migrate& it) { ports_.migrator().migrate(it.call, reporter(it)); },

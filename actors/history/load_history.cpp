@@ -8,7 +8,6 @@ namespace {
 
 constexpr std::int64_t kSlotsOfHalfHour = kSlotsOfHour / 2;
 constexpr std::size_t kHalfHoursOfDay = 48, kMostHalfHours = 8 * kHalfHoursOfDay;
-constexpr std::int64_t kUcoresPerMcore = 1'000;
 
 // The load of each character. Each step adds an eighth, up to about 300 cores.
 constexpr char kIdle = '#', kHighest = '~';

@@ -14,7 +14,6 @@ namespace {
 constexpr Duration kDriftStep{5'000};
 
 constexpr std::int64_t kSaturatedPct = 95;
-constexpr std::int64_t kUcoresPerMcore = 1'000;
 
 Duration drift(Duration from, Duration to) {
   return Duration{to / kDriftStep - from / kDriftStep};

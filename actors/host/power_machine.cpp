@@ -6,6 +6,7 @@
 #include "actors/backoff.h"
 #include "actors/ports/text.h"
 #include "reactor/invariant.h"
+#include "reactor/overloaded.h"
 
 namespace actors {
 
@@ -63,13 +64,6 @@ bool woke_by_clock(Duration slept, const PowerProfile& profile) {
   return profile.max_sleep > Duration{} && slept + profile.down_timeout >= profile.max_sleep;
 }
 
-template <class... T>
-struct Overloaded : T... {
-  using T::operator()...;
-};
-template <class... T>
-Overloaded(T...) -> Overloaded<T...>;  // clang 14 needs this line
-
 }  // namespace
 
 struct PowerMachine::Turn {
@@ -119,23 +113,24 @@ void PowerMachine::note(const Turn& turn) {
     wanted_ = false;
     goodbye_at_.reset();
   }
-  std::visit(Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
-                        [&](const Connected& link) {
-                          if (connected_ && !link.up) disconnected_at_ = turn.now;
-                          connected_ = link.up;
-                        },
-                        [&](const Needed& needed) {
-                          if (in_use_ && needed.vms <= needed.watched) empty_since_ = turn.now;
-                          in_use_ = needed.vms > needed.watched;
-                          vms_ = needed.vms;
-                          may_suspend_ = needed.may_suspend;
-                          stranger_ = needed.stranger;
-                          test_sleep_ = needed.test_sleep;
-                          reserve_ = needed.reserve;
-                        },
-                        [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
-                        [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
-             turn.event);
+  std::visit(
+      reactor::Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
+                          [&](const Connected& link) {
+                            if (connected_ && !link.up) disconnected_at_ = turn.now;
+                            connected_ = link.up;
+                          },
+                          [&](const Needed& needed) {
+                            if (in_use_ && needed.vms <= needed.watched) empty_since_ = turn.now;
+                            in_use_ = needed.vms > needed.watched;
+                            vms_ = needed.vms;
+                            may_suspend_ = needed.may_suspend;
+                            stranger_ = needed.stranger;
+                            test_sleep_ = needed.test_sleep;
+                            reserve_ = needed.reserve;
+                          },
+                          [&](const SamplesIgnored& ignored) { sample_fault_ = ignored.why; },
+                          [&](const Released&) { manual_use_.reset(); }, [](const auto&) {}},
+      turn.event);
 }
 
 void PowerMachine::used(const Turn& turn, const ManualUse& person) {

@@ -20,7 +20,7 @@ bool is_name(const YAML::Node& key) {
 }
 
 // Returns the prefix for the keys of a host: "hosts.h1.", or "hosts[3]." if it has no name.
-std::string label_of(const YAML::Node& node, std::size_t place) {
+std::string label_of_host(const YAML::Node& node, std::size_t place) {
   for (const auto& pair : node)
     if (is_name(pair.first) && pair.second.IsScalar() && !pair.second.Scalar().empty())
       return "hosts." + pair.second.Scalar() + ".";
@@ -115,7 +115,7 @@ void add_report(const Reader& reader, const std::string& label, const Member& me
 
 void read_host(Reader& reader, const YAML::Node& node, std::size_t place, const Members& members,
                Loaded& into) {
-  const std::string label = node.IsMap() ? label_of(node, place) : std::string{};
+  const std::string label = node.IsMap() ? label_of_host(node, place) : std::string{};
   if (!node.IsMap()) {
     reader.fault(node.Mark(), kHosts,
                  "has an entry that is not a host; expected `name:`, `wake:`, ...");

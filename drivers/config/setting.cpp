@@ -5,17 +5,11 @@
 #include <algorithm>
 
 #include "drivers/config/wake_methods.h"
+#include "reactor/overloaded.h"
 
 namespace drivers::config {
 
 namespace {
-
-template <class... F>
-struct Overloaded : F... {
-  using F::operator()...;
-};
-template <class... F>
-Overloaded(F...) -> Overloaded<F...>;  // clang 14 does not find it by itself
 
 std::string listed(const std::vector<std::string>& words) {
   return fmt::format("[{}]", fmt::join(words, ", "));
@@ -27,17 +21,19 @@ std::string range_of(const Number& to) {
 }
 
 void store(const Number& to, std::int64_t number) {
-  std::visit(Overloaded{[&](std::int64_t* value) { *value = number; },
-                        [&](reactor::Duration* value) { *value = reactor::Duration{number}; },
-                        [&](actors::Kib* value) { value->count = number; }},
-             to.value);
+  std::visit(
+      reactor::Overloaded{[&](std::int64_t* value) { *value = number; },
+                          [&](reactor::Duration* value) { *value = reactor::Duration{number}; },
+                          [&](actors::Kib* value) { value->count = number; }},
+      to.value);
 }
 
 std::int64_t stored(const Number& from) {
-  return std::visit(Overloaded{[](const std::int64_t* value) { return *value; },
-                               [](const reactor::Duration* value) { return value->count(); },
-                               [](const actors::Kib* value) { return value->count; }},
-                    from.value);
+  return std::visit(
+      reactor::Overloaded{[](const std::int64_t* value) { return *value; },
+                          [](const reactor::Duration* value) { return value->count(); },
+                          [](const actors::Kib* value) { return value->count; }},
+      from.value);
 }
 
 std::optional<std::string> put(const Number& to, const std::string& text) {
@@ -101,31 +97,32 @@ std::optional<std::string> assign(const Setting& setting, const std::string& tex
 
 std::string show(const Setting& setting) {
   return std::visit(
-      Overloaded{[](const Number& from) { return show_quantity(stored(from), from.measure); },
-                 [](const NumberOrAuto& from) {
-                   return *from.value ? std::to_string(**from.value) : std::string{"auto"};
-                 },
-                 [](const TimeOrAuto& from) {
-                   return *from.value ? show_quantity((*from.value)->count(), Measure::milliseconds)
-                                      : std::string{"auto"};
-                 },
-                 [](const Flag& from) { return std::string{*from.value ? "true" : "false"}; },
-                 [](const Choice& from) { return from.get(); },
-                 [](const Text& from) { return from.value->empty() ? "\"\"" : *from.value; },
-                 [](const Names& from) { return listed(*from.value); },
-                 [](const Command& from) { return listed(*from.value); },
-                 [](const WakeMethods& from) {
-                   std::vector<std::string> ways;
-                   for (const WakeMethodSettings& way : *from.value)
-                     ways.push_back(show(way));
-                   return listed(ways);
-                 }},
+      reactor::Overloaded{
+          [](const Number& from) { return show_quantity(stored(from), from.measure); },
+          [](const NumberOrAuto& from) {
+            return *from.value ? std::to_string(**from.value) : std::string{"auto"};
+          },
+          [](const TimeOrAuto& from) {
+            return *from.value ? show_quantity((*from.value)->count(), Measure::milliseconds)
+                               : std::string{"auto"};
+          },
+          [](const Flag& from) { return std::string{*from.value ? "true" : "false"}; },
+          [](const Choice& from) { return from.get(); },
+          [](const Text& from) { return from.value->empty() ? "\"\"" : *from.value; },
+          [](const Names& from) { return listed(*from.value); },
+          [](const Command& from) { return listed(*from.value); },
+          [](const WakeMethods& from) {
+            std::vector<std::string> ways;
+            for (const WakeMethodSettings& way : *from.value)
+              ways.push_back(show(way));
+            return listed(ways);
+          }},
       setting.slot);
 }
 
 std::string allowed(const Setting& setting) {
   return std::visit(
-      Overloaded{
+      reactor::Overloaded{
           [](const Number& to) { return range_of(to); },
           [](const NumberOrAuto& to) { return fmt::format("auto or {}..{}", to.least, to.most); },
           [](const TimeOrAuto& to) {
@@ -146,7 +143,7 @@ bool is_list(const Setting& setting) {
 std::string expected(const Setting& setting) {
   using std::string;
   return std::visit(
-      Overloaded{
+      reactor::Overloaded{
           [](const Number& to) { return string{expected(to.measure)}; },
           [](const NumberOrAuto&) { return string{"a number, or auto"}; },
           [](const TimeOrAuto&) { return string{"a time, such as 12h, or auto"}; },

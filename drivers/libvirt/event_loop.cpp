@@ -24,9 +24,9 @@ namespace {
 
 using Address = std::string;  ///< a sockaddr, by its bytes
 
-std::mutex mutex;  // protects `current`, its members "Under the mutex", and `connecting`
+std::mutex mutex;  // protects `the_loop`, its members "Under the mutex", and `connecting`
 std::map<Owner, std::vector<Address>> connecting;  // the addresses that each owner connects to
-EventLoop* current = nullptr;                      // see event_loop.h
+EventLoop* the_loop = nullptr;                     // see event_loop.h
 thread_local Owner owner_here;                     // see OwnSockets
 thread_local bool ssh_here;                        // this thread connects by ssh
 
@@ -108,7 +108,7 @@ OwnSockets::~OwnSockets() {
 
 bool OwnSockets::allowed() const {
   const std::lock_guard lock{mutex};
-  return current != nullptr && !current->cutting_all_;
+  return the_loop != nullptr && !the_loop->cutting_all_;
 }
 
 // libvirt calls these functions, in any thread.
@@ -116,7 +116,7 @@ struct Callbacks {
   template <class Request>
   static int ask(Request what) {
     const std::lock_guard lock{mutex};
-    return current == nullptr ? -1 : what(*current);
+    return the_loop == nullptr ? -1 : what(*the_loop);
   }
   static int add_watch(int fd, int events, virEventHandleCallback call, void* opaque,
                        virFreeCallback free) {
@@ -147,8 +147,8 @@ EventLoop::EventLoop(reactor::Loop& loop) : uv_(loop.uv()), wake_(new uv_async_t
   INVARIANT(uv_async_init(uv_, wake_, woken) == 0);
   {
     const std::lock_guard lock{mutex};
-    INVARIANT(current == nullptr);
-    current = this;
+    INVARIANT(the_loop == nullptr);
+    the_loop = this;
   }
   static std::once_flag once;
   std::call_once(once, [] {
@@ -164,7 +164,7 @@ EventLoop::~EventLoop() {
     carry_out();
     const std::lock_guard lock{mutex};
     left = !requests_.empty();
-    if (!left) current = nullptr;
+    if (!left) the_loop = nullptr;
   }
   for (const auto& [id, poll] : polls_)
     close_and_delete(poll);

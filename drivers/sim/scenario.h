@@ -19,7 +19,7 @@ using reactor::Duration;
 /// CPU in millionths of a core. Mcores are too coarse: the paper's idle VMs use 0.05 % of a core.
 /// One Ucores for one millisecond is one nanosecond of CPU time.
 using Ucores = std::int64_t;
-inline constexpr Ucores kUcoresPerMcore = 1'000;
+using actors::kUcoresPerMcore;
 
 struct LinkModel {
   std::int64_t bytes_s = 0;  ///< bandwidth of each host, for sending and for receiving; required

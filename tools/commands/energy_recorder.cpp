@@ -12,7 +12,7 @@ using reactor::Duration;
 
 namespace {
 
-constexpr Duration kSecond{1'000}, kMinute{60'000}, kHour{3'600'000}, kBetweenPoints{10'000};
+constexpr Duration kSecond{1'000}, kHour{3'600'000}, kBetweenPoints{10'000};
 constexpr Duration kRecalled = 4 * 24 * kHour;  // a host may sleep for a long weekend
 constexpr std::size_t kMostPoints = 360;
 

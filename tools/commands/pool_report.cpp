@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tools/commands/wall_clock.h"
 #include "tools/report/recorder.h"
 
 namespace commands {
@@ -14,7 +15,6 @@ using reactor::Duration;
 
 namespace {
 
-constexpr Duration kMinute{60'000};
 constexpr std::int64_t kHundredths = 100;
 constexpr std::int64_t kDeciwatts = 10'000;  // 1 J/ms = 10 000 deciwatts
 

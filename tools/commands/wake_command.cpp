@@ -154,8 +154,8 @@ std::optional<std::vector<std::string>> leave_awake(const drivers::DriverSetting
   actors::Json names = actors::Json::array();
   for (const HostId& host : hosts)
     names.push_back(host.text);
-  constexpr std::chrono::seconds kPatience{2};  // the controller may hang
-  auto client = SocketClient::connect(command_socket(settings.tail_socket()), kPatience);
+  constexpr std::chrono::seconds kAnswerTimeout{2};  // the controller may hang
+  auto client = SocketClient::connect(command_socket(settings.tail_socket()), kAnswerTimeout);
   if (!client.ok()) return std::nullopt;
   const auto answer = std::move(client).value().ask({{"op", "want"}, {"hosts", std::move(names)}});
   if (!answer.ok()) return std::nullopt;
