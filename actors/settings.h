@@ -205,7 +205,7 @@ bool is_named(const std::vector<std::string>& patterns, const std::string& name,
 /// Defaults: paper §III-C where it gives a number, design.md §1 otherwise. Shares in percent.
 struct Settings {
   std::string pool = "default";
-  std::string policy = "paper2011";
+  std::string policy = "pack";
   Duration window{10'000};
   std::int64_t pack_overload_now_pct = 95, pack_overload_average_pct = 80;
   /// CPU time that a VM lacks costs this many times the energy that it would have used.

@@ -87,12 +87,12 @@ bool has_role(const Reader& reader, const actors::HostConfig& host) {
   return reader.places().contains("hosts." + host.name.text + ".role");
 }
 
-// If the file names no policy, chooses `paper2011` if any host has a role, and otherwise `pack`.
+// If the file names no policy, a host with a role means `paper2011`.
 void choose_policy(const Reader& reader, actors::Settings& settings) {
   if (reader.places().contains("policy")) return;
   const bool roles = std::ranges::any_of(
       settings.hosts, [&](const actors::HostConfig& host) { return has_role(reader, host); });
-  settings.policy = roles ? "paper2011" : "pack";
+  if (roles) settings.policy = "paper2011";
 }
 
 // `policy: paper2011` needs a role for each host, and at least one host of each role.

@@ -77,7 +77,6 @@ std::string describe(const Table& table) {
 
 std::string describe_sections() {
   Loaded defaults;
-  defaults.settings.policy = "pack";  // as for hosts without roles
   std::string out, section;
   for (const Setting& setting : settings_table(defaults)) {
     if (setting.help.empty()) continue;

@@ -11,6 +11,7 @@ namespace {
 World with_flags(bool dry_run = false) {
   Settings settings = pool_of(2, 1);
   settings.dry_run = dry_run;
+  settings.power.never_sleep = {"wh*"};
   World world{settings};
   for (const auto& [vm, host] : {std::pair{"a", "wh1"}, {"b", "wh2"}, {"c", "wh1"}})
     world.add(vm, host);
@@ -135,7 +136,6 @@ TEST_CASE("autostart: a boot after nemuri's own poweroff starts nothing") {
 
 TEST_CASE("autostart: if the VMs do not fit together, nemuri makes room") {
   Settings settings = pool_of(2, 0);
-  settings.policy = "pack";
   World world{settings};
   for (const char* vm : {"a", "b"}) {
     world.define(vm, "wh1", 10);

@@ -13,7 +13,6 @@ namespace {
 
 Settings cloud_of(int hosts, bool postcopy = true) {
   Settings out = pool_of(0, hosts);
-  out.policy = "pack";
   out.cloud = {postcopy};
   return out;
 }

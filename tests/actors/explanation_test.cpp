@@ -45,7 +45,7 @@ TEST_CASE("explanation: a host that is silent: said of it, and of its VMs") {
 }
 
 TEST_CASE("explanation: a VM: each host, and what it lacks") {
-  World world = quiet_world();
+  World world = paper_world();
   CHECK(why(world, vm_id("a").text(), "wh1") == "runs here");
   CHECK(why(world, "a", "s1") == "has room, and is asleep");
   make_active(world);
@@ -101,7 +101,6 @@ TEST_CASE("status of some hosts: lists their VMs and the VMs asked for, and noth
 
 TEST_CASE("explanation: pack shows what a host, its drain and a move cost") {
   Settings settings = pool_of(0, 2);
-  settings.policy = "pack";
   World world{settings};
   world.add("a", "s1", 600);
   world.add("b", "s2", 600);

@@ -30,7 +30,7 @@ Json changed(Json json, const char* key, Json value) {
 /// A snapshot of a pool in the middle of all kinds of things.
 const Json& real_snapshot() {
   static const Json kSnapshot = [] {
-    World world = quiet_world(3, 2, 60s);
+    World world = paper_world(3, 2, 60s);
     world.add("c", "wh1");
     make_active(world);
     world.load("c", 900);

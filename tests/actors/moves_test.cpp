@@ -16,7 +16,6 @@ struct Scripted final : Policy {
 struct TwoHosts {
   TwoHosts() {
     Bench bench{std::make_unique<Pack>()};
-    bench.pool.settings.policy = "pack";
     bench.vm("a", bench.add({"h1"}).name(), 300);
     bench.vm("b", bench.add({"h2"}).name(), 800);
     context.pool = std::move(bench.pool);

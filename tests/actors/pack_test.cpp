@@ -23,7 +23,6 @@ Bench full_host() {
 /// Hosts without roles; h1 and h2 are awake.
 Settings equal_hosts(int count) {
   Settings out;
-  out.policy = "pack";
   out.power.wake_test = WakeTestMode::off;
   for (int i = 1; i <= count; ++i)
     out.hosts.push_back({.name = {"h" + std::to_string(i)}});

@@ -10,7 +10,7 @@ using namespace actors;
 // §III-B: "When all VMs on a host node are removed from it, VM Controller requests the host
 // operating system of the node to invoke the pm-suspend command."
 TEST_CASE("paper: all VMs removed from a host: it is suspended") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
   world.load("a", 50);
   REQUIRE(world.run_until([&] { return world.parked("a"); }));
@@ -22,7 +22,7 @@ TEST_CASE("paper: all VMs removed from a host: it is suspended") {
 // §III-B: "When a suspended host node is required to run a VM, VM Controller requests the firmware
 // of the host node to wake it up". nemuri: by whatever way conf.yaml names for it.
 TEST_CASE("paper: a suspended host is required to run a VM: woken out-of-band") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 900);
   CHECK(world.run_until([&] { return world.wakes("s1") == 1; }, 15s));
 }
@@ -30,7 +30,7 @@ TEST_CASE("paper: a suspended host is required to run a VM: woken out-of-band") 
 // §III-B: "Actively-running VMs are assigned onto Server Nodes, and idle VMs are packed into
 // Warehouse Nodes."
 TEST_CASE("paper: idle VMs end on the warehouse node, active ones on server nodes of their own") {
-  World world{pool_of(1, 3)};
+  World world{paper_pool_of(1, 3)};
   for (const char* vm : {"a", "b", "c", "d"})
     world.add(vm, "wh1", 20);
   world.load("a", 800);
@@ -46,7 +46,7 @@ TEST_CASE("paper: idle VMs end on the warehouse node, active ones on server node
 // §III-C: "An active VM is exclusively assigned to a Server Node; on the other hand, idle VMs share
 // a Warehouse Node."
 TEST_CASE("paper: an active VM has its server node to itself") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
   world.add("c", "wh1");
   world.load("c", 900);
@@ -59,7 +59,7 @@ TEST_CASE("paper: an active VM has its server node to itself") {
 // reaches 90% (i.e., is regarded as overloaded), the most CPU-consuming VM is migrated to a Server
 // Node."
 TEST_CASE("paper: distribution: the average of ten seconds reaches 90 %, not a peak") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 800);  // with b's 80: 88 %
   world.run(30s);
   CHECK(world.migrations().empty());
@@ -77,7 +77,7 @@ TEST_CASE("paper: distribution: the average of ten seconds reaches 90 %, not a p
 
 // §III-C: "Therefore, simply, we pick up the VM that is probably in a 'race-to-halt' state."
 TEST_CASE("paper: distribution: the most CPU-consuming VM is the one that goes") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("b", 520);
   world.load("a", 480);
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
@@ -91,14 +91,14 @@ TEST_CASE("paper: distribution: the most CPU-consuming VM is the one that goes")
 // server node, if there is one, is better than any sleeping one, as it costs no wake.
 TEST_CASE(
     "paper: distribution: to a sleeping server node, resumed first; an awake empty one wins") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   CHECK(world.state("s1") == HostState::awake);
   CHECK(world.wakes("s1") == 1);
 
   World other{[] {
-    Settings settings = pool_of(1, 2);
+    Settings settings = paper_pool_of(1, 2);
     settings.hosts[2].may_sleep = false;
     return settings;
   }()};
@@ -113,7 +113,7 @@ TEST_CASE(
 // §III-C: "Finally, if there are no VMs on the Warehouse Node, the consolidation system suspends
 // it."
 TEST_CASE("paper: distribution: a warehouse node without VMs is suspended too") {
-  World world = quiet_world();
+  World world = paper_world();
   world.stop("b");
   world.load("a", 950);
   CHECK(world.run_until([&] { return world.state("wh1") == HostState::asleep; }));
@@ -124,7 +124,7 @@ TEST_CASE("paper: distribution: a warehouse node without VMs is suspended too") 
 // after the migration ends, in order to avoid overreaction." design.md §1: after any migration, so
 // that a VM that came back is not sent away at once either.
 TEST_CASE("paper: consolidation: not moved for twenty seconds after its migration ended") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.out("a"); }));
   world.load("a", 10);
@@ -142,7 +142,7 @@ TEST_CASE("paper: consolidation: not moved for twenty seconds after its migratio
 // §III-C: "After that, the resource monitoring daemon of the VM is started to periodically check
 // whether the latest CPU load average of the VM is under a return threshold value (50%)."
 TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
   world.load("a", 500);
   world.run(60s);
@@ -155,7 +155,7 @@ TEST_CASE("paper: consolidation: under the return threshold of 50 %, not at it")
 // VM." nemuri: below the distribution threshold by a margin, so that a return causes no overload.
 TEST_CASE("paper: consolidation: only to a warehouse node with enough CPU and memory") {
   for (const bool cpu : {true, false}) {
-    World world = quiet_world();
+    World world = paper_world();
     make_active(world);
     world.add("c", "wh1", cpu ? 600 : 50, cpu ? 2 : 15);
     world.run(15s);
@@ -170,7 +170,7 @@ TEST_CASE("paper: consolidation: only to a warehouse node with enough CPU and me
 
 // §III-C: "If the Warehouse Node is suspended, the consolidation system resumes it."
 TEST_CASE("paper: consolidation: a suspended warehouse node is resumed for it") {
-  World world = quiet_world();
+  World world = paper_world();
   world.stop("b");
   world.load("a", 950);
   REQUIRE(world.run_until([&] { return world.state("wh1") == HostState::asleep; }));
@@ -182,7 +182,7 @@ TEST_CASE("paper: consolidation: a suspended warehouse node is resumed for it") 
 // §III-C: "An admission ticket to a Warehouse Node is given to the VM on a 'first come, first
 // served' basis, in order to serialize migrations to the Warehouse Node."
 TEST_CASE("paper: consolidation: tickets: first come, first served, one migration at a time") {
-  World world{pool_of(1, 4), 15s};
+  World world{paper_pool_of(1, 4), 15s};
   world.hardware("wh1").cores = 8;
   for (int i = 1; i <= 4; ++i)
     world.add("v" + std::to_string(i), "s" + std::to_string(i), 900);
@@ -201,7 +201,7 @@ TEST_CASE("paper: consolidation: tickets: first come, first served, one migratio
 // §III-C: "Otherwise, the VM remains at the Server Node; the daemon pauses at one second intervals
 // and tries the above steps again."
 TEST_CASE("paper: consolidation: no room: remains, and asks again at one second intervals") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
   world.load("b", 700);
   world.run(15s);
@@ -220,7 +220,7 @@ TEST_CASE("paper: consolidation: no room: remains, and asks again at one second 
 // §III-C: "It should be noted that the algorithm is currently based on only CPU usage statistics,
 // not including disk and network I/O data." design.md keeps to that.
 TEST_CASE("paper: only CPU decides") {
-  World world = quiet_world();
+  World world = paper_world();
   world.add("c", "wh1", 50, 8);
   world.run(60s);
   CHECK(world.migrations().empty());

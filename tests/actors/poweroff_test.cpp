@@ -14,10 +14,18 @@ Settings of_servers(int count, WakeTestMode test = WakeTestMode::off) {
   Settings out = pool_of(1, count);
   out.power.wake_test = test;
   for (HostConfig& host : out.hosts) {
-    host.may_sleep = host.role == Role::server;
+    host.may_sleep = host.name.text != "wh1";
     host.wake_methods = {"wol", "ipmi"};
     host.reads_power = true;
   }
+  return out;
+}
+
+/// `pack` would learn that a peak repeats, and keep s1 awake. The paper's policy follows each one.
+Settings for_many_peaks() {
+  Settings out = of_servers(1);
+  out.policy = "paper2011";
+  out.hosts[0].role = Role::warehouse;
   return out;
 }
 
@@ -38,8 +46,7 @@ void reach(World& world, HostState state, Duration limit = 20min) {
 
 World at_night(const Settings& settings = of_servers(1), Duration boot = 4min) {
   World world = with_servers(settings, boot);
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
   reach(world, HostState::asleep);
   return world;
 }
@@ -49,7 +56,7 @@ void one_peak(World& world) {
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }, 20min));
   world.load("a", 50);
-  REQUIRE(world.run_until([&] { return world.parked("a"); }));
+  REQUIRE(world.run_until([&] { return world.parked("a"); }, 4h));
 }
 
 bool alerts(const World& world, ReasonCode code) {
@@ -84,7 +91,7 @@ TEST_CASE("poweroff: a host is asleep only when its BMC says off") {
 }
 
 TEST_CASE("poweroff: a boot of six minutes needs no setting, and one request") {
-  World world = at_night(of_servers(1), 6min);
+  World world = at_night(for_many_peaks(), 6min);
   one_peak(world);
   CHECK(world.count("s1", wake_timed_out) + world.count("s1", booted_instead) == 0);
   CHECK(world.wakes("s1") <= 2);
@@ -111,8 +118,7 @@ TEST_CASE("poweroff: without a BMC, a host that is needed during its shutdown st
 
 TEST_CASE("poweroff: a host that is needed during its shutdown is woken when it is off") {
   World world = with_servers(of_servers(1));
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
   reach(world, HostState::suspending);
   one_peak(world);
   CHECK(world.path("s1")[2] == "suspending>asleep");
@@ -155,7 +161,7 @@ TEST_CASE("poweroff: `nemuri sleep` does not wait for that") {
 }
 
 TEST_CASE("poweroff: at most four cycles a day, also across a restart; no wake is prevented") {
-  World world = at_night();
+  World world = at_night(for_many_peaks());
   for (int cycle = 1; cycle < 4; ++cycle) {
     one_peak(world);
     reach(world, HostState::asleep);
@@ -175,8 +181,7 @@ TEST_CASE("poweroff: an overload wakes the host that is ready first") {
   World world = with_servers(of_servers(2));
   world.hardware("s2").s3 = true;
   world.hardware("s2").resume_takes = 5s;
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
   reach(world, HostState::asleep);
   world.give(input::HostWanted{{"s1"}});
   reach(world, HostState::waking);
@@ -280,8 +285,7 @@ TEST_CASE("poweroff: a host that a person shut down stays off, also after a rest
     settings.power.idle_before_sleep = 1h;
     settings.hosts[1].reads_power = bmc;
     World world = with_servers(settings);
-    world.add("a", "wh1", 100);
-    world.add("b", "wh1", 80);
+    add_pair(world);
     world.run(30s);
     world.fail("s1", FaultKind::switched_off);
     world.run(5s);
@@ -342,7 +346,6 @@ TEST_CASE("poweroff: a host boots without its storage: an alert, before any VM n
 
 TEST_CASE("poweroff: the pool keeps room for a growth that it has seen in two hours") {
   Settings settings = of_servers(1);
-  settings.policy = "pack";
   settings.power.max_cycles = 0;
   World world = with_servers(settings);
   world.add("a", "wh1", 100);
@@ -370,16 +373,18 @@ TEST_CASE("poweroff: a growth is forgotten after a day, and ends at the day's hi
 
 TEST_CASE(
     "poweroff: another machine's shutdown report does not make nemuri's poweroff a person's") {
-  World world = at_night(of_servers(2));
-  world.run(1min);
-  ports::HostInfo report = world.seen("s2").actor.info().value();
-  report.host = {"s1"};  // as from an agent with a wrong `host`
+  World world = at_night();
+  // As from an agent with a wrong `host`.
+  ports::HostInfo report = world.seen("s1").actor.info().value();
   report.state = ports::AgentState::stopped;
   report.boot = {"another"};
   report.facts->machine = "another";
   world.models().store().write(report);
+  world.give(input::InfoRead{{"s1"}, report});
+  world.run(1min);
   world.run_without_controller(1s);
   world.run(1min);
+  REQUIRE(world.seen("s1").actor.info().value().state == ports::AgentState::stopped);
   CHECK(world.state("s1") == HostState::asleep);
 }
 

@@ -19,8 +19,7 @@ Settings one_server(Duration patience) {
   Settings settings;
   settings.startup_timeout = patience;
   settings.power.wake_test = WakeTestMode::off;
-  settings.hosts = {{.name = {"wh1"}, .role = Role::warehouse, .libvirt_uri = {}},
-                    {.name = kHost, .role = Role::server, .libvirt_uri = {}}};
+  settings.hosts = {{.name = {"wh1"}}, {.name = kHost}};
   return settings;
 }
 

@@ -9,7 +9,7 @@ namespace {
 
 /// Where nothing but the doubt keeps the next VM from a host.
 World roomy_world(int warehouses, int servers) {
-  Settings settings = pool_of(warehouses, servers);
+  Settings settings = paper_pool_of(warehouses, servers);
   settings.tickets = 2;
   settings.vms_per_server_node = 2;
   settings.max_outgoing = 2;

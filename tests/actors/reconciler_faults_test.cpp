@@ -82,7 +82,7 @@ TEST_CASE("reconciler: a goodbye that comes to nothing: the host is used again")
 }
 
 TEST_CASE("reconciler: a migration refused: it cools down, the others go on") {
-  World world = quiet_world();
+  World world = paper_world();
   world.fail("wh1", FaultKind::migration_refused);
   world.load("a", 550);
   world.load("b", 400);
@@ -98,7 +98,7 @@ TEST_CASE("reconciler: a migration refused: it cools down, the others go on") {
 TEST_CASE("reconciler: started anew: a move that failed is not tried before a full window") {
   World world{pool_of(1, 1)};
   world.fail("wh1", FaultKind::migration_refused);
-  world.add("a", "wh1", 950);
+  add_pair(world, 900);
   const reactor::Instant start = world.now();
   REQUIRE(world.run_until([&] { return !world.migrations().empty(); }));
   const Settings& settings = world.settings();
@@ -164,7 +164,7 @@ TEST_CASE(
     Settings settings = pool_of(1, 1);
     settings.power.idle_before_sleep = idle;
     World world{settings};
-    world.add("a", "wh1", 950);
+    add_pair(world, 900);
     REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
     const auto awake_at = world.now();
     REQUIRE(world.run_until([&] { return world.leaves("a"); }));
@@ -204,7 +204,7 @@ TEST_CASE("reconciler: the target falls silent before the move: another one, or 
 
 TEST_CASE(
     "reconciler: put to sleep by somebody else: asleep after its silence, woken when needed") {
-  World world = quiet_world(1);
+  World world = paper_world(1);
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
@@ -272,7 +272,7 @@ TEST_CASE("reconciler: Redis lost what it knew of sleeping hosts, and nobody rea
     world.hardware(name).asleep = true;
     world.host(name).tells_power = false;
   }
-  world.add("a", "wh1", 950);
+  add_pair(world, 900);
   world.run_without_controller(1s);
   world.fail("", FaultKind::redis_emptied);
   world.mend("", FaultKind::redis_emptied);
@@ -293,7 +293,7 @@ TEST_CASE("reconciler: a host that refuses to sleep is not the first choice for 
 }
 
 TEST_CASE("reconciler: a host hides a VM from its samples: said once, with what to check") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return away(world, "a"); }));
   world.vm("a").hidden = true;

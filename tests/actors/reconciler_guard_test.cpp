@@ -71,7 +71,7 @@ TEST_CASE("reconciler: held: nothing more is moved or put to sleep; all of it on
 }
 
 TEST_CASE("reconciler: held: a host that a VM waits for is woken, the move waits") {
-  World world = quiet_world(1, 3);
+  World world = paper_world(1, 3);
   Settings settings = world.settings();
   for (HostConfig& plan : settings.hosts)
     plan.may_sleep = plan.role == Role::server;
@@ -184,7 +184,7 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: the budget of moves: a VM that wants back asks, and is told so") {
-  World world = quiet_world(3);
+  World world = paper_world(3);
   Settings settings = world.settings();
   settings.flapping.max_per_hour = 1;
   world.set(settings);

@@ -25,7 +25,7 @@ bool at_peace(const World& world) {
 
 /// Two VMs on server nodes that turn idle at the same time.
 World two_active(Duration copy_takes) {
-  World world = quiet_world(2, 1, copy_takes);
+  World world = paper_world(2, 1, copy_takes);
   world.add("c", "wh1");
   make_active(world);
   world.load("c", 900);
@@ -124,7 +124,7 @@ TEST_CASE("reconciler: moved by an operator: is where libvirt says") {
 TEST_CASE("reconciler: moved by an operator while its server node wakes: it does not go there") {
   World world = with_waking_server();
   world.come_up("s2");
-  world.add("c", "s2", 900);
+  world.add("c", "s2", 10);
   REQUIRE(world.run_until([&] { return world.state("s2") == HostState::awake; }, 5s));
   world.move("a", "s2");
   world.run(60s);
@@ -161,7 +161,7 @@ TEST_CASE("settings: a pattern for names does not match a UUID by chance") {
 }
 
 TEST_CASE("reconciler: a VM that can't be moved: stays, and the next one goes if worth it") {
-  World world{pool_of(1, 2)};
+  World world{paper_pool_of(1, 2)};
   world.add("a", "wh1", 600);
   world.add("b", "wh1", 350);
   world.vm("a").unmovable = "has a host device";
@@ -171,7 +171,7 @@ TEST_CASE("reconciler: a VM that can't be moved: stays, and the next one goes if
 }
 
 TEST_CASE("reconciler: only small VMs may go: not worth it, said once") {
-  World world{pool_of(1, 2)};
+  World world{paper_pool_of(1, 2)};
   world.add("a", "wh1", 880);
   world.add("b", "wh1", 60);
   world.vm("a").unmovable = "has a host device";
@@ -183,8 +183,7 @@ TEST_CASE("reconciler: only small VMs may go: not worth it, said once") {
 TEST_CASE("reconciler: settings: a server node added: it serves") {
   World world{pool_of(1, 2)};
   world.set(pool_of(1, 1));
-  world.add("a", "wh1", 900);
-  world.add("b", "wh1", 80);
+  add_pair(world, 900);
   REQUIRE(world.run_until([&] { return world.active("a"); }));
   world.add("c", "wh1");
   world.load("c", 900);
@@ -198,9 +197,9 @@ TEST_CASE("reconciler: settings: a server node added: it serves") {
 
 TEST_CASE(
     "reconciler: settings: a server node taken out while in use: forgotten once it is empty") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
-  Settings settings = pool_of(1, 2);
+  Settings settings = paper_pool_of(1, 2);
   std::erase_if(settings.hosts, [](const HostConfig& plan) { return plan.name.text == "s1"; });
   world.set(settings);
   world.run(30s);
@@ -213,14 +212,14 @@ TEST_CASE(
 }
 
 TEST_CASE("reconciler: settings: the warehouse a VM waits at is taken out: it asks another one") {
-  World world{pool_of(2, 3), 60s};
+  World world{paper_pool_of(2, 3), 60s};
   world.hardware("wh1").cores = 8;
   for (int i = 1; i <= 3; ++i)
     world.add("v" + std::to_string(i), "s" + std::to_string(i), 900);
   REQUIRE(world.run_until([&] { return world.active("v3"); }));
   world.load_all(50);
   REQUIRE(world.run_until([&] { return world.seen("wh1").admission.waiting() > 0; }, 60s));
-  Settings settings = pool_of(2, 3);
+  Settings settings = paper_pool_of(2, 3);
   settings.hosts.erase(settings.hosts.begin());
   world.set(settings);
   const std::string waiting = in_state(world, VmState::asking);
@@ -229,11 +228,11 @@ TEST_CASE("reconciler: settings: the warehouse a VM waits at is taken out: it as
 }
 
 TEST_CASE("reconciler: settings: a lower threshold counts at once") {
-  World world = quiet_world();
+  World world = paper_world();
   world.load("a", 500);
   world.run(30s);
   CHECK(world.migrations().empty());
-  Settings settings = pool_of(1, 2);
+  Settings settings = paper_pool_of(1, 2);
   settings.overload_threshold_pct = 50;
   settings.admission_max_cpu_pct = 45;
   world.set(settings);
@@ -262,11 +261,11 @@ TEST_CASE("reconciler: paused by an operator: nothing moves and no host sleeps u
 TEST_CASE("reconciler: nemuri migrate: wakes the host, and the VM stays there longer than others") {
   World world = quiet_world();
   respect_people(world);
-  world.give(input::MoveAsked{vm_id("b"), {"s1"}});
-  REQUIRE(world.run_until([&] { return world.out("b"); }));
+  world.give(input::MoveAsked{vm_id("a"), {"s1"}});
+  REQUIRE(world.run_until([&] { return world.out("a"); }));
   world.run(9min);
-  CHECK(world.place("b") == "s1");
-  CHECK(world.run_until([&] { return world.parked("b"); }));
+  CHECK(world.place("a") == "s1");
+  CHECK(world.run_until([&] { return world.parked("a"); }));
   world.check_replays();
 }
 

@@ -9,7 +9,7 @@ Settings proving(int servers) {
   Settings out = pool_of(1, servers);
   out.power.wake_test = WakeTestMode::required;
   for (HostConfig& host : out.hosts) {
-    host.may_sleep = host.role == Role::server;
+    host.may_sleep = host.name.text != "wh1";
     host.wake_methods = {"wol", "ipmi"};
   }
   return out;
@@ -17,7 +17,7 @@ Settings proving(int servers) {
 
 World with_vm(const Settings& settings) {
   World world{settings};
-  world.add("a", "wh1", 100);
+  add_pair(world);
   return world;
 }
 
@@ -106,7 +106,7 @@ TEST_CASE(
     "wake test: a VM that needs the host meanwhile: it is woken for it, which proves as much") {
   World world = with_vm(proving(1));
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
-  world.load("a", 950);
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
   CHECK(world.seen("s1").actor.record().proven(world.now(), world.settings().power));
 }
@@ -234,7 +234,7 @@ TEST_CASE("reserve: so many empty server nodes stay awake, and are woken again w
   CHECK(awake_and_empty() == 1);
   world.run(5min);
   CHECK(awake_and_empty() == 1);
-  world.load("a", 950);
+  world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
   CHECK(world.place("a") == "s1");
   REQUIRE(world.run_until([&] { return awake_and_empty() == 1; }, 60s));
@@ -255,8 +255,7 @@ TEST_CASE("never_sleep: by name or label, whatever may_sleep says") {
 
 TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs one") {
   World world{pool_of(1, 2)};
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
   REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
   const auto before = world.wakes("s1");
   world.give(input::MaintenanceAsked{{"s1"}, true});
@@ -268,7 +267,7 @@ TEST_CASE("maintenance: a host that is off or asleep is not woken, whoever needs
 }
 
 TEST_CASE("maintenance: an idle VM that no warehouse node may take moves to another server node") {
-  Settings settings = pool_of(1, 2);
+  Settings settings = paper_pool_of(1, 2);
   settings.rules = {{.vms = {"a"}, .hosts = {"s1", "s2"}}};
   World world{settings};
   world.add("a", "s1", 50);
@@ -330,7 +329,7 @@ TEST_CASE("maintenance: the host's VMs leave, none comes, and it stays awake unt
 }
 
 TEST_CASE("maintenance: the VMs of a dead host take no room from an overloaded one") {
-  World world{pool_of(2, 1)};
+  World world{paper_pool_of(2, 1)};
   world.add("dead", "wh2", 300);
   world.add("a", "wh1", 100);
   world.add("b", "wh1", 80);
@@ -393,11 +392,10 @@ TEST_CASE(
   Settings settings = pool_of(1, 2);
   settings.hosts[0].may_sleep = false;
   World world{settings};
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
   SUBCASE("in conf.yaml's order") {
     REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
-    world.load("a", 950);
+    world.load("a", 900);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
     CHECK(world.place("a") == "s1");
   }
@@ -406,17 +404,17 @@ TEST_CASE(
     bad.failed(settings.hosts[1], 0);
     world.models().store().apply({{ports::Table::hosts, "s1", SavedHost{bad}.to_text({})}});
     REQUIRE(world.run_until([&] { return all_asleep(world, 2); }, 60s));
-    world.load("a", 950);
+    world.load("a", 900);
     REQUIRE(world.run_until([&] { return world.out("a"); }, 60s));
     CHECK(world.place("a") == "s2");
   }
   SUBCASE("rotate") {
     settings.power.rotate = true;
     World other{settings};
-    other.add("a", "wh1", 100);
+    add_pair(other);
     REQUIRE(other.run_until([&] { return all_asleep(other, 2); }, 60s));
     for (const char* expected : {"s1", "s2", "s1"}) {
-      other.load("a", 950);
+      other.load("a", 900);
       REQUIRE(other.run_until([&] { return other.out("a"); }, 60s));
       CHECK(other.place("a") == expected);
       other.load("a", 100);
@@ -428,7 +426,7 @@ TEST_CASE(
 TEST_CASE("wake: it comes up in another boot: said, as it lost what it had in memory") {
   World world = with_vm(pool_of(1, 1));
   REQUIRE(world.run_until([&] { return all_asleep(world, 1); }, 60s));
-  world.load("a", 950);
+  world.load("a", 900);
   boots_when_woken(world);
   REQUIRE(world.run_until([&] { return world.out("a"); }, 2min));
   CHECK(world.count("s1", ReasonCode::booted_instead) == 1);

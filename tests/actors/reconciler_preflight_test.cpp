@@ -11,8 +11,8 @@ namespace {
 /// As quiet_world(), but `a` needs a machine type that only wh1 and hosts of `able` know.
 World choosy_world(const std::vector<std::string>& able) {
   World world{pool_of(1, 2)};
-  world.add("a", "wh1", 100);
-  world.add("b", "wh1", 80);
+  add_pair(world);
+  if (able.empty()) world.vm("b").labels = {};  // only `b` can end an overload
   world.vm("a").machine = "q35";
   world.host("wh1").machines = {"pc", "q35"};
   for (const std::string& host : able)
@@ -104,7 +104,7 @@ TEST_CASE("preflight: a host answers the same as before: not all VMs are checked
 }
 
 TEST_CASE("preflight: a domain of its name runs on a host: no candidate, till it is gone") {
-  Settings settings = pool_of(1, 1);
+  Settings settings = paper_pool_of(1, 1);
   settings.vms_per_server_node = 2;
   World world{settings};
   world.add("a", "wh1", 950);
@@ -175,7 +175,7 @@ TEST_CASE("preflight: a VM does not move before its labels are known") {
 }
 
 TEST_CASE("preflight: the way back: a warehouse that can't take the VM is not asked") {
-  World world{pool_of(2, 1)};
+  World world{paper_pool_of(2, 1)};
   world.add("a", "wh2", 100);
   world.vm("a").machine = "q35";
   for (const char* host : {"wh2", "s1"})

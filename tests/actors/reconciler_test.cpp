@@ -15,7 +15,7 @@ TEST_CASE("reconciler: empty server nodes sleep, the warehouse with VMs does not
 }
 
 TEST_CASE("reconciler: the way of one VM: overload, distribution, hold, return, server asleep") {
-  World world = quiet_world();
+  World world = paper_world();
   make_active(world);
   CHECK(world.place("a") == "s1");
   CHECK(world.path("a") ==
@@ -33,7 +33,7 @@ TEST_CASE("reconciler: the way of one VM: overload, distribution, hold, return, 
 }
 
 TEST_CASE("reconciler: two warehouses overloaded at once: each gets a server node of its own") {
-  World world{pool_of(2, 2)};
+  World world{paper_pool_of(2, 2)};
   world.add("a", "wh1", 100);
   world.add("c", "wh2", 100);
   REQUIRE(world.run_until([&] { return world.parked("c"); }));
@@ -57,7 +57,7 @@ TEST_CASE("reconciler: load falls while the server node wakes: called off, and i
 }
 
 TEST_CASE("reconciler: no server node free: said once, tried again") {
-  World world = quiet_world(1);
+  World world = paper_world(1);
   make_active(world);
   world.add("c", "wh1");
   world.load("b", 500);
@@ -100,7 +100,7 @@ TEST_CASE("reconciler: fifty VMs return in a row to a filling warehouse: one aft
 }
 
 TEST_CASE("reconciler: overloaded while others return to it: answered once, and not missed") {
-  World world = quiet_world(3, 1, 20s);
+  World world = paper_world(3, 1, 20s);
   make_active(world);
   world.load("a", 60);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));

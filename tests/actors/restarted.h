@@ -27,9 +27,7 @@ inline Settings pool() {
   out.power.wake_test = WakeTestMode::off;
   out.startup_timeout = 30s;
   out.migration.on_lost = OnLost::restart;
-  out.hosts = {{.name = kSource, .role = Role::warehouse, .libvirt_uri = {}},
-               {.name = kTarget, .role = Role::server, .libvirt_uri = {}},
-               {.name = kOther, .role = Role::server, .libvirt_uri = {}}};
+  out.hosts = {{.name = kSource}, {.name = kTarget}, {.name = kOther}};
   return out;
 }
 

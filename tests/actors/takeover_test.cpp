@@ -26,7 +26,7 @@ TEST_CASE("takeover: the old leader began a maintenance and a pause: both stay")
 
 TEST_CASE("takeover: the standby adopts a migration") {
   World world{pool_of(1, 1), 10s};
-  world.add("a", "wh1", 950);
+  add_pair(world, 900);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.fail("", FaultKind::lease_lost);
   world.run(2s);
@@ -79,7 +79,7 @@ TEST_CASE("takeover: Redis lost its data, and nobody else led: the controller fi
 TEST_CASE(
     "takeover: a migration ended while Redis was gone: its saved definition is deleted later") {
   World world{pool_of(1, 1)};
-  world.add("a", "wh1", 950);
+  add_pair(world, 900);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
   world.fail("", FaultKind::redis_gone);
   world.run(5s);

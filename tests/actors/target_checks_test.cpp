@@ -15,7 +15,6 @@ std::int64_t not_ready_alerts(const World& world) {
 /// `a` runs on s1, and `b` on s2, which never sleeps.
 World packing_world(bool console_open) {
   Settings settings = pool_of(0, 2);
-  settings.policy = "pack";
   settings.hosts[1].may_sleep = false;
   World world{settings};
   world.add("a", "s1");
@@ -42,7 +41,7 @@ TEST_CASE("target check: storage comes late after a wake: the VM waits, and noth
 }
 
 TEST_CASE("target check: storage never comes: another host wakes, and there is an alert") {
-  World world = quiet_world();
+  World world = paper_world();
   world.fail("s1", FaultKind::storage_lost);
   make_active(world);
   CHECK(world.place("a") == "s2");

@@ -23,8 +23,8 @@ state_dir: {state}
 redis: {{listen: ""}}
 socket: {{group: "{group}"}}
 hosts:
-- {{name: wh1, role: warehouse, wake: [{{exec: ["/bin/true"]}}]}}
-- {{name: s1, role: server, wake: [{{exec: ["/bin/true"]}}]}}
+- {{name: wh1, wake: [{{exec: ["/bin/true"]}}]}}
+- {{name: s1, wake: [{{exec: ["/bin/true"]}}]}}
 """
 
 
@@ -441,8 +441,8 @@ class Controller(WithController):
 
     def test_a_host_whose_password_cannot_be_read_may_not_sleep(self):
         process = self.start()
-        self.write(CONF + '- {{name: s2, role: server, wake: [{{ipmi: {{address: 127.0.0.1, user: u, password_file: /no/file}}}}]}}\n'
-                   '- {{name: s3, role: server, wake: [{{ipmi: {{address: 127.0.0.2, user: u, password_file: credential}}}}]}}\n'
+        self.write(CONF + '- {{name: s2, wake: [{{ipmi: {{address: 127.0.0.1, user: u, password_file: /no/file}}}}]}}\n'
+                   '- {{name: s3, wake: [{{ipmi: {{address: 127.0.0.2, user: u, password_file: credential}}}}]}}\n'
                    'alert: {{command: [/no/program]}}\nopenstack: {{cloud: lab, clouds_file: /no/clouds.yaml}}\n')
         checked = nemuri("run", "--check", "--config", self.config)
         self.assertEqual(checked.returncode, 2)
@@ -515,10 +515,10 @@ class Controller(WithController):
 
     def test_a_new_policy_waits_for_a_restart(self):
         process = self.start()
-        self.write(CONF.replace("role: warehouse, ", "").replace("role: server, ", ""))
+        self.write("policy: paper2011\n" + CONF.replace("wh1, ", "wh1, role: warehouse, ").replace(" s1, ", " s1, role: server, "))
         process.send_signal(signal.SIGHUP)
         self.until(lambda: "keeps all old settings until you restart it" in self.log())
-        self.assertEqual({host["role"] for host in self.status()["hosts"]}, {"warehouse", "server"})
+        self.assertNotIn("role", self.status()["hosts"][0])
 
 
 if __name__ == "__main__":

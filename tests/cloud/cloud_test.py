@@ -38,7 +38,7 @@ class Cloud(PoolTest):
 
     @classmethod
     def settings(cls, awake=0, cloud="lab", **migration):
-        return {"hosts": cls.lab.equal_hosts(awake), "admission": {"max_cpu": "85%"}, "window": "10s", "hold": {"default": "10s"},
+        return {"hosts": cls.lab.equal_hosts(awake), "window": "10s", "hold": {"default": "10s"},
                 "host": {"unreachable_after": "10s"},
                 "migration": {"status_timeout": "15s", "resume_wait": "1s", "half_open_timeout": "5s", **migration},
                 "openstack": {"cloud": cloud, "clouds_file": f"{cls.lab.folder}/cloud/clouds.yaml", "postcopy": True}}

@@ -14,9 +14,12 @@ DEAD = "h9"  # named in conf.yaml, and nobody has its address
 
 
 class Doctor(PoolTest):
+    guests = ["vm0", "vm1"]
+
     def setUp(self):
+        super().setUp()
         self.hosts_of_conf = [
-            {"name": name, "role": "warehouse" if name == "h1" else "server", "may_sleep": False,
+            {"name": name, "may_sleep": False,
              "libvirt_uri": self.lab("uri", name)} for name in self.lab.names]
         self.settings = {"hosts": self.hosts_of_conf, "dry_run": True}
 
@@ -36,20 +39,15 @@ class Doctor(PoolTest):
     def define_clash(self):
         """On h2, a domain that is only defined, with the name of a VM of h1."""
         self.virsh_with(CLASH, "define")
-        self.addCleanup(self.undefine, check=False)
 
     def start_own(self, more=""):
         """On h2, a VM `own` that boots nothing."""
         self.virsh_with(CLASH.replace("vm1", "own").replace("<os>", f"{more}<os>"), "create")
-        self.addCleanup(self.lab, *VIRSH, "destroy", "own")
 
     def virsh_with(self, xml, *words):
         with open(f"{self.lab.folder}/hosts/h2/run/given.xml", "w", encoding="utf-8") as out:
             out.write(xml)
         self.lab(*VIRSH, *words, "/run/given.xml")
-
-    def undefine(self, check=True):
-        self.lab(*VIRSH, "undefine", "vm1", check=check)
 
     def test_a_pool_with_its_agents(self):
         self.run_pool(self.settings)
@@ -97,13 +95,13 @@ class Doctor(PoolTest):
         alone = self.wait(actor="vm", name="vm1", to="unmanaged")
         self.assertIn("no other host can run it: the name vm1 is taken on h2", alone["text"])
         self.wait(actor="vm", name="vm0", to="resting")
-        self.undefine()
+        self.lab(*VIRSH, "undefine", "vm1")
         self.wait(actor="vm", name="vm1", to="resting", after=alone)
         self.replay()
         self.report(f"{alone['from']} -> {alone['to']}: {alone['text']}")
 
     def test_without_controller_and_with_a_dead_host(self):
-        dead = {"name": DEAD, "role": "server", "may_sleep": False,
+        dead = {"name": DEAD, "may_sleep": False,
                 "libvirt_uri": "qemu+tcp://10.77.0.9/system"}
         code, text, took = self.doctor(settings={**self.settings, "hosts": self.hosts_of_conf + [dead]})
         print(text)

@@ -13,12 +13,12 @@ class Drill(PoolTest):
     hosts, guests = 3, ["vm0"]
 
     def test_fresh_pool_then_by_hand_then_the_next_controller(self):
-        self.run_pool(PROVING)
+        self.run_pool({**PROVING, "hosts": self.lab.equal_hosts(awake=0)})
         self.proved_one_after_the_other()
         self.settled()
         self.by_hand()
         self.controller.end(signal.SIGKILL)
-        self.run_pool(PROVING)
+        self.run_pool({**PROVING, "hosts": self.lab.equal_hosts(awake=0)})
         self.settled()
         self.assertEqual(self.tail.find(actor="host", text="wake test: "), [])
         self.replay()

@@ -14,7 +14,7 @@ from lab import IDLE, content_of, until
 from pool import PoolTest
 
 CONTROLLERS, SERVERS = ("c1", "c2"), ("r1", "r2", "r3")
-SETTINGS = {"redis": {"listen": "10.77.0.71:7379", "keep": "24h"}, "hold": {"default": "1h"}, "snapshot_every": "1m",
+SETTINGS = {"redis": {"listen": "10.77.0.71:7379", "keep": "24h"}, "snapshot_every": "1m",
             "admission": {"max_cpu": "95%"}, "migration": {"max_per_hour": 100000}}
 # What happens to whom, and within how many seconds a leader must act.
 FAULTS = [("crash", ["leader"], 10), ("freeze", ["leader"], 10), ("crash", ["leader", "master"], 20),
@@ -37,6 +37,9 @@ class Failover(PoolTest):
         for vm in cls.guests:
             cls.lab.load(vm, IDLE)
         cls.lab("standby")
+
+    def setUp(self):
+        """The controllers run on. Each case begins by waiting until the pool is whole."""
 
     def tearDown(self):
         if self.failed():

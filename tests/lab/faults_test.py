@@ -3,19 +3,13 @@
 import time
 import unittest
 
-from lab import ADDRESS, BUSY, IDLE, fault
-from pool import PoolTest, Redis, needs_postcopy
+from lab import ADDRESS, fault
+from pool import PoolTest, needs_postcopy
 
 NO_LIBVIRT, NO_SAMPLE = "libvirt has not answered", "no samples from its agent"
 
 
-# With its only guest away, or broken, h1 would sleep, and be out of reach.
-AWAKE = {"power": {"never_sleep": ["h1"]}}
-
-
 class Broken(PoolTest):
-    hosts, guests = 2, ["vm0"]
-
     def falls_silent(self, kind, host, why):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, kind, host):
@@ -30,33 +24,33 @@ class Broken(PoolTest):
 class ThereAndBack(Broken):
     # One after the other: at rest, on the way out, and on the way back. The guest lives through all.
     def test_parts_go_and_come_back(self):
-        self.run_pool(AWAKE)
+        self.run_pool()
         self.settled()
         mark = self.tail.mark()
         for kind, why in (("libvirtd-killed", NO_LIBVIRT), ("agent-killed", NO_SAMPLE),
                           ("agent-frozen", NO_SAMPLE), ("link-cut", NO_SAMPLE)):
             self.falls_silent(kind, "h1", why)
         self.assertEqual(self.tail.find(after=mark, actor="vm"), [])
-        self.breaks_on_its_way(BUSY, ("libvirtd-killed", "h1", NO_LIBVIRT),
+        self.breaks_on_its_way("h2", ("libvirtd-killed", "h1", NO_LIBVIRT),
                                ("libvirtd-killed", "h2", NO_LIBVIRT))
         self.assertEqual(self.lab("where", "vm0"), "h2")
-        self.breaks_on_its_way(IDLE, ("link-cut", "h2", NO_SAMPLE),
+        self.breaks_on_its_way("h1", ("link-cut", "h2", NO_SAMPLE),
                                ("libvirtd-killed", "h2", NO_LIBVIRT))
         self.settled()
         self.replay()
 
     # The link is so slow that there is a middle; nothing else is said of it.
-    def breaks_on_its_way(self, load, at_the_switch, after_the_resume):
+    def breaks_on_its_way(self, target, at_the_switch, after_the_resume):
         mark = self.tail.mark()
         with fault(self.lab, "link-slow", "h1"):
-            self.lab.load("vm0", load)
-            switched = self.wait(actor="migration", name="vm0", to="switched", after=mark)
+            switched = self.migrate_until("switched", target)
             self.assertEqual(self.tail.find(after=mark, to="unreachable"), [])
             self.falls_silent(*at_the_switch)
             resumed = self.wait(actor="migration", name="vm0", to="resumed", after=switched)
             self.falls_silent(*after_the_resume)
             self.assertEqual(self.tail.find(after=resumed, actor="migration"), [])
         done = self.wait(actor="migration", name="vm0", to="complete", after=resumed)
+        self.wait(actor="vm", name="vm0", to="resting", after=done)
         self.report(done["text"])
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
@@ -64,21 +58,19 @@ class ThereAndBack(Broken):
 @needs_postcopy
 class Crashed(Broken):
     # nemuri starts nothing of a host that crashed.
-    def test_warehouse_node_then_target(self):
-        self.run_pool({"migration": {"status_timeout": "4s"}, **AWAKE})
+    def test_host_then_target(self):
+        self.run_pool({"migration": {"status_timeout": "4s"}})
         self.settled()
-        gone = self.warehouse_node_crashes()
+        gone = self.host_crashes()
         with fault(self.lab, "link-slow", "h1"):
-            self.controller.command("pool", "pause")  # a slow boot is an overload, and would move the guest too early
             self.lab("guest", "h1", "vm0")
-            self.controller.command("pool", "resume")
-            self.lab.load("vm0", BUSY)
-            resumed = self.wait(actor="migration", name="vm0", to="resumed", after=gone)
+            self.wait(actor="vm", name="vm0", to="resting", after=gone)
+            resumed = self.migrate_until("resumed")
             self.falls_silent("host-crashed", "h2", NO_SAMPLE)
         self.is_lost(resumed)
         self.replay()
 
-    def warehouse_node_crashes(self):
+    def host_crashes(self):
         mark = self.tail.mark()
         self.falls_silent("host-crashed", "h1", NO_SAMPLE)
         gone = self.wait(actor="vm", name="vm0", to="gone", text="stopped on h1", after=mark)
@@ -99,9 +91,9 @@ class BadTarget(PoolTest):
 
     def test_the_vm_goes_elsewhere(self):
         self.hook_on("h2", '[ "$2" = migrate ] || exit 0\nsleep 600')
-        self.run_pool({"migration": {"status_timeout": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h1", "h2"]},
+        self.run_pool({"migration": {"status_timeout": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h2"]},
                        "exclude": ["vm1"]})
-        late = self.busy_until(actor="migration", text="no switch to h2")
+        late = self.wait(actor="migration", text="no switch to h2", after=self.overload())
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
         stranded = self.wait(actor="migration", to="stranded", after=late)
         self.lab("crash", "h2")
@@ -122,44 +114,33 @@ class SecondChoice(PoolTest):
         self.settled()
         self.lab.let_wakes_fail("h2")
         self.addCleanup(self.lab.let_wakes_fail, "h2", False)
-        mark, before = self.tail.mark(), self.lab.wakes_of("h2")
-        self.lab.load("vm0", BUSY)
+        before, mark = self.lab.wakes_of("h2"), self.overload()
         self.wait(actor="host", name="h2", to="waking", after=mark)
         faulty = self.wait(actor="host", name="h2", to="faulty", after=mark)
-        there = self.wait(actor="vm", name="vm0", to="resting", text="migrated to h3", after=faulty)
+        there = self.relieved(faulty)
+        self.assertEqual(there["host"], "h3")
         calls = self.lab.wakes_of("h2") - before
-        self.report(f"h2: {calls} wake calls in 5 s; vm0 on h3 "
+        self.report(f"h2: {calls} wake calls in 5 s; a VM on h3 "
                     f"{(there['t_ms'] - faulty['t_ms']) / 1000:.1f} s after h2 was given up")
         self.assertLessEqual(calls, 3)  # at once, after 2 s, after 4 s
-        self.lab.load("vm0", IDLE)
-        self.wait(actor="vm", name="vm0", to="resting", after=there)
-        self.assertEqual(self.lab.wakes_of("h2") - before, calls)
         self.replay()
 
     # QEMU on h2 can't make vm0's serial port, which nobody can know before it is tried.
     def test_migration_refused(self):
         self.obstruct()
         self.run_pool({"migration": {"cool_down": "5m"}})
-        self.addCleanup(Redis(self.lab), "del", "nemuri:{lab}:holds")  # the next controller would keep this cool-down
         self.settled()
-        mark = self.tail.mark()
-        for vm in self.guests:
-            self.lab.load(vm, BUSY if vm == "vm0" else 30)
-        stayed = self.wait(actor="migration", name="vm0", to="failed", after=mark)
-        at_rest = self.wait(actor="vm", name="vm0", to="resting", after=stayed)
+        at_rest = self.wait(actor="vm", name="vm0", to="resting", after=self.migrate_until("failed"))
         self.report(f"refused: {at_rest['text']}")
         self.assertEqual(self.lab("where", "vm0"), "h1")
-        other = self.wait(actor="vm", name="vm1", to="resting", after=at_rest)
+        self.assertEqual(self.relieved(self.overload())["name"], "vm1")
         vm0 = next(vm for vm in self.controller.status()["vms"] if vm["name"] == "vm0")
         self.assertIn("not moved yet: its migration failed", vm0["waits"]["why"])
         self.assertEqual(self.tail.find(after=at_rest, actor="vm", name="vm0", to="waiting"), [])
-        self.assertIn(other["host"], ["h2", "h3"])  # h2, unless it went to sleep meanwhile
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm1", IDLE)
         self.replay()
 
     def obstruct(self):
-        self.lab("wake", "h2")
         self.lab("in", "h2", "mkdir", "/run/vm0.ctl")
         self.addCleanup(self.clear)
 

@@ -1,51 +1,20 @@
 #!/usr/bin/python3
 """What people and other tools do to a VM or a host by hand. nemuri must neither undo it nor take it for a loss."""
-import shutil
 import signal
 import subprocess
 import time
 import unittest
 
-from lab import BUSY, IDLE, NEMURI, WINDOW_S, fault, run, until
+from lab import NEMURI, fault, run, until
 from pool import PoolTest, needs_postcopy
 
 OWN = {"migration": {"on_lost": "restart", "cool_down": "2s"}}  # the setting that started VMs a second time
-A_WHILE_S = 15
+A_WHILE_S = 6  # several polls of both hosts
 HARM = ("virsh", "nemuri recover", "lost", "anew")  # in a message: nemuri takes it for a failure of its own
 
 
 class ByHand(PoolTest):
-    """Each test begins with awake hosts, with persistent guests on h1, and with an empty Redis."""
-    hosts, guests = 3, ["vm0", "vm1"]
-
-    def setUp(self):
-        for host in self.lab.names:
-            self.lab("wake", host)
-        shutil.rmtree(f"{self.lab.folder}/nemuri/redis", ignore_errors=True)
-        for vm in self.guests:
-            self.begins_on_h1(vm)
-
-    def begins_on_h1(self, vm):
-        if self.states(vm) != {"h1": "running"} or not self.answers(vm):
-            for host in self.states(vm):
-                self.virsh(host, "destroy", vm, check=False)
-                self.virsh(host, "undefine", vm, "--managed-save", check=False)
-            self.lab("guest", "h1", vm)
-            self.lab.worked_at = time.monotonic()
-        self.virsh("h1", "define", f"{self.lab.folder}/hosts/h1/run/{vm}.xml")
-
-    def answers(self, vm):
-        try:
-            self.lab.load(vm, IDLE)
-            return True
-        except AssertionError:
-            return False
-
-    def all_have_answered(self):
-        """vm0 can rest before the other hosts report. Commands refuse while a host that they need is silent."""
-        self.wait(actor="vm", name="vm0", to="resting")
-        for host in self.lab.names:
-            self.wait(actor="host", name=host, to="awake")
+    hosts, guest_options = 3, ("--persistent",)
 
     def types(self, host, *words):
         """A command of virsh that takes its time; it is over at the end of the test."""
@@ -60,12 +29,6 @@ class ByHand(PoolTest):
         while time.monotonic() < end:
             self.assertEqual(self.states(vm), states)
             time.sleep(0.5)
-
-    def goes_out(self, vm="vm0"):
-        """nemuri moves it, as it is busy. Its new host."""
-        mark = self.tail.mark()
-        self.lab.load(vm, BUSY)
-        return self.wait(actor="vm", name=vm, to="resting", after=mark)["host"]
 
     def seen(self, vm="vm0"):
         """Of `nemuri status`, also if it is shut off."""
@@ -89,10 +52,10 @@ class Places(ByHand):
     """Where a VM is, and on how many hosts."""
 
     def test_two_names_for_one_libvirtd(self):
-        hosts = [{"name": name, "role": "warehouse" if name == "h1" else "server", "may_sleep": False,
+        hosts = [{"name": name, "may_sleep": False,
                   "libvirt_uri": self.lab("uri", "h2" if name == "h3" else name)} for name in self.lab.names]
         self.lab("migrate", "vm0", "h2", "postcopy")
-        self.run_pool({"hosts": hosts, "exclude": ["vm0"]})  # else it soon returns to h1
+        self.run_pool({"hosts": hosts})
         said = until(lambda: [line for line in self.tail.lines if line.get("name") in ("h2", "h3")
                               and {"h2", "h3"} <= {line["name"], line["reason"].get("about")}], 30,
                      "both names are said")
@@ -104,18 +67,16 @@ class Places(ByHand):
 
     def test_a_uri_that_leads_out_of_the_pool(self):
         self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        self.addCleanup(self.virsh, "h2", "undefine", "vm0")
         self.run_pool({"hosts": [
-            {"name": "h1", "role": "warehouse", "may_sleep": False, "libvirt_uri": self.lab("uri", "h3")},
-            {"name": "h2", "role": "server", "may_sleep": False, "libvirt_uri": self.lab("uri", "h2")}]})
+            {"name": "h1", "may_sleep": False, "libvirt_uri": self.lab("uri", "h3")},
+            {"name": "h2", "may_sleep": False, "libvirt_uri": self.lab("uri", "h2")}]})
         self.report(self.wait(name="h1", text="different machines")["text"])
         self.wait(name="h2", to="awake")
         self.refuses("may run on h1", "start", "vm0")
         self.stays("vm0", {"h1": "running", "h2": "shut off"})
 
     def test_a_second_one_is_started_by_somebody(self):
-        self.run_pool({**OWN, "power": {"never_sleep": ["h1", "h2"]}})
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.run_awake(OWN)
         mark = self.tail.mark()
         self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         said = until(lambda: [line for line in self.tail.find(name="vm0", after=mark)
@@ -124,26 +85,23 @@ class Places(ByHand):
         self.refuses("nemuri recover vm0", "stop", "--now", "vm0")
         self.stays("vm0", {"h1": "running", "h2": "running"})
         self.virsh("h2", "destroy", "vm0")
-        self.wait(name="vm1", to="resting", after=self.vm1_is_busy())  # all others go on
+        until(lambda: self.seen()["state"] != "unmanaged", 30, "nemuri manages vm0 again")
 
     # The guest ignores the power button, so `stop` waits.
     def test_a_second_one_starts_while_stop_waits(self):
-        self.run_pool({"power": {"never_sleep": ["h1", "h2"]}})
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.run_awake()
         mark = self.tail.mark()
         stop = subprocess.Popen([NEMURI, "stop", "--socket", self.controller.socket, "vm0"],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
         self.addCleanup(stop.kill)
         self.wait(actor="vm", name="vm0", after=mark)
         self.virsh("h2", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        self.addCleanup(self.virsh, "h2", "destroy", "vm0")
         self.assertIn("only one copy was told to stop", stop.communicate(timeout=60)[0])
         self.assertEqual(stop.returncode, 1)
         self.assertEqual(self.states("vm0"), {"h1": "running", "h2": "running"})
 
     def test_two_hosts_define_it(self):
-        self.run_pool({"power": {"never_sleep": self.lab.names}})
-        self.all_have_answered()
+        self.run_awake()
         self.virsh("h2", "define", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.virsh("h1", "destroy", "vm0")
         self.wait(actor="vm", name="vm0", to="gone")
@@ -154,8 +112,7 @@ class Places(ByHand):
         until(lambda: (self.seen() or {}).get("state") == "resting", 60, "nemuri manages vm0 again")
 
     def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
-        self.run_pool({**OWN, "power": {"never_sleep": self.lab.names}})
-        self.all_have_answered()
+        self.run_awake(OWN)
         self.virsh("h1", "destroy", "vm0")
         self.wait(actor="vm", name="vm0", to="gone")
         typed = self.types("h2", "create", self.slow_to_start("vm0"))
@@ -177,32 +134,25 @@ class Places(ByHand):
         return path
 
     def test_it_is_named_like_the_uuid_of_another(self):
-        self.run_pool({"power": {"never_sleep": self.lab.names}})
+        self.run_awake()
         word, own = self.virsh("h1", "domuuid", "vm0"), "aaaaaaaa-0000-4000-8000-000000000002"
         path = f"{self.lab.scratch}/namesake.xml"
         with open(path, "w", encoding="utf-8") as out:
             out.write(f"<domain type='qemu'><name>{word}</name><uuid>{own}</uuid><memory>65536</memory>"
                       "<os><type>hvm</type></os></domain>")
         self.virsh("h2", "define", path)
-        self.addCleanup(self.virsh, "h2", "undefine", own)
         until(lambda: self.seen(word), 60, "nemuri knows it")
         status = run(NEMURI, "status", "--socket", self.controller.socket).stdout
         self.assertRegex(status, f"(?m)^{own} +h2")
         self.assertNotIn(word, status)
 
-    def vm1_is_busy(self):
-        mark = self.tail.mark()
-        self.lab.load("vm1", BUSY)
-        return mark
-
     # With `--postcopy` it is in its first pass until the person switches it: see docs/lab.md.
     def test_somebody_else_migrates_it(self):
-        self.run_pool({**OWN, "power": {"never_sleep": self.lab.names}})
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.run_awake(OWN)
         typed = self.types("h1", "migrate", "--live", "--p2p", "--persistent", "--undefinesource", "--postcopy",
                            "--bandwidth", "4", "vm0", self.lab("uri", "h3"))
         until(lambda: "Unbounded" in self.virsh("h1", "domjobinfo", "vm0"), 20, "vm0 is copied")
-        self.lab.load("vm0", BUSY)
+        self.migrate()
         refused = self.wait(actor="migration", name="vm0", to="failed", text="another program migrates it")
         self.assertEqual(refused["from"], "preparing")  # so Redis never listed it as nemuri's migration
         self.virsh("h1", "migrate-postcopy", "vm0")
@@ -210,15 +160,12 @@ class Places(ByHand):
         self.stays("vm0", {"h3": "running"})
         self.no_harm_is_said()
         self.assertEqual(self.seen()["host"], "h3")
-        mark = self.tail.mark()
-        self.lab.load("vm0", IDLE)
-        self.wait(actor="vm", name="vm0", to="resting", after=mark)
+        self.controller.command("migrate", "vm0", "h1")
 
     # Redis still lists nemuri's migration to h2 when the next controller finds the owner's migration to h3.
     def test_somebody_migrates_it_after_ours_failed_unnoticed(self):
         awake = {"power": {"never_sleep": self.lab.names}}
-        self.run_pool({**awake, "migration": {"mode": "precopy", "bandwidth": "1MiB/s"}})
-        self.all_have_answered()
+        self.run_awake({**awake, "migration": {"mode": "precopy", "bandwidth": "1MiB/s"}})
         run(NEMURI, "migrate", "--socket", self.controller.socket, "--no-wait", "vm0", "h2")
         until(self.is_copied, 60, "nemuri's migration copies")
         self.controller.end(signal.SIGKILL)
@@ -240,10 +187,10 @@ class Places(ByHand):
 class Ends(ByHand):
     """A VM that its owner ended is not started anew, and can be started by him."""
 
-    def leaves(self, settings=None):
-        self.run_pool({**OWN, **(settings or {})})
+    def leaves(self):
+        self.run_pool(OWN)
         self.settled()
-        return self.busy_until(actor="vm", to="waiting")
+        return self.wait(actor="vm", to="waiting", after=self.migrate())
 
     # Either is first, and libvirt has the other wait for it.
     def test_saved_as_its_move_begins(self):
@@ -270,30 +217,25 @@ class Ends(ByHand):
         self.is_back()
 
     def ends_on_its_target(self, *words):
-        """Types the command on the target of a postcopy, while libvirtd of the source is dead. Returns the target."""
+        """Types the command on the target of a postcopy, while libvirtd of the source is dead."""
         self.run_pool({"migration": {"postcopy_bandwidth": "15MiB/s", "on_lost": "restart"},
                        "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
-        self.busy_until(0, actor="migration", to="resumed")
-        target = next(host for host in self.states("vm0") if host != "h1")
+        self.migrate_until("resumed")
         self.lab("kill-libvirtd", "h1")
         try:
-            self.virsh(target, *words)
+            self.virsh("h2", *words)
         finally:
             self.lab("start-libvirtd", "h1")
         until(lambda: self.states("vm0").get("h1", "shut off") == "shut off", 90, "the source has no part of it")
         until(lambda: self.seen().get("start") or "; type `" in self.seen().get("why_not", ""), 60,
               "status says how to start it")
-        return target
 
     # The new libvirtd does not know how the VM ended.
     @needs_postcopy
     def test_destroyed_on_its_source_unheard(self):
-        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "status_timeout": "4s"}})
-        self.settled()
-        resumed = self.busy_until(0, actor="migration", to="resumed")
-        target = next(host for host in self.states("vm0") if host != "h1")
-        self.addCleanup(self.virsh, target, "destroy", "vm0", check=False)
+        self.run_awake({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart", "status_timeout": "4s"}})
+        resumed = self.migrate_until("resumed")
         self.lab("cut", "h1")
         try:
             self.lab("in", "h1", "virsh", "destroy", "vm0")
@@ -305,45 +247,39 @@ class Ends(ByHand):
         self.assertEqual(self.states("vm0")["h1"], "shut off")
 
     def slow_postcopy(self):
-        self.run_pool({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart"}})
-        self.settled()
-        return self.busy_until(0, actor="migration", to="resumed")
+        self.run_awake({"migration": {"postcopy_bandwidth": "5MiB/s", "on_lost": "restart"}})
+        return self.migrate_until("resumed")
 
     def loses_its_source(self):
         """Also stops the target's QEMU, so that libvirt needs 10 s to destroy it."""
         resumed = self.slow_postcopy()
-        target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "host-crashed", "h1"):
-            self.lab("in", target, "sh", "-c", "kill -STOP $(cat /run/libvirt/qemu/vm0.pid)")
+            self.lab("in", "h2", "sh", "-c", "kill -STOP $(cat /run/libvirt/qemu/vm0.pid)")
             self.wait(actor="host", name="h1", to="unreachable", after=resumed)
-        return resumed, target
+        return resumed
 
     # libvirt needs more than `libvirt.call_timeout` to destroy the remains on the target.
     @needs_postcopy
     def test_nemuri_does_not_take_its_own_destroy_for_the_owners(self):
-        resumed, _ = self.loses_its_source()
+        resumed = self.loses_its_source()
         self.assertIn("started again", self.wait(actor="migration", to="failed", after=resumed)["text"])
 
     # libvirt delays the command until nemuri's destroy is over.
     @needs_postcopy
     def test_undefined_while_nemuri_destroys_its_remains(self):
-        resumed, target = self.loses_its_source()
+        resumed = self.loses_its_source()
         self.wait(actor="migration", to="restarting", after=resumed)
         time.sleep(3)  # the destroy takes 10 s
-        self.virsh(target, "undefine", "vm0")
-        lost = self.wait(actor="migration", to="lost", after=resumed)
-        self.wait(actor="host", name="h1", to="asleep", after=lost)  # its crash has ended vm1, too
-        self.controller.end()
-        self.lab("wake", "h1")
-        self.assertEqual(until(lambda: self.states("vm0"), 30, "h1 answers"), {"h1": "shut off"})
+        self.virsh("h2", "undefine", "vm0")
+        self.wait(actor="migration", to="lost", after=resumed)
+        self.stays("vm0", {"h1": "shut off"})
 
     # Without Redis, nemuri cannot destroy the remains itself.
     @needs_postcopy
     def test_destroyed_while_nemuri_wants_to_restart_it(self):
         resumed = self.slow_postcopy()
-        target = next(host for host in self.states("vm0") if host != "h1")
         with fault(self.lab, "redis-read-only"):
-            self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
+            self.lab("in", "h2", "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
             self.wait(actor="migration", to="restarting", after=resumed)
             self.virsh("h1", "destroy", "vm0")
         self.assertIn("somebody may have ended", self.wait(actor="migration", to="lost", after=resumed)["text"])
@@ -358,13 +294,13 @@ class Ends(ByHand):
 
     @needs_postcopy
     def test_saved_on_its_target(self):
-        target = self.ends_on_its_target("managedsave", "vm0")
-        self.assertEqual(self.seen()["host"], target)
-        self.refuses(f"type `virsh start vm0` on {target}", "start", "vm0")
-        run(NEMURI, "wake", target, "--config", self.controller.config, env=self.lab.environment)
-        until(lambda: {host["name"]: host["state"] for host in self.controller.status()["hosts"]}[target] == "awake",
-              60, f"{target} is awake")
-        self.virsh(target, "start", "vm0")
+        self.ends_on_its_target("managedsave", "vm0")
+        self.assertEqual(self.seen()["host"], "h2")
+        self.refuses("type `virsh start vm0` on h2", "start", "vm0")
+        run(NEMURI, "wake", "h2", "--config", self.controller.config, env=self.lab.environment)
+        until(lambda: {host["name"]: host["state"] for host in self.controller.status()["hosts"]}["h2"] == "awake",
+              60, "h2 is awake")
+        self.virsh("h2", "start", "vm0")
 
     def test_saved_then_started_elsewhere(self):
         self.is_started_without_its_memory("h2")
@@ -377,10 +313,9 @@ class Ends(ByHand):
         self.addCleanup(self.virsh, "h1", "managedsave-remove", "vm0", check=False)
         self.virsh("h1", "managedsave", "vm0")
         self.virsh("h1", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        until(lambda: self.answers("vm0"), 120, "vm0 has booted")
-        self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
-        self.lab.load("vm0", BUSY)
-        self.wait(actor="migration", name="vm0", to="failed", text="old saved memory")
+        until(lambda: self.lab.idles("vm0"), 120, "vm0 has booted")
+        self.run_awake()
+        self.assertIn("old saved memory", self.migrate_until("failed")["text"])
         self.virsh("h1", "suspend", "vm0")  # an emulated guest may not survive a second pass
         self.virsh("h1", "migrate", "--live", "--p2p", "--undefinesource", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
@@ -393,8 +328,7 @@ class Ends(ByHand):
     # With --undefinesource, a migration removes the definition a moment after the VM has left, without an event.
     # Here a live migration moves the VM, and an offline one removes the definition. So nemuri sees the state between.
     def test_definition_is_removed_just_after_the_vm_has_left(self):
-        self.run_pool({"dry_run": True})
-        self.all_have_answered()
+        self.run_awake({"dry_run": True})
         self.virsh("h1", "migrate", "--live", "--p2p", "vm0", self.lab("uri", "h2"), limit=120)
         self.virsh("h2", "destroy", "vm0")
         until(lambda: (self.seen() or {}).get("state") == "shut_off", 10, "nemuri has seen the definition")
@@ -403,8 +337,7 @@ class Ends(ByHand):
         until(lambda: self.seen() is None, 30, "nemuri knows no definition")
 
     def is_started_without_its_memory(self, host):
-        self.run_pool({"power": {"never_sleep": ["h2"]}})
-        until(lambda: (self.seen() or {}).get("state") == "resting", 60, "vm0 rests")
+        self.run_awake()
         self.virsh("h1", "managedsave", "vm0")
         self.virsh(host, "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "resting"), 30, f"status shows it on {host}")
@@ -414,8 +347,7 @@ class Ends(ByHand):
 
     # libvirt restores it paused, as if it was in a migration.
     def test_saved_while_paused(self):
-        self.run_pool(OWN)
-        self.settled()
+        self.run_awake(OWN)
         self.virsh("h1", "suspend", "vm0")
         self.virsh("h1", "managedsave", "vm0")
         until(lambda: self.seen()["state"] == "shut_off", 30, "status shows that it is saved")
@@ -429,25 +361,22 @@ class Ends(ByHand):
     def test_destroyed_where_nemuri_had_moved_it(self):
         self.run_pool({**OWN, "power": {"manual_grace": "10m"}, "hold": {"manual": "10m"}})
         self.settled()
-        host = self.goes_out()
-        self.virsh(host, "destroy", "vm0")
-        time.sleep(A_WHILE_S)
-        seen = self.seen()
-        self.report(f"status: {seen}")
-        self.assertEqual(seen["host"], host)
+        self.controller.command("migrate", "vm0", "h2")
+        self.virsh("h2", "destroy", "vm0")
+        self.stays("vm0", {"h2": "shut off"})
+        self.assertEqual(self.seen()["host"], "h2")
         self.no_harm_is_said()
-        self.report(run(NEMURI, "start", "vm0", "--socket", self.controller.socket).stdout.strip())
-        until(lambda: (self.seen()["state"], self.seen()["host"]) == ("resting", "h1"), 60, "vm0 is back at h1")
+        self.controller.command("start", "vm0")
+        self.assertEqual(self.states("vm0"), {"h2": "running"})
 
 
 class AtWork(ByHand):
     """A VM that its owner paused, or is at work on, is left as it is."""
 
     def begin_slow_precopy(self):
-        self.run_pool({"migration": {"mode": "precopy"}})
-        self.settled()
+        self.run_awake({"migration": {"mode": "precopy"}})
         self.slow_link("h1", 20)
-        self.lab.load("vm0", BUSY, 0)
+        self.migrate()
         until(self.is_copied, 60, "it is copied")
 
     # A pause at the moment of the switch is lost. So the next two tests hold up the migration.
@@ -463,8 +392,8 @@ class AtWork(ByHand):
 
     def is_paused_when(self, is_held_up, go_on):
         try:
-            self.run_pool({"power": {"never_sleep": ["h2"]}, "exclude": ["vm1"]})
-            self.lab.load("vm0", BUSY, 0)
+            self.run_awake()
+            self.migrate()
             until(is_held_up, 120, "the migration is held up")
             self.virsh("h1", "suspend", "vm0")
         finally:
@@ -488,31 +417,28 @@ class AtWork(ByHand):
         self.stays("vm0", {"h1": "paused"})
         self.wait(actor="migration", name="vm0", to="failed", text="its owner paused it")
         self.virsh("h1", "resume", "vm0")
-        time.sleep(1)  # nemuri may move it again now, but must not pause it
+        time.sleep(1)  # nemuri must not pause it again
         self.assertIsNone(self.paused_for_good())
-        self.assertTrue(self.answers("vm0"))
+        self.assertTrue(self.lab.idles("vm0"))
 
     # As a backup script does. The `resume` waits until the migration is aborted. It works only if nemuri pauses the
     # VM again within the few milliseconds until libvirt ends the job (docs/libvirt.md). So nemuri may lose this race,
     # but not always, and never without an error for the script.
     def test_paused_and_resumed_while_it_is_copied(self):
-        self.run_pool({"migration": {"mode": "precopy", "cool_down": "1s"}})
-        self.settled()
+        self.run_awake({"migration": {"mode": "precopy"}})
         self.slow_link("h1", 100)
         self.assertTrue(any(self.first_resume_works() for _ in range(5)))
 
     def first_resume_works(self):
-        self.busy_until(0, actor="migration", to="copying")
-        run(NEMURI, "pool", "pause", "--socket", self.controller.socket)  # else its load may start the next migration
+        until(lambda: self.seen()["state"] == "resting", 30, "vm0 may move")
+        self.migrate_until("copying")
         self.virsh("h1", "suspend", "vm0")
         works = self.types("h1", "resume", "vm0").wait(60) == 0
         if not works:
             self.report("the first resume failed")
             until(self.paused_for_good, 60, "it is paused")
             self.virsh("h1", "resume", "vm0")
-        self.lab.load("vm0", IDLE)
         self.stays("vm0", {"h1": "running"})
-        run(NEMURI, "pool", "resume", "--socket", self.controller.socket)
         return works
 
     # The save waits for the migration. Then libvirt pauses the VM for it, which looks like a pause by its owner.
@@ -526,10 +452,9 @@ class AtWork(ByHand):
         self.virsh("h1", "start", "vm0")
 
     def test_paused_while_no_controller_is_there(self):
-        self.run_pool()
-        self.settled()
+        self.run_awake()
         self.slow_link("h1", 20)
-        self.busy_until(0, actor="migration", to="copying")
+        self.migrate_until("copying")
         self.controller.end(signal.SIGKILL)
         self.virsh("h1", "suspend", "vm0")
         self.controller = self.start()
@@ -539,14 +464,9 @@ class AtWork(ByHand):
         self.virsh(host, "resume", "vm0")
 
     def test_paused_in_a_precopy_of_an_earlier_controller(self):
-        precopy = {"migration": {"mode": "precopy"}}
-        self.run_pool(precopy)
-        self.settled()
-        self.slow_link("h1", 20)
-        self.lab.load("vm0", BUSY, 0)
-        until(self.is_copied, 60, "it is copied")
+        self.begin_slow_precopy()
         self.controller.end(signal.SIGKILL)
-        self.controller = self.start(precopy)
+        self.controller = self.start({"migration": {"mode": "precopy"}})
         self.tail = self.controller.follow()
         until(lambda: (self.seen() or {}).get("state") == "moving", 30, "nemuri follows the migration")
         self.virsh("h1", "suspend", "vm0")
@@ -558,17 +478,15 @@ class AtWork(ByHand):
         return next((host for host in self.states("vm0")
                      if self.virsh(host, "domstate", "--reason", "vm0", check=False) == "paused (user)"), None)
 
-    def test_paused_on_a_server_node(self):
-        self.run_pool()
-        self.settled()
-        host = self.goes_out()
-        self.virsh(host, "suspend", "vm0")
-        mark = self.tail.mark()
-        self.stays("vm0", {host: "paused"})
-        self.assertEqual(self.tail.find(after=mark, actor="migration"), [])
-        self.virsh(host, "resume", "vm0")
-        self.lab.load("vm0", IDLE)
-        self.wait(actor="vm", name="vm0", to="resting", after=mark)
+    def test_paused_on_a_host_that_could_sleep(self):
+        self.lab("migrate", "vm0", "h2", "postcopy")
+        self.virsh("h2", "suspend", "vm0")
+        self.run_pool({"hold": {"default": "4s"}})
+        paused = self.wait(actor="vm", name="vm0", to="unmanaged")
+        self.stays("vm0", {"h2": "paused"})
+        self.assertEqual(self.tail.find(actor="migration"), [])
+        self.virsh("h2", "resume", "vm0")
+        self.wait(actor="vm", name="vm0", to="resting", host="h1", after=paused)
 
 
 class LeftOver(ByHand):
@@ -584,8 +502,7 @@ class LeftOver(ByHand):
 
     # The source has a part of its memory: without it, the VM would stop on its new host, half there.
     def test_stop_while_somebody_migrates_it(self):
-        self.run_pool({"dry_run": True})  # or nemuri moves it first
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.run_awake()
         self.slow_link("h2", 50)
         moves = self.postcopy("h1", "h2")
         until(lambda: self.seen().get("target") == "h2", 10, "nemuri sees the migration")
@@ -616,8 +533,7 @@ class LeftOver(ByHand):
     @needs_postcopy
     def test_a_third_host_ran_it_and_the_controller_restarts(self):
         settings = {"power": {"never_sleep": self.lab.names}, "migration": {"status_timeout": "3s"}}
-        self.run_pool(settings)
-        self.all_have_answered()
+        self.run_awake(settings)
         self.slow_link("h1", 24)
         mark = self.tail.mark()
         run(NEMURI, "migrate", "--socket", self.controller.socket, "--no-wait", "vm0", "h2")
@@ -625,41 +541,11 @@ class LeftOver(ByHand):
         self.virsh("h3", "create", "--paused", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
         self.virsh("h3", "destroy", "vm0")
         self.virsh("h1", "domjobabort", "--postcopy", "vm0")
-        for host in ("h1", "h2"):
-            self.addCleanup(self.virsh, host, "destroy", "vm0", check=False)
         self.wait(actor="migration", text="h3 has run this VM", after=mark)
         self.controller.end(signal.SIGKILL)
         self.tail = self.start(settings).follow()
         self.wait(actor="migration", text="h3 has run this VM")
         self.assertEqual(self.tail.find(to="recovering"), [])
-
-
-class Figures(ByHand):
-    """nemuri decides on what it knows now."""
-
-    # It was idle before the gap and is busy after it: what was measured before says nothing.
-    def test_a_gap_makes_old_figures_void(self):
-        self.run_pool({"hold": {"default": "12s", "warehouse": "4s"}})
-        self.settled()
-        host = self.goes_out()
-        self.lab.load("vm0", IDLE)
-        time.sleep(WINDOW_S + 2)
-        with fault(self.lab, "link-cut", host):
-            self.lab.load("vm0", BUSY)
-            time.sleep(13)
-        mark = self.tail.mark()
-        time.sleep(A_WHILE_S)
-        self.assertEqual(self.tail.find(after=mark, name="vm0", actor="migration"), [])
-        self.assertEqual(self.seen()["host"], host)
-
-    def test_a_host_that_sleeps_is_found_though_redis_was_deleted(self):
-        self.run_pool()
-        self.settled()
-        self.assertEqual(self.controller.end(), 0)
-        shutil.rmtree(f"{self.lab.folder}/nemuri/redis")
-        self.run_pool()
-        self.wait(actor="vm", name="vm0", to="resting")
-        self.assertNotEqual(self.goes_out(), "h1")
 
 
 if __name__ == "__main__":

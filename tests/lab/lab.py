@@ -20,16 +20,14 @@ REDIS_PORT = 7379
 LAB_IS_FREE_WITHIN = int(os.environ.get("NEMURI_LAB_WAIT", "60"))  # s; one machine has one lab
 ADDRESS = "10.77.0.254"
 STORAGE_ADDRESS, SHARED = "10.77.0.60", "/srv/shared"  # of a lab with --storage
-BUSY, IDLE = 70, 2  # % of a vCPU: above and below both thresholds, whatever the noise
+BUSY, IDLE = 65, 2  # % of a vCPU: a host has room for one busy guest, and two overload it
 
 WINDOW_S = 4
 SETTINGS = {
     "snapshot_every": "10s",
     "window": f"{WINDOW_S}s",
-    # Idle guests use 48 % beside builds.
-    "paper2011": {"overload_threshold": "50%", "min_relief": "15%", "return_threshold": "25%"},
-    "hold": {"default": "4s", "warehouse": "4s", "manual": "0s"},
-    "admission": {"max_cpu": "45%", "memory_reserve": "128MiB"},
+    "hold": {"default": "1h", "manual": "0s"},  # so a VM stays where a test has moved it
+    "admission": {"memory_reserve": "128MiB"},
     "libvirt": {"uri": "qemu+tcp://ADDRESS/system"},
     # They have no clock of their own, and see the terminals of the machine; tests wake them by hand.
     "power": {"wake_test": {"mode": "off"}, "max_sleep": "0s", "manual_grace": "0s"},
@@ -84,12 +82,39 @@ class Lab(RunningLab):
         until(lambda: not owner_of_bridge(), LAB_IS_FREE_WITHIN, "the machine's lab is free")
         self.limit = 1800 if "--cloud" in host_options else self.limit
         self("up", str(hosts), *host_options)
-        starts = [subprocess.Popen([LAB_TOOL, "guest", "h1", name, *guest_options], env=self.environment)
-                  for name in guests]
+        self.boot(guests, guest_options)
+
+    def boot(self, guests, options):
+        starts = [subprocess.Popen([LAB_TOOL, "guest", "h1", name, *options], env=self.environment) for name in guests]
         codes = [start.wait() for start in starts]
         assert codes == [0] * len(guests), f"guests: exit codes {codes}"
-        self.worked_at = time.monotonic()
-        self.calm_down()
+        self.worked_at = time.monotonic() if guests else self.worked_at
+
+    def reset(self, guests, options):
+        """Awake hosts, these guests idle on h1, no other domain, and a pool that no controller has seen."""
+        for host in self.names:
+            self("wake", host)
+        for folder in ("redis", "definitions"):
+            shutil.rmtree(f"{self.folder}/nemuri/{folder}", ignore_errors=True)
+        domains = [(host, name) for host in self.names for name in self.domains(host, "--all")]
+        fresh = self.domains("h1", "--state-running", "--no-autostart", "--persistent" if "--persistent" in options else "--transient")
+        kept = [vm for vm in guests if vm in fresh and [on for on, name in domains if name == vm] == ["h1"] and self.idles(vm)]
+        for host, name in domains:
+            if name not in kept:
+                self("in", host, "virsh", "-q", f"destroy {name}; undefine {name} --managed-save --snapshots-metadata "
+                     "--checkpoints-metadata", check=False)
+        self.boot([vm for vm in guests if vm not in kept], options)
+
+    def domains(self, host, *options):
+        return self("in", host, "virsh", "-q", "list", "--name", *options).split()
+
+    def idles(self, vm):
+        """Ends the guest's load. False: it does not answer."""
+        try:
+            self.load(vm, IDLE)
+            return True
+        except AssertionError:
+            return False
 
     def load(self, vm, percent, dirty_mib_s=2, wss_mib=16):
         self("load", vm, str(percent), str(dirty_mib_s), str(wss_mib))
@@ -117,9 +142,7 @@ class Lab(RunningLab):
     def conf(self, settings):
         """conf.yaml of the pool. JSON is YAML, hence one line of it a section."""
         wake = os.path.join(self.scratch, "wake")
-        hosts = [{"name": name, "role": "warehouse" if name == "h1" else "server",
-                  "wake": [{"exec": [wake, name]}]} for name in self.names]
-        base = {"pool": "lab", "state_dir": f"{self.folder}/nemuri", "hosts": hosts,
+        base = {"pool": "lab", "state_dir": f"{self.folder}/nemuri", "hosts": self.equal_hosts(awake=1),
                 "redis": {"listen": f"{ADDRESS}:{REDIS_PORT}"}}
         all_of_it = merged(merged(base, SETTINGS), settings)
         with open(wake, "w", encoding="utf-8") as out:
@@ -128,7 +151,7 @@ class Lab(RunningLab):
         return "".join(f"{key}: {json.dumps(value)}\n" for key, value in all_of_it.items())
 
     def equal_hosts(self, awake):
-        """The setting `hosts` without roles. The first `awake` hosts never sleep."""
+        """The setting `hosts`. The first `awake` hosts never sleep."""
         return [{"name": name, "may_sleep": n >= awake, "wake": [{"exec": [f"{self.scratch}/wake", name]}]}
                 for n, name in enumerate(self.names)]
 

@@ -23,7 +23,7 @@ class ManyMigrations(PoolTest):
     count = 100
 
     def test_migrations(self):
-        self.run_pool_by_hand("vm0")
+        self.run_awake(awake=["h1", "h2"])
         self.checks_ms = []  # between awake hosts
         self.due = {}  # host: when it will have slept long enough
         for host in SLEEPERS:

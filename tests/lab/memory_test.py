@@ -2,12 +2,11 @@
 """Guests were given more memory than their host has, and begin to use it: one of them leaves before the host runs out."""
 import unittest
 
-from lab import IDLE
 from pool import PoolTest
 
 HOST_MIB, GUEST_MIB, RESERVE_MIB = 1000, 256, 300
 GROWS_MIB_S, GROWN_MIB = 40, 180
-USED = {"policy": "pack", "pack": {"memory_overcommit": "200%"},
+USED = {"pack": {"memory_overcommit": "200%"},
         "admission": {"memory_reserve": f"{RESERVE_MIB}MiB"}}
 
 
@@ -25,7 +24,6 @@ class Overcommitted(PoolTest):
         self.report(leaves["text"])
         for vm in self.guests:
             self.assertIn("bad_pages=0", self.lab("verify", vm))
-            self.lab.load(vm, IDLE)
         self.replay()
 
 

@@ -1,7 +1,6 @@
 #!/usr/bin/python3
 """Disks that QEMU reaches by its own clients. nemuri migrates a guest that writes to one, there and back."""
 import pathlib
-import time
 import unittest
 import uuid
 
@@ -67,9 +66,8 @@ class NetworkDisks(PoolTest):
                  f"<disk type='network' device='disk'><driver name='qemu' type='raw' cache='none'/>"
                  f"<source protocol='{protocol}' name='{name}'><host name='{STORAGE_ADDRESS}' port='{port}'/></source>"
                  f"<target dev='vda' bus='virtio'/></disk>")
-        self.lab.worked_at = time.monotonic()
-        self.addCleanup(self.lab, "off", vm, check=False)
-        self.run_pool_by_hand(vm)
+        self.run_awake()
+        self.wait(actor="vm", name=vm, to="resting")
         for host in "h2", "h1":
             self.controller.command("migrate", vm, host)
             arrived = self.lab.verify(vm)

@@ -6,83 +6,46 @@ import subprocess
 import time
 import unittest
 
-from lab import BUSY, IDLE, NEMURI, WINDOW_S, content_of, until
-from pool import USES_POSTCOPY, PoolTest, needs_postcopy
+from lab import NEMURI, WINDOW_S, content_of, until
+from pool import PoolTest, needs_postcopy
 
-NEVER = {"paper2011": {"overload_threshold": "100%"}, "admission": {"max_cpu": "95%"}}
 
 
 class Operator(PoolTest):
-    def test_settings_read_again(self):
-        self.run_pool(NEVER)
-        self.settled()
-        self.lab.load("vm0", BUSY)
-        self.broken_file_is_not_taken()
-        mark = self.tail.mark()
-        self.controller.configure({})
-        self.controller.send(signal.SIGHUP)
-        said = self.wait(actor="pool", text="paper2011.overload_threshold", after=mark)
-        self.assertIn("50%", said["text"])
-        there = self.wait(actor="vm", name="vm0", to="resting", after=said)
-        self.lab.load("vm0", IDLE)
-        self.wait(actor="vm", name="vm0", to="resting", after=there)
-        self.replay()
-
     def test_a_new_label_counts_at_once(self):
-        self.run_pool(NEVER)
+        self.run_pool({"hold": {"default": "4s"}})
         self.settled()
         for label, line in (("manage=no", {"to": "unmanaged"}), ("hosts=h2", {"to": "waiting", "text": "hosts=h2"})):
             self.label("h1", label)
             said = self.wait(actor="vm", name="vm0", **line)
         self.wait(actor="vm", name="vm0", to="resting", after=said)
         self.assertEqual(self.lab("where", "vm0"), "h2")
-        self.label("h2", "")
-        self.settled()
         self.replay()
 
     # virsh waits until the VM has arrived, so the label is set just before the migration is complete.
     @needs_postcopy
     def test_a_label_that_is_set_during_a_migration_counts(self):
-        self.run_pool({**NEVER, "migration": {"postcopy_bandwidth": "8MiB/s"}})
-        self.settled()
-        self.label("h1", "hosts=h2")
-        resumed = self.wait(actor="migration", name="vm0", to="resumed")
+        self.run_awake({"migration": {"postcopy_bandwidth": "15MiB/s"}})
+        resumed = self.migrate_until("resumed")
         self.label("h2", "manage=no")
         self.wait(actor="vm", name="vm0", to="unmanaged", after=resumed, within=60)
-        self.label("h2", "")
-        self.settled()
 
     def label(self, host, labels):
         self.virsh(host, "metadata", "vm0", "--uri", "urn:nemuri", "--key", "nemuri", "--live",
                    "--set", f"<labels>{labels}</labels>")
 
-    def broken_file_is_not_taken(self):
-        with open(self.controller.config, "a", encoding="utf-8") as conf:
-            conf.write("window: soon\nno_such_setting: 1\n")
-        self.controller.send(signal.SIGHUP)
-        until(lambda: "nemuri keeps the old settings" in self.controller.log(), 10, "the fault is in the log")
-        for word in ("no_such_setting", "window"):
-            self.assertIn(word, self.controller.log())
-        self.assertEqual(self.tail.find(text="paper2011.overload_threshold"), [])
-        self.assertEqual(self.controller.status()["state"], "leading")
-
     # A slow link, so that there is a middle: memory follows for some seconds after the switch.
     def test_sigterm_in_mid_migration(self):
-        self.run_pool()
-        self.settled()
-        heal = self.slow_link("h1", 100)
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY)
-        self.wait(actor="migration", name="vm0", to="copying", after=mark)
+        self.run_awake()
+        self.slow_link("h1", 100)
+        mark = self.migrate_until("copying")
         self.controller.send(signal.SIGTERM)
         told = time.monotonic()
         done = self.wait(actor="migration", name="vm0", to="complete", after=mark)
         self.assertEqual(self.controller.end(), 0)
         self.report(f"SIGTERM: migration complete {done.read_at - told:.1f} s later, then exit 0")
         self.assertEqual(self.lab("where", "vm0"), "h2")
-        heal()
-        self.run_pool()
-        self.settled()
+        self.run_awake()
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
         self.replay("--all")
 
@@ -139,11 +102,10 @@ class Operator(PoolTest):
     # So slow that the next controller finds it in the middle.
     @needs_postcopy
     def test_killed_in_mid_postcopy(self):
-        self.run_pool()
-        self.settled()
+        self.run_awake()
         heal = self.slow_link("h1", 48)
         self.begin_fault("controller-killed", "--when", "vm0", "resumed", "--for", "0")
-        self.lab.load("vm0", BUSY)
+        self.migrate()
         self.is_killed(self.controller)
         self.controller = self.start()
         began = time.monotonic()
@@ -154,16 +116,34 @@ class Operator(PoolTest):
         self.wait(actor="vm", name="vm0", to="resting", after=found)
         self.report(f"killed in mid postcopy: found {found.read_at - began:.1f} s after the next "
                     f"start, complete {done.read_at - found.read_at:.1f} s later")
-        self.assertEqual(self.running("h1") + ["-"] + self.running("h2"), ["vm1", "-", "vm0"])
+        self.assertEqual(self.states("vm0"), {"h2": "running"})
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm0", IDLE)
-        self.settled()
         self.replay("--all")
 
-    def running(self, host):
-        return self.lab("in", host, "virsh", "-q", "list", "--all", "--name").split()
 
-    # h2 sleeps and is not woken for vm0; woken by hand, and empty, it is not put to sleep.
+class Overloaded(PoolTest):
+    guests = ["vm0", "vm1"]
+
+    def test_settings_read_again(self):
+        self.run_pool({"exclude": ["vm*"], "hold": {"default": "4s"}})
+        mark = self.overload()
+        self.broken_file_is_not_taken()
+        self.controller.configure({"hold": {"default": "4s"}})
+        self.controller.send(signal.SIGHUP)
+        self.relieved(self.wait(actor="pool", text="settings read: exclude", after=mark))
+        self.replay()
+
+    def broken_file_is_not_taken(self):
+        with open(self.controller.config, "a", encoding="utf-8") as conf:
+            conf.write("window: soon\nno_such_setting: 1\n")
+        self.controller.send(signal.SIGHUP)
+        until(lambda: "nemuri keeps the old settings" in self.controller.log(), 10, "the fault is in the log")
+        for word in ("no_such_setting", "window"):
+            self.assertIn(word, self.controller.log())
+        self.assertEqual(self.tail.find(actor="migration"), [])
+        self.assertEqual(self.controller.status()["state"], "leading")
+
+    # h2 sleeps and is not woken for the overload; woken by hand, and empty, it is not put to sleep.
     def test_dry_run(self):
         self.run_pool()
         self.settled()
@@ -171,8 +151,8 @@ class Operator(PoolTest):
         wakes = self.lab.wakes_of("h2")
         self.run_pool(options=["--dry-run"])
         at_rest = self.wait(actor="vm", name="vm0", to="resting")
-        self.lab.load("vm0", BUSY)
-        self.wait(actor="vm", name="vm0", text="dry run: nemuri would migrate it from h1 to h2", after=at_rest)
+        self.overload()
+        self.wait(actor="vm", text="dry run: nemuri would migrate it from h1 to h2", after=at_rest)
         self.wait(actor="host", name="h2", text="dry run: nemuri would wake it", after=at_rest)
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.assertEqual(self.tail.find(actor="migration"), [])

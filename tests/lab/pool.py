@@ -1,8 +1,8 @@
 """A pool of lab hosts under a real `nemuri run`, for acceptance tests.
 
-PoolTest makes one lab a class (hosts, guests) and one controller a test; all that was started is
-ended by its PID, and the end of the class asserts that nothing of the lab is left on the machine. Times are
-scaled down (window 4 s) and loads are low, so that a pool fits on two cores: overloaded is 50 %.
+PoolTest makes one lab for each class, and resets it before each case. All that was started is ended by its PID,
+and the end of the class asserts that nothing of the lab is left on the machine. The policy is the default, and
+the window is 4 s. h1 never sleeps. Unless load is its subject, a case moves a VM by `nemuri migrate`.
 """
 import atexit
 import functools
@@ -101,7 +101,7 @@ def replay(lab, *options):
 
 
 class PoolTest(unittest.TestCase):
-    hosts, guests = 2, ["vm0", "vm1"]
+    hosts, guests = 2, ["vm0"]
     host_options, guest_options = (), ()  # of `tools/lab up` (such as --storage) and `tools/lab guest`
     spoilt = False  # by a test that failed: one of its guests may hang
 
@@ -121,6 +121,9 @@ class PoolTest(unittest.TestCase):
             self.lab.up(self.hosts, self.guests, self.host_options, self.guest_options)
         return super().run(result)
 
+    def setUp(self):
+        self.lab.reset(self.guests, self.guest_options)
+
     def start(self, settings=None, **more):
         """A controller that is ended after the test, and what it said is shown if the test fails."""
         controller = Controller(self.lab, settings, **more)
@@ -128,17 +131,15 @@ class PoolTest(unittest.TestCase):
         return controller
 
     def run_pool(self, settings=None, **more):
-        """A controller that knows all hosts and VMs, with idle guests on h1 and h2.. asleep."""
-        for vm in self.guests:
-            self.lab.load(vm, IDLE)
-        self.lab.calm_down()
+        """A controller that leads."""
+        if len(self.guests) > 1:
+            self.lab.calm_down()
         self.controller = self.start(settings, **more)
         self.tail = self.controller.follow()
-        self.wait(actor="pool", to="leading")
-        return self.controller
+        return self.wait(actor="pool", to="leading")
 
     def settled(self, within=120):
-        """Waits until all guests are at rest on h1, free to move, and all other hosts sleep."""
+        """Waits until all guests are at rest on h1, and all other hosts sleep."""
         until(lambda: is_settled(self.controller.status()), within, "the pool is at rest")
         # The tail comes behind the status.
         for vm in self.guests:
@@ -147,15 +148,37 @@ class PoolTest(unittest.TestCase):
             until(lambda: [line["to"] for line in self.tail.find(actor="host", name=host)][-1:] == ["asleep"], within,
                   f"the tail shows that {host} sleeps")
 
-    def run_pool_by_hand(self, vm):
-        """A controller that is ready for `nemuri migrate VM`, and moves nothing by itself. h1 and h2 never sleep."""
-        self.run_pool({"paper2011": {"overload_threshold": "100%"}, "admission": {"max_cpu": "95%"},
-                       "hold": {"default": "1h"}, "hosts": self.lab.equal_hosts(awake=2)})
-        for host in self.lab.names:
+    def run_awake(self, settings=None, awake=None):
+        """A controller that is ready for commands. The hosts `awake` never sleep; by default, that is all."""
+        self.run_pool(merged({"power": {"never_sleep": awake or self.lab.names}}, settings or {}))
+        for host in awake or self.lab.names:
             self.wait(actor="host", name=host, to="awake")
-        until(lambda: all(host["memory_kib"] for host in self.controller.status()["hosts"]), 60,
-              "each agent has described its host")
-        self.wait(actor="vm", name=vm, to="resting")
+        for vm in self.guests:
+            self.wait(actor="vm", name=vm, to="resting")
+
+    def migrate(self, vm="vm0", host="h2"):
+        """Begins `nemuri migrate`. Returns a mark of the tail from before."""
+        mark = self.tail.mark()
+        self.controller.command("migrate", "--no-wait", vm, host)
+        return mark
+
+    def migrate_until(self, phase, host="h2"):
+        """Migrates vm0. Returns the line in which its migration reaches this phase."""
+        return self.wait(actor="migration", name="vm0", to=phase, after=self.migrate("vm0", host))
+
+    def overload(self):
+        """Makes vm0 and vm1 busy, so that one has to leave. Returns a mark of the tail from before."""
+        mark = self.tail.mark()
+        for vm in ("vm0", "vm1"):
+            self.lab.load(vm, BUSY)
+        return mark
+
+    def relieved(self, after):
+        """The line in which a VM has arrived on another host. Then the load ends."""
+        arrived = self.wait(actor="vm", to="resting", text="migrated to", after=after)
+        for vm in self.guests:
+            self.lab.load(vm, IDLE)
+        return arrived
 
     def finish(self, controller):
         if self.failed():
@@ -172,12 +195,6 @@ class PoolTest(unittest.TestCase):
 
     def wait(self, within=120, **wanted):
         return self.tail.wait(within, **wanted)
-
-    def busy_until(self, *dirty, **wanted):
-        """Makes vm0 busy, and waits for a new line about it. A guest that has just booted may have migrated before."""
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY, *dirty)
-        return self.wait(name="vm0", after=mark, **wanted)
 
     def slow_link(self, host, mbit):
         """For the rest of the test; returns what ends it sooner."""
@@ -202,6 +219,7 @@ class PoolTest(unittest.TestCase):
         hook.parent.mkdir(exist_ok=True)
         hook.write_text(f"#!/bin/sh\n{script}\n", encoding="utf-8")
         hook.chmod(0o755)
+        self.addCleanup(hook.unlink, missing_ok=True)
         self.lab("restart-libvirtd", host)
         return hook
 
@@ -260,5 +278,4 @@ def is_settled(status):
     states = {host["name"]: host["state"] for host in status["hosts"]}
     others = [state for name, state in states.items() if name != "h1"]
     return states["h1"] == "awake" and set(others) == {"asleep"} and all(
-        vm["state"] == "resting" and vm["host"] == "h1" and "waits" not in vm
-        for vm in status["vms"])
+        vm["state"] == "resting" and vm["host"] == "h1" for vm in status["vms"])

@@ -14,8 +14,7 @@ class Servers(PoolTest):
     host_options, guest_options = ("--storage", "--no-s3"), ("--persistent",)
 
     def settings(self, **more):
-        hosts = [{**host, "role": "warehouse" if host["name"] == "h1" else "server",
-                  "power_command": [LAB_TOOL, "power", host["name"]]} for host in self.lab.equal_hosts(awake=1)]
+        hosts = [{**host, "power_command": [LAB_TOOL, "power", host["name"]]} for host in self.lab.equal_hosts(awake=1)]
         return {"hosts": hosts, **more}
 
     def has_flag(self, host, vm):
@@ -47,7 +46,7 @@ class Servers(PoolTest):
         self.settled()
 
     def morning(self):
-        arrived = self.busy_until(actor="migration", to="complete")
+        arrived = self.migrate_until("complete")
         self.server = self.lab("where", "vm0")
         self.report(arrived["text"])
         until(lambda: self.has_flag(self.server, "vm0"), 30, "the flag has followed the VM")
@@ -65,7 +64,7 @@ class Servers(PoolTest):
         self.lab("wake", self.server)
         self.assertEqual(self.state_on(self.server, "vm0"), "shut off")
         self.lab("wake", "h1")
-        self.controller = self.start(self.settings(hold={"default": "1h"}))
+        self.controller = self.start(self.settings())
         self.tail = self.controller.follow()
         self.wait(actor="vm", name="vm0", text=f"was started on {self.server}")
         self.runs_once("vm0", self.server)

@@ -12,53 +12,48 @@ ONE_PASS_MBIT = 24            # what is sent until the limit is less than a pass
 DIRTY_MIB_S, WSS_MIB = 12, 24  # twice the link, in a set that no pause of 300 ms carries over
 GIVEN_UP_S = 10               # longer than libvirts wait for one another
 LIMIT_S = 10                  # 80 s/GiB, for 128 MiB
-BY = {mode: {"migration": {"mode": mode, "precopy_timeout_per_gib": "80s", "cool_down": "1s"}}
+BY = {mode: {"migration": {"mode": mode, "precopy_timeout_per_gib": "80s"}}
       for mode in ("precopy", "precopy_then_postcopy")}
 
 
 class NeverEnds(PoolTest):
     @needs_postcopy
     def test_precopy_is_given_up_and_one_that_is_switched_then_ends(self):
-        self.run_pool(BY["precopy"])
-        self.settled()
+        self.run_awake(BY["precopy"])
         heal = self.slow_link("h1", LINK_MBIT)
-        mark = self.tail.mark()
         self.lab.load("vm0", 70, DIRTY_MIB_S, WSS_MIB)
+        mark = self.migrate()
         precopy = self.given_up(mark)
         postcopy = self.ends()
         self.report(f"precopy given up after {precopy / 1000:.1f} s")
         self.report(f"switched at its limit: {postcopy['text']}")
         heal()
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm0", IDLE)
-        self.settled()
         self.replay()
         self.replay("--from-snapshot")
 
     # Until the switch all of it is at its source, whatever breaks.
     def test_it_stays_as_its_source_or_target_breaks(self):
-        self.run_pool({"migration": {"mode": "precopy", "cool_down": "1s"}})
-        self.settled()
-        heal, mark = self.slow_link("h1", LINK_MBIT), self.tail.mark()
+        self.run_awake({"migration": {"mode": "precopy"}})
+        heal = self.slow_link("h1", LINK_MBIT)
         self.lab.load("vm0", 70, DIRTY_MIB_S, WSS_MIB)
-        stayed = self.stays("libvirtd-killed", "h1", mark)
-        self.stays("link-cut", "h2", stayed, GIVEN_UP_S)
+        self.stays("libvirtd-killed", "h1")
+        self.stays("link-cut", "h2", GIVEN_UP_S)
         self.lab.load("vm0", IDLE)
         heal()
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.settled()
         self.replay()
 
-    def stays(self, kind, host, after, lasts=0):
-        copying = self.wait(actor="migration", name="vm0", to="copying", after=after)
+    def stays(self, kind, host, lasts=0):
+        copying = self.migrate_until("copying")
         with fault(self.lab, kind, host):
             silent = self.wait(actor="host", name=host, to="unreachable", after=copying)
             time.sleep(max(0.0, copying.read_at + lasts - time.monotonic()))
         stayed = self.wait(actor="migration", name="vm0", to="failed", after=copying)
         self.report(f"{kind} {host}: {stayed['text']}")
         self.wait(actor="host", name=host, to="awake", after=silent)
+        self.wait(actor="vm", name="vm0", to="resting", after=copying)
         self.assertEqual(self.lab("where", "vm0"), "h1")
-        return stayed
 
     def given_up(self, mark):
         copying = self.wait(actor="migration", name="vm0", to="copying", after=mark)
@@ -68,12 +63,13 @@ class NeverEnds(PoolTest):
         self.assertIn("precopy did not end within 10.0 s", stayed["text"])
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.lab("slow", "h1", str(ONE_PASS_MBIT))
-        self.controller.configure(BY["precopy_then_postcopy"])
+        self.controller.configure({**BY["precopy_then_postcopy"], "power": {"never_sleep": self.lab.names}})
         self.controller.send(signal.SIGHUP)
         return took
 
     def ends(self):
         changed = self.settings()
+        self.migrate()
         switched = self.wait(actor="migration", name="vm0", text="switched to postcopy", after=changed)
         self.assertEqual(switched["to"], "copying")
         done = self.postcopy_of("vm0", after=changed)

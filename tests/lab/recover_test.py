@@ -18,7 +18,7 @@ SMALL_VM = """<domain type='qemu'><name>{name}</name><memory unit='MiB'>32</memo
 
 
 class Recover(PoolTest):
-    """The tests run in the order of their names. vm0 runs on h1 or h2 before each, and h3 sleeps."""
+    """h1 and h2 stay awake, and h3 sleeps."""
     hosts, guests = 3, ["vm0"]
     host_options, guest_options = ("--no-s3",), ("--persistent",)
 
@@ -27,7 +27,7 @@ class Recover(PoolTest):
         for host in hosts:
             if bmc or host["name"] == "h3":
                 host["power_command"] = [LAB_TOOL, "power", host["name"]]
-        self.controller = self.start({"hosts": hosts, "hold": {"default": "1h"}, "admission": {"max_cpu": "95%"},
+        self.controller = self.start({"hosts": hosts, 
                                       "migration": {"status_timeout": "4s", "resume_wait": "1s",
                                                     "half_open_timeout": "5s", **migration}})
         self.tail = self.controller.follow()
@@ -82,7 +82,7 @@ class Recover(PoolTest):
         return str(path)
 
     @needs_postcopy
-    def test_1_a_broken_postcopy_is_resumed(self):
+    def test_a_broken_postcopy_is_resumed(self):
         source, target = self.begin_at_rest(resume_tries=0)
         self.assertEqual(self.recover("vm0", "--yes"), f"vm0 runs on {source}, and needs no recovery.\n")
         self.recover("vm7", code=1, says="no host or VM is called")
@@ -98,12 +98,11 @@ class Recover(PoolTest):
         self.assertEqual(self.states("vm0"), {target: "running"})
         self.assertEqual(self.virsh(target, "list", "--name", "--persistent").split(), ["vm0"])
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm0", 2)
         self.replay()
 
     # Only the source notices the break, so the target's agent must close the connection (libvirt.md C5).
     @needs_postcopy
-    def test_1_somebody_elses_postcopy_is_resumed(self):
+    def test_somebody_elses_postcopy_is_resumed(self):
         source, target = self.begin_at_rest()
         heal = self.slow_link(source, LINK_MBIT)
         with subprocess.Popen(["virsh", "-q", "-c", self.lab("uri", source), "migrate", "--live", "--p2p", "--persistent",
@@ -120,7 +119,7 @@ class Recover(PoolTest):
         self.assertEqual(self.states("vm0"), {target: "running"})
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
-    def test_2_a_second_copy_is_destroyed(self):
+    def test_a_second_copy_is_destroyed(self):
         here, other = self.begin_at_rest()
         self.virsh(other, "define", self.file_of_vm0())
         self.virsh(other, "start", "vm0")
@@ -144,7 +143,7 @@ class Recover(PoolTest):
         self.replay()
 
     @needs_postcopy
-    def test_3_a_lost_vm_boots_again(self):
+    def test_a_lost_vm_boots_again(self):
         source, target = self.begin_at_rest()
         heal = self.in_postcopy(source, target)
         self.lab("in", target, "sh", "-c", "kill -9 $(cat /run/libvirt/qemu/vm0.pid)")
@@ -155,7 +154,7 @@ class Recover(PoolTest):
         self.replay()
 
     @needs_postcopy
-    def test_4_a_vm_that_is_given_up_boots_once_although_nemuri_restarts_lost_vms(self):
+    def test_a_vm_that_is_given_up_boots_once_although_nemuri_restarts_lost_vms(self):
         source, target = self.begin_at_rest(resume_tries=0, on_lost="restart")
         heal = self.in_postcopy(source, target)
         with fault(self.lab, "connection-broken", source):
@@ -166,7 +165,7 @@ class Recover(PoolTest):
         self.assertEqual(self.tail.find(actor="migration", to="restarting"), [])
         self.replay()
 
-    def test_5_the_vms_of_a_dead_host_start_elsewhere(self):
+    def test_the_vms_of_a_dead_host_start_elsewhere(self):
         dead, other = self.begin_at_rest(bmc=False)
         self.define(dead, "template")
         self.virsh(dead, "autostart", "vm0")
@@ -176,6 +175,7 @@ class Recover(PoolTest):
         until(lambda: any('"autostart":true' in file.read_text() for file in kept.glob("*-*-*-*-????????????")), 30, "the flag is kept")
         self.recover(dead, "--host-is-off", "--yes", code=1, says="is not off")
         self.lab.let_wakes_fail(dead)
+        self.addCleanup(self.lab.let_wakes_fail, dead, False)
         self.lab("crash", dead)
         self.wait(actor="host", name=dead, to="unreachable", text="no ")
         until(lambda: not self.is_connected(dead), 30, "its libvirt is gone")
@@ -186,7 +186,8 @@ class Recover(PoolTest):
         self.begin()
         self.wait(actor="host", name=other, to="awake")
         until(lambda: "being woken" not in self.plan_for(dead), 240, "nemuri no longer tries to wake it")
-        self.recover(dead, "--yes", says="is off, says its BMC")
+        self.stays_in_the_status(dead, other)
+        self.recover(dead, "--yes")
         self.boots_on(other)
         self.assertEqual(self.states("template"), {other: "shut off"})
         self.assertEqual(self.virsh(other, "list", "--autostart", "--name").split(), ["vm0"])
@@ -194,6 +195,15 @@ class Recover(PoolTest):
         self.stays_dead_after_a_restart(dead, other)
         self.returns(dead, other)
         self.is_emptied(other, dead)
+
+    def stays_in_the_status(self, dead, other):
+        """The first start fails."""
+        hook = self.hook_on(other, '[ "$2" != prepare ]')
+        until(lambda: f"boot it on {other}" in self.plan_for(dead), 30, f"{other} answers again")
+        self.assertIn("FAILED", self.recover(dead, "--yes", code=1, says="is off, says its BMC"))
+        vm0, = [vm for vm in self.controller.status()["shut_off"] if vm["name"] == "vm0"]
+        self.assertIn("nemuri recover vm0", vm0["why_not"])
+        hook.write_text("#!/bin/sh\n")
 
     def stays_dead_after_a_restart(self, dead, other):
         wakes = self.lab.wakes_of(dead)

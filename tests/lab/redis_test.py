@@ -9,7 +9,7 @@ import subprocess
 import time
 import unittest
 
-from lab import ADDRESS, BUSY, IDLE, REDIS, REDIS_PORT, WINDOW_S, content_of, fault, until
+from lab import ADDRESS, REDIS, REDIS_PORT, WINDOW_S, content_of, fault, until
 from pool import PoolTest, Redis
 
 BLIND_WITHIN = 3.5  # s: 3, and what a busy machine adds
@@ -33,6 +33,8 @@ def epoch_of(leading):
 
 
 class RedisTest(PoolTest):
+    guests = ["vm0", "vm1"]
+
     def assert_blind(self, mark, since, by):
         line = self.wait(10, actor="pool", to="blind", after=mark)
         took = line.read_at - since
@@ -45,12 +47,6 @@ class RedisTest(PoolTest):
         time.sleep(seconds)
         for wrong in ({"actor": "migration"}, {"to": "waiting"}, {"to": "suspending"}):
             self.assertEqual(self.tail.find(after=since, **wrong), [])
-
-    def assert_goes_on(self, leading):
-        there = self.wait(actor="vm", name="vm0", to="resting", after=leading)
-        self.lab.load("vm0", IDLE)
-        self.settled()
-        return there
 
 
 class OwnRedis(RedisTest):
@@ -88,9 +84,9 @@ class OwnRedis(RedisTest):
         mark, since = self.tail.mark(), time.monotonic()
         with fault(self.lab, "redis-stopped"):
             blind = self.assert_blind(mark, since, "stopped")
-            self.lab.load("vm0", BUSY)
+            self.overload()
             self.assert_still(blind, BLIND_TIME)
-        self.assert_goes_on(self.wait(actor="pool", to="leading", after=blind))
+        self.relieved(self.wait(actor="pool", to="leading", after=blind))
 
     # Its own clock and that of its Redis: entry ids, the lease, ages of orders.
     def test_clock_steps(self):
@@ -101,15 +97,15 @@ class OwnRedis(RedisTest):
             self.lab("fault", kind, "--for", "6")
             self.report(f"{kind}: {[str(line) for line in self.tail.find(after=mark)]}")
             self.assertEqual(self.tail.find(after=mark, actor="vm"), [])
-        self.lab.load("vm0", BUSY)
-        self.assert_goes_on(mark)
+        self.overload()
+        self.relieved(mark)
         self.replay()
 
     def test_controller_killed(self):
-        first = self.run_pool()
+        self.run_pool()
         self.settled()
         pid = self.redis_pid()
-        self.killed_at_its_next_line(first)
+        self.killed_at_its_next_line(self.controller)
         began = time.monotonic()
         self.controller = self.start()
         self.tail = self.controller.follow()
@@ -117,17 +113,17 @@ class OwnRedis(RedisTest):
         self.report(f"leads {leading.read_at - began:.1f} s after its start")
         self.assertLess(leading.read_at - began, 4)  # the killed one's lease had 5 s
         self.assertEqual(self.redis_pid(), pid)
-        there = self.assert_goes_on(leading)
-        self.report(f"vm0 is out {there.read_at - began:.1f} s after the start")
+        there = self.relieved(leading)
+        self.report(f"a VM is out {there.read_at - began:.1f} s after the start")
         self.replay()
-        self.next_one_starts_with_nothing(epoch_of(leading))
+        self.next_one_starts_with_nothing(epoch_of(leading), there["name"])
         self.replay()
 
-    # A pool at rest has turns, but says nothing: the line is that vm0 departs.
+    # A pool at rest has turns, but says nothing: the line is that a VM departs.
     def killed_at_its_next_line(self, controller):
         mark, turn = self.tail.mark(), self.tail.lines[-1]["turn"] + 1
         self.begin_fault("controller-killed", "--at-turn", str(turn), "--for", "0")
-        self.lab.load("vm0", BUSY)
+        self.overload()
         self.is_killed(controller)
         said = self.tail.find(after=mark)
         self.assertGreaterEqual(said[0]["turn"], turn)
@@ -136,10 +132,11 @@ class OwnRedis(RedisTest):
 
     # Its windows begin anew, and hosts obey it: it has heard of their epoch. One that sleeps would not be
     # known to it, so h2 is awake.
-    def next_one_starts_with_nothing(self, epoch):
-        self.lab.load("vm0", BUSY)
+    def next_one_starts_with_nothing(self, epoch, moved):
+        self.controller.command("migrate", moved, "h1")
         self.controller.end(signal.SIGKILL)
         self.lab("wake", "h2")
+        self.overload()
         emptied = time.monotonic()  # the agents keep their samples from now on, until Redis is back
         self.lab("fault", "redis-emptied", "--for", "0")
         self.controller = self.start()
@@ -149,11 +146,21 @@ class OwnRedis(RedisTest):
         took = full["t_ms"] / 1000 - emptied
         self.report(f"{leading['text']} with nothing; its windows are full {took:.1f} s after Redis was emptied")
         self.assertGreater(took, WINDOW_S / 2)  # half a second by the statistics of an earlier controller
-        self.wait(actor="vm", name="vm0", to="waiting", after=full)
+        self.wait(actor="vm", to="waiting", after=full)
         self.assertGreater(self.tail.find(to="waiting")[0].index, full.index)
-        self.assert_goes_on(leading)
+        self.relieved(leading)
+        self.controller.command("migrate", self.tail.find(actor="migration")[0]["name"], "h1")
+        self.settled()
         order = entry_of(Redis(self.lab)("XREVRANGE", "nemuri:{lab}:orders:h2", "+", "-", "COUNT", "1"))
         self.assertGreaterEqual(int(order[order.index("epoch") + 1]), epoch)
+
+    def test_a_host_that_sleeps_is_found_though_redis_was_deleted(self):
+        self.run_pool()
+        self.settled()
+        self.assertEqual(self.controller.end(), 0)
+        shutil.rmtree(f"{self.lab.folder}/nemuri/redis")
+        self.run_pool()
+        self.assertEqual(self.relieved(self.overload())["host"], "h2")
 
     # The controller lives, so it has its windows, and a higher epoch than before.
     def test_garbage_in_the_statistics_then_emptied(self):
@@ -166,8 +173,8 @@ class OwnRedis(RedisTest):
         self.lab("fault", "redis-emptied", "--for", "0")
         leading = self.wait(actor="pool", to="leading", after=self.assert_blind(mark, since, "emptied"))
         self.assertGreater(epoch_of(leading), epoch_of(before))
-        self.lab.load("vm0", BUSY)
-        self.assert_goes_on(leading)
+        self.overload()
+        self.relieved(leading)
         self.replay()
 
     def garbage(self):
@@ -211,6 +218,7 @@ class OtherRedis(RedisTest):
     """A Redis that is somebody else's (redis.url)."""
 
     def setUp(self):
+        super().setUp()
         self.folder = pathlib.Path(self.lab.scratch, "redis")
         self.secrets = pathlib.Path(self.lab.folder, "nemuri", "secrets")
         self.folder.mkdir()
@@ -244,8 +252,7 @@ class OtherRedis(RedisTest):
                           "password_file": str(self.secrets / "controller")}, **more}
 
     def test_comes_late_goes_and_comes_back(self):
-        for vm in self.guests:
-            self.lab.load(vm, IDLE)
+        self.lab.calm_down()
         self.controller = self.start(self.settings())
         self.tail = self.controller.follow()
         self.wait(actor="pool", to="blind", text="refused")
@@ -256,10 +263,10 @@ class OtherRedis(RedisTest):
         mark, since = self.tail.mark(), time.monotonic()
         self.kill_server()
         blind = self.assert_blind(mark, since, "SIGKILL")
-        self.lab.load("vm0", BUSY)
+        self.overload()
         self.assert_still(blind, BLIND_TIME)
         self.start_server()
-        self.assert_goes_on(self.wait(actor="pool", to="leading", after=blind))
+        self.relieved(self.wait(actor="pool", to="leading", after=blind))
         self.each_outage_is_one_line()
         self.replay()
 

@@ -6,7 +6,7 @@ import subprocess
 import time
 import unittest
 
-from lab import IDLE, fault, mentions, until
+from lab import BUSY, fault, mentions, until
 from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 24      # 3 MB/s: some 25 s of memory to come after the switch
@@ -23,10 +23,11 @@ class HalfWay(PoolTest):
     settings = SETTINGS
 
     def setUp(self):
-        self.run_pool(self.settings)
-        self.settled()
+        super().setUp()
+        self.run_awake(self.settings)
         self.heal = self.slow_link("h1", LINK_MBIT)
-        self.resumed = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="resumed")
+        self.lab.load("vm0", BUSY, DIRTY_MIB_S, WSS_MIB)
+        self.resumed = self.migrate_until("resumed")
         self.let_it_come(IN_ITS_STRIDE)
 
     def let_it_come(self, share):
@@ -63,8 +64,6 @@ class Broken(HalfWay):
         self.assertEqual(asked, [])
         self.assertEqual(self.lab("where", "vm0"), "h2")
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm0", IDLE)
-        self.settled()
         self.replay()
 
     def test_connection_breaks_at_both_ends(self):
@@ -104,8 +103,7 @@ class Broken(HalfWay):
             pass
         self.is_resumed()
 
-    # Last, as no guest is left: the tests run in the order of their names.
-    def test_then_somebody_destroys_it_on_its_source(self):
+    def test_somebody_destroys_it_on_its_source(self):
         self.on_source("destroy")
         gone = self.wait(actor="vm", name="vm0", to="gone", after=self.resumed)
         self.report(gone["text"])
@@ -147,14 +145,11 @@ class NearlyThere(HalfWay):
 @needs_postcopy
 class NobodyCanSave(PoolTest):
     """It breaks before the guest has run on its target."""
-    guests = ["vm0"]
 
-    # Last, as no guest is left: the tests run in the order of their names.
-    def test_then_somebody_destroys_it_on_its_target(self):
-        self.run_pool({"migration": {**SETTINGS["migration"], "on_lost": "restart"}})
-        self.settled()
+    def test_somebody_destroys_it_on_its_target(self):
+        self.run_awake({"migration": {**SETTINGS["migration"], "on_lost": "restart"}})
         self.slow_link("h1", LINK_MBIT)
-        switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
+        switched = self.migrate_until("switched")
         self.virsh("h2", "destroy", "vm0", check=False)  # works, and may say that there is no such domain
         gone = self.wait(actor="vm", name="vm0", to="gone", after=switched)
         self.report(gone["text"])
@@ -172,10 +167,9 @@ class NobodyCanSave(PoolTest):
         self.assertEqual(self.tail.find(text="NEEDS OPERATOR"), [])
 
     def is_started_anew(self, kind, host, seconds, settings=None):
-        self.run_pool({"migration": {**SETTINGS["migration"], "on_lost": "restart", **(settings or {})}})
-        self.settled()
+        self.run_awake({"migration": {**SETTINGS["migration"], "on_lost": "restart", **(settings or {})}})
         heal = self.slow_link("h1", SWITCH_MBIT // 3)
-        switched = self.busy_until(DIRTY_MIB_S, WSS_MIB, actor="migration", to="switched")
+        switched = self.migrate_until("switched")
         self.wait_for_last_call()
         with fault(self.lab, kind, host):
             time.sleep(seconds)

@@ -10,7 +10,7 @@ from lab import NEMURI, SHARED, run, until
 from pool import PoolTest, Redis
 
 MIB = 1 << 20
-SETTINGS = {"hold": {"default": "1h"}, "migration": {"cool_down": "1s"}, "power": {"never_sleep": ["h1", "h2"]}}
+SETTINGS = {"migration": {"cool_down": "1s"}, "power": {"never_sleep": ["h1", "h2"]}}
 # The VM has no operating system, so only this test writes to its disk.
 VM = f"""<domain type='qemu'><name>vm0</name><memory unit='MiB'>32</memory><os><type arch='x86_64'>hvm</type></os>
   <devices><controller type='usb' model='none'/><disk type='file'><driver name='qemu' type='qcow2' cache='none'/>

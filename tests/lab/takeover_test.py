@@ -5,16 +5,14 @@ import os
 import signal
 import unittest
 
-from lab import BUSY, IDLE, content_of, fault, until
+from lab import content_of, fault, until
 from pool import PoolTest, Redis, needs_postcopy
 
 FAR_MBIT = 48  # the memory of a guest follows for some 10 s
-RESTART = {"migration": {"status_timeout": "4s", "on_lost": "restart"}, "power": {"never_sleep": ["h1"]}}
+RESTART = {"migration": {"status_timeout": "4s", "on_lost": "restart"}}
 
 
 class Takeover(PoolTest):
-    hosts, guests = 2, ["vm0"]
-
     def next_one(self, settings):
         self.controller = self.start(settings)
         self.tail = self.controller.follow(within=60)  # if its Redis hangs it has to end that first
@@ -32,13 +30,10 @@ class Killed(Takeover):
     # On the way back, so libvirt says of vm0 that it was migrated, as it does of most VMs of a pool.
     # The next controller ends this Redis, which gives no answer, and has another read its file.
     def test_while_it_is_copied_and_its_redis_with_it(self):
-        self.run_pool()
-        self.settled()
-        self.lab.load("vm0", BUSY)
-        self.wait(actor="migration", name="vm0", to="complete")
-        mark = self.tail.mark()
-        self.lab.load("vm0", IDLE)
-        self.wait(actor="migration", name="vm0", to="copying", after=mark)
+        self.run_awake()
+        self.controller.command("migrate", "vm0", "h2")
+        self.slow_link("h1", 100)
+        self.migrate_until("copying", "h1")
         os.kill(int(content_of(f"{self.controller.state_dir}/redis/redis.pid")), signal.SIGSTOP)
         self.controller.end(signal.SIGKILL)
         leading = self.next_one({})
@@ -56,12 +51,9 @@ class EndsInTheMiddle(Takeover):
     """Its memory is on two hosts as somebody dies."""
 
     def resumed_far_away(self):
-        self.run_pool(RESTART)
-        self.settled()
+        self.run_awake(RESTART)
         self.slow_link("h1", FAR_MBIT)
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY)
-        return self.wait(actor="migration", name="vm0", to="resumed", after=mark)
+        return self.migrate_until("resumed")
 
     # Its half on h1 is all that shows, and what was kept knows that h2 was its other end.
     def test_controller_then_its_target(self):
@@ -82,9 +74,7 @@ class EndsInTheMiddle(Takeover):
     def test_guest_powers_itself_off(self):
         self.run_pool({"migration": {**RESTART["migration"], "postcopy_bandwidth": "1MiB/s"}})
         self.settled()
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY)
-        resumed = self.wait(actor="migration", name="vm0", to="resumed", after=mark)
+        resumed = self.migrate_until("resumed")
         self.lab("off", "vm0")
         ended = self.wait(actor="migration", name="vm0", to="ended", after=resumed)
         self.report(f"{ended['from']} -> ended: {ended['text']}")

@@ -20,8 +20,9 @@ class TargetCheck(PoolTest):
     guests, host_options = [], ["--storage"]
 
     def setUp(self):
+        super().setUp()
         hosts = [{"name": name, "may_sleep": False} for name in self.lab.names]
-        self.settings = {"hosts": hosts, "policy": "pack", "admission": {"ticket_timeout": "12s"}}
+        self.settings = {"hosts": hosts, "admission": {"ticket_timeout": "12s"}}
         self.run_pool(self.settings)
 
     def file(self, text):

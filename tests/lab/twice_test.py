@@ -3,7 +3,7 @@
 import pathlib
 import unittest
 
-from lab import BUSY, IDLE, until
+from lab import until
 from pool import PoolTest, needs_postcopy
 
 LINK_MBIT = 200  # a guest is copied in some 3 s: longer than it takes to stop its target's libvirtd
@@ -13,8 +13,6 @@ EMPTY_VM = """<domain type='qemu'><name>empty</name><memory unit='MiB'>32</memor
 
 
 class Twice(PoolTest):
-    hosts, guests = 2, ["vm0"]
-
     def test_precopy_is_found_and_parted(self):
         copying = self.target_hangs("precopy", self.is_copied)
         twice = self.wait(actor="migration", name="vm0", to="stranded", after=copying)
@@ -26,7 +24,6 @@ class Twice(PoolTest):
         self.assertEqual(self.states("vm0"), {"h1": "running"})
         self.wait(actor="migration", name="vm0", to="failed", after=twice)
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
-        self.lab.load("vm0", IDLE)
         self.replay()
 
     # libvirt 9.0 keeps a shell of it at its source then, which lets no vm0 come back, until it is
@@ -39,8 +36,6 @@ class Twice(PoolTest):
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
         self.lab("restart-libvirtd", "h1")
         self.assertEqual(self.states("vm0"), {"h2": "running"})
-        self.lab.load("vm0", IDLE)
-        self.settled()
         self.replay()
 
     # The source may end the VM between two of nemuri's questions about it. That is a race, so try it often.
@@ -63,12 +58,9 @@ class Twice(PoolTest):
 
     def target_hangs(self, mode, then):
         """Before the copy ends, until libvirt has given up its connection to the target."""
-        self.run_pool({"migration": {"mode": mode, "cool_down": "1s"}, "power": {"never_sleep": ["h1"]}})
-        self.settled()
+        self.run_awake({"migration": {"mode": mode}})
         self.slow_link("h1", LINK_MBIT)
-        mark = self.tail.mark()
-        self.lab.load("vm0", BUSY, 1)
-        copying = self.wait(actor="migration", name="vm0", to="copying", after=mark)
+        copying = self.migrate_until("copying")
         until(then, 20, "vm0 is being copied")
         self.lab("fault", "libvirtd-stopped", "h2", "--for", str(HANGS_S))
         return copying

@@ -10,8 +10,6 @@ from pool import PoolTest
 
 
 class Watts(PoolTest):
-    guests = ["vm0"]
-
     def test_a_host_is_asleep_only_when_its_meter_says_so(self):
         outlets = pathlib.Path(self.lab.scratch, "outlets")
         outlets.write_text("h1 60\nh2 55\n")

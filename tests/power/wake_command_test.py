@@ -20,7 +20,7 @@ class Wake(unittest.TestCase):
         config = f"{self.folder}/conf.yaml"
         with open(config, "w") as file:
             file.write("redis: {url: 'unix:/nonexistent/redis.sock'}\nhosts:\n"
-                       "- {name: wh1, role: warehouse, may_sleep: false}\n" + hosts)
+                       "- {name: wh1, may_sleep: false}\n" + hosts)
         return subprocess.run([NEMURI, "wake", "--config", config, *words], capture_output=True,
                               text=True, timeout=60)
 
@@ -29,7 +29,7 @@ class Wake(unittest.TestCase):
         ways = ", ".join(f'{{exec: [sh, -c, "echo {name}.{place} >>{self.folder}/log; {script}"]}}'
                          for place, script in enumerate(scripts))
         command = f', power_command: [sh, -c, "{power}"]' if power else ""
-        return f"- {{name: {name}, role: server, wake: [{ways}]{command}}}\n"
+        return f"- {{name: {name}, wake: [{ways}]{command}}}\n"
 
     def log(self):
         with open(f"{self.folder}/log") as file:

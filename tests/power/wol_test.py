@@ -68,8 +68,8 @@ class WakeOnLan(unittest.TestCase):
     def nemuri(self, more=""):
         config = f"{self.folder}/conf.yaml"
         with open(config, "w") as file:
-            file.write("hosts:\n- {name: wh1, role: warehouse, may_sleep: false}\n"
-                       f"- {{name: s1, role: server, wake: [{{wol: {{mac: '{MAC}', "
+            file.write("hosts:\n- {name: wh1, may_sleep: false}\n"
+                       f"- {{name: s1, wake: [{{wol: {{mac: '{MAC}', "
                        f"broadcast: {BROADCAST}{more}}}}}]}}\n")
         return [NEMURI, "wake", "--config", config, "s1"]
 

@@ -95,8 +95,8 @@ class S3Test(unittest.TestCase):
         self.boot()
 
     def start_controller(self):
-        hosts = [{"name": "w1", "role": "warehouse", "may_sleep": False},
-                 {"name": "s1", "role": "server", "wake": [{"ipmi": self.bmc.way()}],
+        hosts = [{"name": "w1", "may_sleep": False},
+                 {"name": "s1", "wake": [{"ipmi": self.bmc.way()}],
                   "suspend": {"verify": "s3" if self.has_s3 else "none"},
                   "libvirt_uri": f"qemu+tcp://127.0.0.1:{self.libvirt_port}/system"}]
         power = {"manual_grace": "0s", **self.settings.get("power", {})}  # the tests switch it on

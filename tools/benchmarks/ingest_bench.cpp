@@ -83,6 +83,7 @@ std::unique_ptr<redisReply, FreeReply> parse(const std::string& bytes) {
 
 std::unique_ptr<Reconciler> reconciler_of_all() {
   Settings settings;
+  settings.policy = "paper2011";
   for (int host = 0; host < kHosts; ++host) {
     HostConfig& plan = settings.hosts.emplace_back();
     plan.name = host_id(host);

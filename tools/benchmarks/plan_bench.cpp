@@ -21,7 +21,6 @@ constexpr reactor::Instant kWarm{reactor::Duration{20'000}};
 drivers::sim::Scenario equal_hosts() {
   drivers::sim::Scenario out;
   out.length = kWarm.time_since_epoch();
-  out.settings.policy = "pack";
   for (char digit = '0'; digit <= '9'; ++digit)  // each VM has a rule
     out.settings.rules.push_back({.vms = {std::string{"vm*"} + digit}, .at_most = 2});
   for (int place = 0; place < kHosts; ++place) {

@@ -68,7 +68,7 @@ actors::Settings settings(Random random) {
   out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
   draw_power(random, out.power);
   out.hold_manual = out.power.manual_grace;
-  if (random.chance(700)) out.policy = "pack";
+  if (!random.chance(700)) out.policy = "paper2011";
   if (random.chance(200)) out.memory_overcommit_pct = 150;
   if (random.chance(250)) out.migration.max_parallel = random.between(1, 2);
   return out;

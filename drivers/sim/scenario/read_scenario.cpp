@@ -73,8 +73,7 @@ std::variant<Scenario, config::Faults> read_tree(const YAML::Node& root,
   read_hosts(in, root);
   if (in.reader.places().contains("conf.rules"))
     config::read_rules(in.reader, root["conf"]["rules"], "conf.rules", in.out.settings);
-  if (!in.reader.places().contains("conf.policy"))
-    in.out.settings.policy = in.roles ? "paper2011" : "pack";
+  if (in.roles && !in.reader.places().contains("conf.policy")) in.out.settings.policy = "paper2011";
   read_switches(in, root);
   read_vms(in, root);
   read_faults(in, root);

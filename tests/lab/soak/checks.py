@@ -3,7 +3,7 @@ import os
 import re
 import tempfile
 
-from pool import is_settled, replay
+from pool import replay
 
 CALM_S = 240
 
@@ -18,10 +18,15 @@ def calm(pool, rounds, operator):
     operator.lose_missing(rounds)
     for vm in pool.guests:
         wrong += missed(pool, rounds, lambda vm=vm: pool.idle(vm), 120, f"{vm} answers")
-    wrong += missed(pool, rounds, lambda: is_settled(pool.controller.status()), CALM_S,
+    wrong += missed(pool, rounds, lambda: is_at_rest(pool.controller.status()), CALM_S,
                     "the pool is at rest")
     wrong += wrong_guests(pool, operator) + tickets_out(pool) + wrong_replay(pool, operator.faults)
     return wrong + ([f"the journal is kept: {kept_journal(pool)}"] if wrong else [])
+
+
+def is_at_rest(status):
+    return all(vm["state"] == "resting" for vm in status["vms"]) and all(
+        host["state"] == ("awake" if host["vms"] or host["name"] == "h1" else "asleep") for host in status["hosts"])
 
 
 def missed(pool, rounds, condition, within, what):

@@ -103,12 +103,16 @@ class Rounds:
         time.sleep(lasts / 4)
         self.start_controller()
 
-    # One guest at work at a time: the machine has two cores. Some moves are slow.
+    # One guest works at a time, because the machine has two cores. It gets another host, and nemuri packs the
+    # guests again. Some moves are slow.
     def change_loads(self):
         busy = self.random.choice(self.pool.guests + [None])
         for vm in self.pool.guests:
             self.pool.load(vm, *((BUSY, self.random.choice((2, 12)), 24) if vm == busy else (IDLE,)))
         self.pool.lab_does("slow", "h1", self.random.choice(("off", SLOW_MBIT)))
+        target = self.random.choice(self.pool.lab.names)
+        if busy:
+            self.pool.tried(self.pool.controller.command, "migrate", "--no-wait", busy, target)
 
     def wait_for_move(self, otherwise):
         """One end of the next migration that comes into a phase drawn, within some seconds."""

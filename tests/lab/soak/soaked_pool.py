@@ -11,7 +11,7 @@ import fault  # noqa: E402
 
 SETTINGS = {"migration": {"status_timeout": "12s", "resume_wait": "2s", "resume_timeout": "60s",
                           "cool_down": "5s", "max_cool_down": "20s"},
-            "host": {"quarantine": "20s"},
+            "hold": {"default": "4s"}, "host": {"quarantine": "20s"},
             "redis": {"keep": "24h"},  # all of it is replayed
             "power": {"wake_method_timeout": "10s", "wake_timeout": "20s", "min_backoff": "5s",
                       "max_backoff": "20s"}}

@@ -2,6 +2,7 @@
 seed: 1
 length: 150s
 conf:
+  policy: paper2011
   snapshot_every: 1m
 link: {bandwidth_mb_s: 120}
 hosts:

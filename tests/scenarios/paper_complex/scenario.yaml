@@ -4,6 +4,7 @@ length: 800s
 baseline: paper
 paper: {none: 390175, ideal: 294033, postcopy: 344204, precopy: 369877}
 conf:
+  policy: paper2011
   snapshot_every: 5m
 link:
   bandwidth_mb_s: 120

@@ -1,6 +1,7 @@
 # A small day by the rules of the paper: see README.md.
 length: 5m
 conf:
+  policy: paper2011
   snapshot_every: 1m
 link: {bandwidth_mb_s: 120, usable: 80%, setup: 1s, downtime: 200ms}
 switches:

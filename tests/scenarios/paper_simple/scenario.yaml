@@ -3,6 +3,7 @@ seed: 1
 length: 300s
 baseline: paper
 conf:
+  policy: paper2011
   snapshot_every: 1m
 link:
   bandwidth_mb_s: 120

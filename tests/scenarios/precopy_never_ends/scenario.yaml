@@ -8,14 +8,14 @@ conf:
     precopy_timeout_per_gib: 40s
 link: {bandwidth_mb_s: 120}
 hosts:
-  - {name: wh1, role: warehouse, cores: 1, memory: 8GiB, overhead: 5%}
-  - {name: srv1, role: server, cores: 1, memory: 4GiB, verify: command}
+  - {name: h1, cores: 1, memory: 8GiB, overhead: 5%, may_sleep: false}
+  - {name: h2, cores: 2, memory: 4GiB, verify: command}
 vms:
   - name: busy
-    on: srv1
+    on: h2
     memory: 1GiB
     dirty_mb_s: 200
     load:
       - {at: 0s, cpu: 30%}
       - {at: 60s, cpu: 90%}
-  - {name: idle, on: wh1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
+  - {name: idle, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}

@@ -1,4 +1,4 @@
-# The server node that was chosen does not come up: see README.md.
+# The host that was chosen does not come up: see README.md.
 seed: 1
 length: 300s
 conf:
@@ -8,11 +8,11 @@ conf:
     wake_timeout: 30s
 link: {bandwidth_mb_s: 120}
 hosts:
-  - {name: wh1, role: warehouse, cores: 1, memory: 8GiB, overhead: 5%}
-  - {name: srv1, role: server, cores: 1, memory: 4GiB, verify: command, asleep: true}
-  - {name: srv2, role: server, cores: 1, memory: 4GiB, verify: command, asleep: true}
+  - {name: h1, cores: 1, memory: 8GiB, overhead: 5%, may_sleep: false}
+  - {name: h2, cores: 2, memory: 4GiB, verify: command, asleep: true}
+  - {name: h3, cores: 2, memory: 4GiB, verify: command, asleep: true}
 vms:
-  - {name: busy, on: wh1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]}
-  - {name: idle, on: wh1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
+  - {name: busy, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]}
+  - {name: idle, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 1%}]}
 faults:
-  - {kind: wake_never, host: srv1, at: 0s}
+  - {kind: wake_never, host: h2, at: 0s}
