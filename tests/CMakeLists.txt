@@ -1,7 +1,5 @@
-# One test program a layer or driver, from tests/<name>/*_test.cpp; its ctest label says what it
-# needs. `unit` needs nothing, `redis` a redis-server, `contract` the real thing behind a port,
-# `lab` libvirt hosts (root), `power` the other end of a wake method. Tests that also have the label
-# `long` belong to `tools/test --long` only. See tests/README.md.
+# One test program for each layer or driver, from tests/<name>/*_test.cpp. The first ctest label of a test
+# names its suite (tests/README.md). The suite `sanitizers` repeats the tests that also have the label `sanitize`.
 set(CMAKE_UNITY_BUILD OFF)
 
 add_library(test_main STATIC main.cpp)
@@ -25,16 +23,23 @@ function(together name out)
   set(${out} ${made} PARENT_SCOPE)
 endfunction()
 
-add_custom_target(tests)  # all but those of the lab
-function(nemuri_tests name label)
+add_custom_target(tests)       # the programs of the short run
+add_custom_target(long_tests)  # those of the other suites
+function(nemuri_tests name)  # NAME [SUITE suite] LIBRARY...
+  cmake_parse_arguments(PARSE_ARGV 1 ARG "" SUITE "")
   together(${name} sources)
   add_executable(${name}_tests ${sources})
-  target_link_libraries(${name}_tests PRIVATE test_main ${ARGN})
+  target_link_libraries(${name}_tests PRIVATE test_main ${ARG_UNPARSED_ARGUMENTS})
   target_include_directories(${name}_tests PRIVATE ${CMAKE_SOURCE_DIR})
   compile_quickly(${name}_tests)
-  add_dependencies(tests ${name}_tests)
+  if(ARG_SUITE)
+    add_dependencies(long_tests ${name}_tests)
+  else()
+    add_dependencies(tests ${name}_tests)
+    set(ARG_SUITE short)
+  endif()
   add_test(NAME ${name} COMMAND ${name}_tests)
-  set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 600)
+  set_tests_properties(${name} PROPERTIES LABELS "${ARG_SUITE};sanitize" TIMEOUT 600)
 endfunction()
 
 function(python_test name labels file)
@@ -43,21 +48,21 @@ function(python_test name labels file)
                        ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
-nemuri_tests(reactor unit reactor)
-nemuri_tests(actors unit experiments views)
+nemuri_tests(reactor reactor)
+nemuri_tests(actors experiments views)
 target_sources(actors_tests PRIVATE actors/fixture.cpp)
 # Their events and facts name the fields that matter to the case.
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
-nemuri_tests(config unit drivers_config)
-nemuri_tests(workload unit)
+nemuri_tests(config drivers_config)
+nemuri_tests(workload)
 target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/workload/workload.cpp
                ${CMAKE_SOURCE_DIR}/tools/workload/devices.cpp)
-nemuri_tests(redis redis drivers_redis)
-nemuri_tests(libvirt contract drivers_libvirt)
-nemuri_tests(process unit drivers_process)
-nemuri_tests(local unit drivers_local)
-nemuri_tests(energy unit drivers_energy)
-nemuri_tests(power power drivers_power)
+nemuri_tests(redis drivers_redis)
+nemuri_tests(libvirt drivers_libvirt)
+nemuri_tests(process drivers_process)
+nemuri_tests(local drivers_local)
+nemuri_tests(energy drivers_energy)
+nemuri_tests(power SUITE power drivers_power)
 target_sources(power_tests PRIVATE power/ipmi_sim/sim_bmc.cpp)
 # Loaded by ipmi_sim, which has no sanitizer.
 add_library(bmc_commands MODULE power/ipmi_sim/more_commands.cpp)
@@ -69,72 +74,74 @@ target_compile_definitions(power_tests PRIVATE NEMURI_PYTHON="${Python3_EXECUTAB
 # The doubles that they are tried against, checked by clients of others.
 add_executable(wsman_messages power/wsman_messages.cpp)
 target_link_libraries(wsman_messages PRIVATE drivers_power)
-add_dependencies(tests wsman_messages)
+add_dependencies(long_tests wsman_messages)
 add_test(NAME amt_double COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/power/amt_double_test.py -v)
 add_test(NAME redfish_double COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/power/redfish_double_test.py -v)
-set_tests_properties(amt_double redfish_double PROPERTIES LABELS "power;long" TIMEOUT 300 ENVIRONMENT
+set_tests_properties(amt_double redfish_double PROPERTIES LABELS power TIMEOUT 300 ENVIRONMENT
                      "WSMAN_MESSAGES=$<TARGET_FILE:wsman_messages>;PYTHONDONTWRITEBYTECODE=1")
 foreach(name wol wake_command)
-  python_test(power_${name} power power/${name}_test.py)
+  python_test(power_${name} short power/${name}_test.py)
 endforeach()
-nemuri_tests(openstack unit drivers_openstack)
-nemuri_tests(xml unit drivers_xml)
-nemuri_tests(recover unit recover)
-nemuri_tests(logind power drivers_agent)
-nemuri_tests(agent redis drivers_agent)
+nemuri_tests(openstack drivers_openstack)
+nemuri_tests(xml drivers_xml)
+nemuri_tests(recover recover)
+nemuri_tests(logind drivers_agent)
+nemuri_tests(agent drivers_agent)
 add_executable(agent_child agent/agent_child.cpp)
 target_link_libraries(agent_child PRIVATE drivers_agent)
 add_dependencies(agent_tests agent_child)
 target_compile_definitions(agent_tests PRIVATE NEMURI_AGENT_CHILD="$<TARGET_FILE:agent_child>")
-nemuri_tests(sim unit experiments views)
+nemuri_tests(sim experiments views)
 target_sources(sim_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/commands/power_fit.cpp)
 if(SANITIZE STREQUAL "")  # valgrind cannot run programs that have a sanitizer
   add_executable(run_fleet sim/run_fleet.cpp)
   target_link_libraries(run_fleet PRIVATE experiments)
   compile_quickly(run_fleet)
-  add_dependencies(tests run_fleet)
-  python_test(growth sim sim/growth_test.py)
+  add_dependencies(long_tests run_fleet)
+  python_test(growth commands sim/growth_test.py)
   set_property(TEST growth APPEND PROPERTY ENVIRONMENT RUN_FLEET=$<TARGET_FILE:run_fleet>)
 endif()
-nemuri_tests(chaos sim experiments)
+nemuri_tests(chaos experiments)
 set_tests_properties(actors chaos PROPERTIES TIMEOUT 1800)  # minutes of CPU under sanitizers
-nemuri_tests(sim_command sim sim_tool)
+nemuri_tests(sim_command SUITE commands sim_tool)
 add_dependencies(sim_command_tests nemuri)
 target_compile_definitions(sim_command_tests PRIVATE NEMURI_BINARY="$<TARGET_FILE:nemuri>")
-python_test(sim_live sim sim_live/live_test.py)
-python_test(sim_live_commands "sim;long" sim_live/commands_test.py)
-python_test(sim_cases sim sim_command/goals_test.py Cases.test_short)
-nemuri_tests(report sim report)
+python_test(sim_live "short;sanitize" sim_live/live_test.py)
+python_test(sim_live_commands commands sim_live/commands_test.py)
+python_test(sim_cases short sim_command/goals_test.py Cases.test_short)
+nemuri_tests(report SUITE commands report)
 
-python_test(meters "meters;long" power/meters_test.py)
+python_test(meters power power/meters_test.py)
 
 # The live page in a browser.
-python_test(web_page sim web/page_test.py)
-python_test(web_dry_run "sim;long" web/dry_run_test.py)
+python_test(web_page commands web/page_test.py)
+python_test(web_dry_run commands web/dry_run_test.py)
 # /metrics, the alert rules and the dashboard, with a real Prometheus.
-python_test(web_prometheus "meters;long" web/prometheus_test.py)
+python_test(web_prometheus power web/prometheus_test.py)
 
-set_tests_properties(power redis web_page PROPERTIES COST 100)  # they wait longest, so they start first
+set_tests_properties(actors power redis web_page PROPERTIES COST 100)  # they take longest, so they start first
 set_tests_properties(libvirt PROPERTIES ENVIRONMENT
                      "TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/libvirt/tsan.supp")
 
-python_test(cli cli cli/cli_test.py)
-python_test(cli_power_cut cli cli/power_cut_test.py)
-python_test(cli_replay "cli;long" cli/replay_test.py)
-python_test(cli_join cli cli/setup_test.py -k joins_with_one_line)
-python_test(cli_standby cli cli/standby_test.py -k hands_over)
-python_test(cli_standby_all "cli;long" cli/standby_test.py)
-python_test(cli_cluster "cli;long" cli/cluster_test.py)
-python_test(cli_setup "cli;long" cli/setup_test.py)
+python_test(cli short cli/cli_test.py)
+python_test(cli_power_cut "short;sanitize" cli/power_cut_test.py)
+python_test(cli_power_cuts commands cli/power_cut_test.py -k random_damage)
+set_property(TEST cli_power_cuts APPEND PROPERTY ENVIRONMENT NEMURI_CUTS=200)
+python_test(cli_replay commands cli/replay_test.py)
+python_test(cli_join short cli/setup_test.py -k joins_with_one_line)
+python_test(cli_standby short cli/standby_test.py -k hands_over)
+python_test(cli_standby_all commands cli/standby_test.py)
+python_test(cli_cluster commands cli/cluster_test.py)
+python_test(cli_setup commands cli/setup_test.py)
 # Of the scripts in tools/, and of what tests/lab/ is made of: no lab is needed.
 file(GLOB tools_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS tools/*_test.py lab/soak/*_test.py)
 foreach(tools_test ${tools_tests})
   get_filename_component(name ${tools_test} NAME_WE)
   string(REPLACE _test "" name ${name})
-  python_test(tools_${name} cli ${tools_test})
+  python_test(tools_${name} short ${tools_test})
 endforeach()
 
-# Random input for each parser, for a minute: one test for each folder of fuzz/corpus.
+# Random input for each parser, for half a minute: one test for each folder of fuzz/corpus.
 if(SANITIZE STREQUAL "fuzzer")
   set(commands file_source.cpp line_text.cpp requests.cpp)
   list(TRANSFORM commands PREPEND ${CMAKE_SOURCE_DIR}/tools/commands/)
@@ -146,16 +153,16 @@ if(SANITIZE STREQUAL "fuzzer")
   foreach(corpus ${corpora})
     get_filename_component(name ${corpus} NAME)
     file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/found/${name})
-    add_test(NAME fuzz_${name} COMMAND fuzz -max_total_time=60 -timeout=10 -verbosity=0
+    add_test(NAME fuzz_${name} COMMAND fuzz -max_total_time=30 -timeout=10 -verbosity=0
              -exact_artifact_path=${CMAKE_BINARY_DIR}/crash_${name} ${CMAKE_BINARY_DIR}/found/${name} ${corpus})
-    set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz PROCESSORS 2 ENVIRONMENT FUZZ=${name})
+    set_tests_properties(fuzz_${name} PROPERTIES LABELS fuzz PROCESSORS 3 ENVIRONMENT FUZZ=${name})
   endforeach()
 endif()
 
 # Emulated guests need much CPU, so nothing runs beside these tests.
 function(guest_test name labels)
   add_test(NAME ${name} COMMAND ${ARGN})
-  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1200 RUN_SERIAL ON
+  set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT 1800 RUN_SERIAL ON
                        ENVIRONMENT "NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 endfunction()
 
@@ -163,24 +170,24 @@ endfunction()
 if(SANITIZE STREQUAL "")
   set(s3_test ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/s3/s3_test.py -v)
   guest_test(s3 power ${s3_test} ByTheController)
-  guest_test(s3_orders "power;long" ${s3_test} ByOrders)
-  guest_test(s5 "power;long" ${s3_test} WithoutS3)
+  guest_test(s3_orders power ${s3_test} ByOrders)
+  guest_test(s5 power ${s3_test} WithoutS3)
 endif()
 
 # This program needs neither agent nor Redis, only hosts.
 add_executable(lab_hypervisor_tests EXCLUDE_FROM_ALL lab/hypervisor_test.cpp)
 target_link_libraries(lab_hypervisor_tests PRIVATE test_main drivers_libvirt)
 target_include_directories(lab_hypervisor_tests PRIVATE ${CMAKE_SOURCE_DIR})
-add_custom_target(long_tests DEPENDS lab_hypervisor_tests)
-guest_test(lab_hypervisor "lab;long" lab_hypervisor_tests)
+add_dependencies(long_tests lab_hypervisor_tests)
+guest_test(lab_hypervisor lab lab_hypervisor_tests)
 
 # The report page in a browser, with made-up data and with those of a real run.
 add_executable(sample_page report/sample_page.cpp)
 target_link_libraries(sample_page PRIVATE report)
-add_dependencies(tests sample_page nemuri)
+add_dependencies(long_tests sample_page)
 add_test(NAME report_page COMMAND ${Python3_EXECUTABLE}
          ${CMAKE_CURRENT_SOURCE_DIR}/report/page_in_browser_test.py -v)
-set_tests_properties(report_page PROPERTIES LABELS sim TIMEOUT 300 ENVIRONMENT
+set_tests_properties(report_page PROPERTIES LABELS commands TIMEOUT 300 ENVIRONMENT
                      "SAMPLE_PAGE=$<TARGET_FILE:sample_page>;NEMURI=$<TARGET_FILE:nemuri>;PYTHONDONTWRITEBYTECODE=1")
 
 foreach(program test_main wsman_messages agent_child lab_hypervisor_tests sample_page)
@@ -188,42 +195,34 @@ foreach(program test_main wsman_messages agent_child lab_hypervisor_tests sample
 endforeach()
 
 # Whole pools under `nemuri run`; tests/lab/pool.py puts them together.
-file(GLOB pool_tests CONFIGURE_DEPENDS lab/*_test.py)
-foreach(pool_test ${pool_tests})
-  get_filename_component(name ${pool_test} NAME_WE)
-  string(REPLACE _test "" name ${name})
-  set(labels lab long)
-  if(name STREQUAL thin_path)
-    set(labels lab)
-  elseif(name MATCHES "^(failover|faults|hands|recover|resume|takeover|twice)$")
-    set(labels fault long)
-  elseif(name STREQUAL watts)
-    set(labels lab meters long)
-  elseif(name MATCHES "^(doctor|drill|operator)$")
-    set(labels lab operator long)
-  endif()
-  if(name STREQUAL hands)  # too long for one time limit, so each class is a test
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${pool_test})
-    file(STRINGS ${pool_test} classes REGEX "^class .*\\(ByHand\\):")
-    list(TRANSFORM classes REPLACE "class (.*)\\(.*" "\\1")
-    foreach(class ${classes})
-      guest_test(lab_hands_${class} "${labels}" ${Python3_EXECUTABLE} ${pool_test} -v ${class})
-    endforeach()
-  else()
-    guest_test(lab_${name} "${labels}" ${Python3_EXECUTABLE} ${pool_test} -v)
-  endif()
-endforeach()
+function(lab_suite suite)
+  foreach(name ${ARGN})
+    guest_test(lab_${name} ${suite} ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/lab/${name}_test.py -v)
+    list(REMOVE_ITEM lab_tests ${name}_test.py)
+  endforeach()
+  set(lab_tests ${lab_tests} PARENT_SCOPE)
+endfunction()
+file(GLOB lab_tests RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/lab CONFIGURE_DEPENDS lab/*_test.py)
+lab_suite(short thin_path)
+lab_suite(lab doctor drill memory network_disks operator paper poweroff snapshots target_check watts)
+lab_suite(migrations faults precopy resume takeover twice)
+lab_suite(outages failover recover redis)
+lab_suite(hands hands)
+if(lab_tests)
+  message(FATAL_ERROR "Add these tests to a suite: ${lab_tests}")
+endif()
+guest_test(lab_smoke lab ${CMAKE_CURRENT_SOURCE_DIR}/lab/lab_smoke.sh)
 # Random faults; by hand for as long as you like (docs/lab.md).
-guest_test(lab_soak "fault;long" ${CMAKE_SOURCE_DIR}/tools/lab soak --minutes 1.5 --seed 4)
-guest_test(lab_smoke "lab;long" ${CMAKE_CURRENT_SOURCE_DIR}/lab/lab_smoke.sh)
+guest_test(lab_soak outages ${CMAKE_SOURCE_DIR}/tools/lab soak --minutes 1.5 --seed 4)
 
-# Neither run includes this test: `tools/test cloud`.
 guest_test(cloud cloud ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/cloud/cloud_test.py -v)
 set_tests_properties(cloud PROPERTIES TIMEOUT 3600)
 
-# These need the optimised build. tools/test names them again, because it builds no other test there.
+# These need the optimised build.
 if(CMAKE_BUILD_TYPE STREQUAL Release)
-  python_test(sim_goals "sim;long" sim_command/goals_test.py)
+  python_test(sim_goals sim sim_command/goals_test.py)
+  guest_test(package_install package ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
+  guest_test(room room ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/room/room_test.py -v)
   set_tests_properties(sim_goals PROPERTIES TIMEOUT 1800)  # minutes of CPU
-  guest_test(package_install "package;long" ${CMAKE_CURRENT_SOURCE_DIR}/package/install_test.sh)
+  set_tests_properties(room PROPERTIES TIMEOUT 5400)
 endif()

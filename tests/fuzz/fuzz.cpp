@@ -1,5 +1,5 @@
 // Feeds random bytes to the parsers of nemuri. libFuzzer makes the bytes, and starts from the files
-// in corpus/TARGET. The environment variable FUZZ names the target; `tools/test --long fuzz` runs
+// in corpus/TARGET. The environment variable FUZZ names the target; `tools/test fuzz` runs
 // all of them.
 #include <hiredis/hiredis.h>
 #include <sys/mman.h>
