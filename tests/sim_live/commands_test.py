@@ -8,6 +8,7 @@ import unittest
 from live_test import LIMIT, NEMURI, WithSimulation
 
 NO_ROOM = os.path.join(os.path.dirname(__file__), "no_room.yaml")
+SLEEPERS = os.path.join(os.path.dirname(__file__), "../scenarios/wake_never/scenario.yaml")
 
 
 class Commands(WithSimulation):
@@ -28,6 +29,12 @@ class Commands(WithSimulation):
                          f"(?s)the migration of {first} from full to hot.*no migration runs\n$")
         self.assertRegex(self.typed("host", "list").stdout, r"^HOST .*\nhot .* 3\.0/4\.0 .*\nfull .* 1\.0/2\.0 .*\n$")
         self.assertRegex(self.typed("vm", "list").stdout, f"(?s)^VM .*\n{first} +hot ")
+        self.end()
+
+    def test_migrate_says_that_it_waits_for_a_host_that_sleeps(self):
+        self.start("--simulate", SLEEPERS, "--state-dir", self.state)
+        self.tail().wait(LIMIT, actor="vm", name="idle", to="resting")
+        self.assertRegex(self.typed("migrate", "idle", "h3").stdout, "(?s)you typed.*waits until h3 is awake.*migrated to h3")
         self.end()
 
     def test_the_exported_socket_serves_all_commands(self):

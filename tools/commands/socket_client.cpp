@@ -76,7 +76,8 @@ Result<std::optional<std::string>> SocketClient::read_line() {
   }
 }
 
-Result<actors::Json> SocketClient::ask(const actors::Json& question) {
+Result<actors::Json> SocketClient::ask(const actors::Json& question,
+                                       std::vector<actors::Json>* before) {
   const std::string request = actors::print_json(question);
   if (actors::parse_json(request) != question)
     return Error{Errc::malformed, "the name or the file is not valid UTF-8; convert it with iconv"};
@@ -89,6 +90,7 @@ Result<actors::Json> SocketClient::ask(const actors::Json& question) {
     const std::string type = answer.value("type", "");
     if (type == "error") return Error{Errc::refused, answer.value("error", "")};
     if (type != "change" && type != "lost") return answer;
+    if (type == "change" && before) before->push_back(std::move(answer));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "actors/ports/json_text.h"
 #include "reactor/fd.h"
@@ -20,9 +21,10 @@ class SocketClient {
                                                std::chrono::seconds patience = {});
 
   reactor::Result<reactor::Unit> send_line(const std::string& line);
-  /// Sends a request and reads its answer. Skips the lines of the tail before it. Errors: the same
-  /// as for the function ask() below.
-  reactor::Result<actors::Json> ask(const actors::Json& question);
+  /// Sends a request and reads its answer. `before` gets the lines of the tail that come first.
+  /// They include those of a command's own turn. Errors: the same as for the function ask() below.
+  reactor::Result<actors::Json> ask(const actors::Json& question,
+                                    std::vector<actors::Json>* before = nullptr);
   /// Reads the next line, without its newline. None: the other side closed. Errors: unreachable.
   reactor::Result<std::optional<std::string>> read_line();
 

@@ -34,7 +34,8 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
   SocketClient socket = std::move(tail).value();
   request["op"] = command;
   if (!options.host.empty()) request["to"] = options.host;
-  const auto answer = socket.ask(request);
+  std::vector<Json> first_lines;
+  const auto answer = socket.ask(request, &first_lines);
   if (!answer.ok()) return fail(command, answer.error().detail);
   if (options.json)
     std::puts(actors::print_json(answer.value()).c_str());
@@ -42,6 +43,10 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
     std::puts(answer.value().value("host", "").c_str());
   if (options.no_wait) return 0;
   const std::string id = answer.value().value("id", "");
+  // Some may be older than the command, so they do not end it.
+  for (const Json& line : first_lines)
+    if (is_about(line, id, "")) std::puts(to_terminal(line, false).c_str());
+  std::fflush(stdout);
   while (true) {
     const auto text = socket.read_line();
     if (!text.ok() || !text.value())
