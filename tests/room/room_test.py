@@ -1,0 +1,205 @@
+#!/usr/bin/python3
+"""A new user's first hour in the machine room (tools/room). The tests are one story, and need each other.
+
+srv1 is management node, NFS server and host; srv2 is a host. Both get nemuri from the packages.
+NEMURI_ROOM_RELEASE=trixie plays it on another release of Debian. With NEMURI_ROOM, it uses that room, and leaves it up.
+"""
+import atexit
+import concurrent.futures
+import json
+import os
+import pathlib
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "lab"))
+from lab import REPO, run, until  # noqa: E402
+from tail import Tail  # noqa: E402
+
+ROOM_TOOL = f"{REPO}/tools/room"
+HOSTS = ("srv1", "srv2")
+LONG = 900  # s
+
+# The machines are emulated, and about twenty times slower than real ones. The test does not wait ten minutes for a person.
+SETTINGS = """
+host: {unreachable_after: 20s}
+libvirt: {call_timeout: 1m}
+power: {manual_grace: 30s}
+alert: {command: [sh, -c, 'cat >>/var/lib/nemuri/alerts']}
+"""
+
+
+def room(*words, **options):
+    return run(ROOM_TOOL, *words, **{"limit": LONG, "input": "", **options}).stdout
+
+
+def on(host, commands, **options):
+    return room("in", host, f"set -e; {commands}", **options)
+
+
+def together(*jobs):
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        return [job.result() for job in [threads.submit(job) for job in jobs]]
+
+
+def soon(condition, what):
+    return until(lambda: condition() or time.sleep(5), LONG, what)
+
+
+def quick_start(block):
+    """The commands of this block of the README, from 1."""
+    section = pathlib.Path(REPO, "README.md").read_text(encoding="utf-8").split("## Quick start")[1]
+    return re.findall(r"```sh\n(.*?)```", section, re.S)[block - 1]
+
+
+def make_packages(folder, release):
+    if not release:
+        return run(f"{REPO}/tools/package", folder, limit=None)
+    script = '"$0" "$1" sh -c "tools/package >&2 && tar -C build/packages -c ." | tar -C "$2" -x'
+    return run("sh", "-c", script, f"{REPO}/tools/in-debian", release, folder, limit=None)
+
+
+class Room(unittest.TestCase):
+    tail = None
+
+    @classmethod
+    def setUpClass(cls):
+        atexit.register(cls.doClassCleanups)  # unittest does not clean up after Ctrl-C
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+        cls.addClassCleanup(cls.end_tail)
+        if "NEMURI_ROOM" in os.environ:
+            return
+        scratch, release = tempfile.mkdtemp(prefix="nemuri-room.", dir="/var/tmp"), os.environ.get("NEMURI_ROOM_RELEASE", "")
+        cls.addClassCleanup(shutil.rmtree, scratch)
+        make_packages(scratch, release)
+        os.environ["NEMURI_ROOM"] = f"{scratch}/room"
+        cls.addClassCleanup(room, "down")
+        room("up", str(len(HOSTS)), scratch, release, limit=2 * LONG)
+
+    @classmethod
+    def end_tail(cls):
+        if cls.tail:
+            cls.tailer.kill()
+            cls.tailer.wait()
+            cls.tail.close()
+        cls.tail = None
+
+    def forget_controller(self):
+        """A new controller has a new tail."""
+        self.end_tail()
+        self.mark = -1
+
+    def has_failed(self):
+        return self._outcome.result.errors or self._outcome.result.failures
+
+    def setUp(self):
+        if self.has_failed():
+            self.skipTest("an earlier step has failed")
+        self.began, self.mark = time.monotonic(), self.tail.mark() if self.tail else -1
+
+    def tearDown(self):
+        print(f"{time.monotonic() - self.began:.0f} s", *(self.tail.find(self.mark) if self.tail else []), sep="\n", flush=True)
+        if self.has_failed():
+            print(on("srv1", "journalctl -n 25 --no-pager -u nemuri; nemuri status", check=False, limit=120))
+
+    def said(self, after=None, **wanted):
+        """The first such line of the tail in this step."""
+        if not self.tail:
+            ours, theirs = socket.socketpair()
+            with theirs:
+                type(self).tail = Tail(ours)
+                type(self).tailer = subprocess.Popen([ROOM_TOOL, "in", "srv1", "nemuri tail --json --since 1h"],
+                                                     stdin=subprocess.DEVNULL, stdout=theirs)
+        return self.tail.wait(LONG, self.mark if after is None else after, **wanted)
+
+    def alerts(self):
+        lines = on("srv1", "cat /var/lib/nemuri/alerts 2>/dev/null || true").splitlines()
+        return [(alert["alert"], alert["name"], alert["step"]) for alert in map(json.loads, lines)]
+
+    def runs_well_on(self, host):
+        """vm1 has KVM, autostart, and an undamaged memory, disk and TCP connection."""
+        figures = soon(lambda: re.search("ok .*bad_pages.*", room("order", host, "vm1", "verify", check=False)), "vm1 answers")[0]
+        self.assertNotRegex(figures, r"(bad_pages|bad_blocks|disk_errors|broken_connections)=[1-9]|tcp=down")
+        self.assertRegex(on(host, "virsh 'dominfo vm1; dumpxml vm1'"), r"(?s)Autostart: +enable.*<domain type='kvm'")
+
+    def test_1_the_packages_are_installed_beside_a_running_vm(self):
+        agent = "apt install ./build/packages/nemuri-agent.deb"
+        together(lambda: on("srv1", quick_start(1) + agent), lambda: room("guest", "srv2", "vm1") + on("srv2", agent))
+        self.assertNotIn(":6379", on("srv1", "ss -ltn"))
+
+    def test_2_the_hosts_join(self):
+        init, add = quick_start(2).splitlines()
+        on("srv1", f"echo secret >bmc; {init} --bmc-user admin --bmc-password-file bmc")
+        on("srv1", "systemctl set-property nemuri CPUWeight=5000")  # or its Redis misses answers while libvirt works
+        on("srv1", "cd /etc/nemuri; cat >>conf.yaml; sed -i '/^redis:/a\\  lease: 30s' conf.yaml; systemctl restart nemuri", input=SETTINGS)
+        for host in HOSTS:  # emulation alone keeps their one core busy
+            on(host, "mkdir -p /etc/nemuri; echo 'capacity-cores = 4' >/etc/nemuri/agent.ini")
+        lines = on("srv1", add.removesuffix(" srv3"))
+        joins = together(*(lambda host=host: on(host, "sh", input=re.search(f".*# on {host}$", lines, re.M)[0]) for host in HOSTS))
+        print(*joins)
+        self.assertNotIn("no way to wake", joins[1])
+        for host in HOSTS:
+            self.said(actor="host", name=host, to="awake")
+        self.runs_well_on("srv2")
+
+    def test_3_doctor_finds_that_the_vm_can_move(self):
+        report = on("srv1", quick_start(3))
+        print(report)
+        self.assertRegex(report, r"(?m)^vm1 +srv2 +(yes|precopy)")
+
+    def test_4_the_planner_empties_srv2_while_apparmor_enforces(self):
+        on("srv1", quick_start(4))
+        self.forget_controller()
+        begun = self.said(actor="vm", name="vm1", text="leaves srv2, so that the host can sleep")
+        self.said(begun, actor="migration", name="vm1", to="complete")
+        self.runs_well_on("srv1")
+        self.assertRegex(on("srv1", "cat /proc/$(cat /run/libvirt/qemu/vm1.pid)/attr/current"), r"^libvirt-\S+ \(enforce\)")
+
+    def test_5_srv2_passes_its_tests_and_powers_off(self):
+        passed = self.said(-1, name="srv2", text="wake test passed")
+        tested = self.said(passed, name="srv2", text="its clock cannot switch it on")  # true of QEMU
+        self.said(tested, name="srv2", to="awake")
+        on("srv1", "nemuri sleep srv2")
+        self.assertEqual([room("power", host) for host in HOSTS], ["on\n", "off\n"])
+
+    def test_6_a_migration_wakes_it(self):
+        self.assertIn("waits until srv2 is awake", on("srv1", "nemuri migrate vm1 srv2"))
+        self.runs_well_on("srv2")
+
+    def test_7_the_vm_of_a_dead_host_waits_for_its_nfs_lock_and_starts(self):
+        room("cut", "srv2")
+        self.said(name="srv2", to="unreachable", text="check ")
+        self.assertRegex(on("srv1", "nemuri status"), r"(?m)^vm1 +srv2 ")
+        soon(lambda: {("unreachable", "srv2", "raised"), ("faulty", "srv2", "raised")} & set(self.alerts()), "an alert")
+        report = on("srv1", "nemuri recover --yes srv2")
+        print(report)
+        self.assertIn("lock", report)
+        room("on", "srv2")
+        self.runs_well_on("srv1")
+        self.said(name="srv2", to="awake")
+        on("srv1", "nemuri pool pause; nemuri recover --yes srv2; nemuri maintenance --end srv2")
+        self.assertNotIn("vm1", on("srv2", "virsh list --all; sync"))  # or the cut brings the old definition back
+
+    def test_8_the_vm_starts_after_a_power_cut_of_all(self):
+        for host in HOSTS:
+            room("cut", host)
+        self.forget_controller()
+        for host in HOSTS:
+            room("on", host)
+        room("wait", "srv1")
+        soon(lambda: re.search("^pool default: ", on("srv1", "nemuri status", check=False)), "the controller runs")
+        self.said(actor="vm", name="vm1", to="resting")
+        self.runs_well_on("srv1")
+        self.said(name="srv2", to="awake")
+        self.assertNotIn("down", [alert for alert, _, _ in self.alerts()])
+
+
+if __name__ == "__main__":
+    unittest.main()
