@@ -57,7 +57,8 @@ Problem problem_of(Condition condition) {
     case Condition::exported_file:
       return {
           "{host} exports {it} by NFS, but uses it as a local disk, which libvirt does not migrate",
-          "rename the folder on {host}, export it by its new name, and mount that at the old path "
+          "shut down the VMs that use the folder, rename it on {host}, export it by its new name, "
+          "and mount that at the old path "
           "on all hosts, also on {host}; a newer libvirt (Debian 13) also takes the folder as "
           "`shared_filesystems` in qemu.conf"};
     case Condition::local_device:

@@ -76,7 +76,8 @@ Opened try_to_use(const std::string& path, bool writable) {
 
 // A replica of an NFS server has the same inode numbers, so its address and path count instead. The
 // other file systems have many servers, and give each client the same inode numbers. The name from
-// fstab is an alias, because one name may lead each host to another address of the server.
+// fstab is an alias, because one name may lead each host to another address of the server. It may
+// also lead to a replica, so hosts that can ask for the lock must agree about it, too.
 void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std::string& path,
               ino_t inode) {
   const std::string address = mount.option("addr");
@@ -88,9 +89,13 @@ void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std
       mount.source.substr(begin) + '/' + path.substr(mount.point.size());
   file.identity = address + ':' + there.lexically_normal().string();
   if (inode == 0) return;
-  if (!file.aliases) file.aliases.emplace();
-  file.aliases->push_back(fmt::format("{}{} inode {}", mount.source.substr(0, begin),
-                                      there.lexically_normal().string(), inode));
+  const bool asked = file.aliases.has_value();
+  const bool locked = asked && file.aliases->front().ends_with("locked");
+  const std::string name = fmt::format("{}{} inode {}", mount.source.substr(0, begin),
+                                       there.lexically_normal().string(), inode);
+  if (!asked) file.aliases.emplace();
+  if (!locked) file.aliases->push_back(name);
+  if (locked || !asked) file.aliases->push_back(name + " locked");
 }
 
 // The target's QEMU reads the length of an image once, when it takes over. The kernel and

@@ -173,6 +173,19 @@ TEST_CASE_FIXTURE(WrittenPair,
   }
 }
 
+TEST_CASE_FIXTURE(WrittenPair, "resources: a replica with the same name and inode has no lock") {
+  const std::string vm = sample("storage-not-mounted");
+  share_image(kNfs);
+  h2.mount("nfs4 nas:/vms rw,addr=10.0.0.99");
+  std::optional<reactor::Fd> qemu{open(h1.path("/srv/shared/vm.qcow2").c_str(), O_RDWR)};
+  struct flock lock{.l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = 0, .l_len = 0, .l_pid = 0};
+  REQUIRE(fcntl(qemu->get(), F_OFD_SETLK, &lock) == 0);
+  const auto here = Inspection{h1.prober, h1.libvirt.get()}.all_of({vm, ""});
+  CHECK(verdict(vm, here) == "yes");
+  qemu.reset();
+  CHECK(verdict(vm, here).find("not the same") != std::string::npos);
+}
+
 TEST_CASE_FIXTURE(WrittenPair, "resources: an NFS server that uses its own folder gets advice") {
   const std::string vm = sample("storage-not-mounted");
   share_image(kNfs);
