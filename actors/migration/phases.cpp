@@ -169,6 +169,10 @@ void Migration::step(phase::Restarting& restarting, Turn& turn) {
   if (const auto* gap = turn.get<EndDisconnected>()) steps.unheard(gap->end);
   if (turn.get<Destroyed>()) steps.destroyed(turn.now);
   if (const auto* failure = turn.get<ActFailed>()) {
+    if (failure->code == reactor::Errc::locked && !steps.has_met_lock()) {
+      report({Code::start_locked, {kLockLasts.count()}}, turn);
+      if (overdue_at) *overdue_at += kLockLasts;
+    }
     if (failure->code != reactor::Errc::busy) cause_ = failure->why;
     steps.failed(turn.now, failure->act, failure->code);
   }

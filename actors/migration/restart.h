@@ -37,6 +37,8 @@ class Restart {
   /// Records a failed call. If it was never sent (`busy`), the attempt does not count. A start that
   /// libvirt refused is not repeated: a second start could undo the owner's `virsh destroy`.
   void failed(reactor::Instant now, ports::DomainAct act, reactor::Errc why);
+  /// A start has failed, because the storage still has the lock of a dead host.
+  bool has_met_lock() const { return lock_tries_ > 0; }
   /// Records that libvirt has confirmed our call to destroy the remains.
   void destroyed(reactor::Instant now);
   /// The VM may have run on this host without nemuri's knowledge.

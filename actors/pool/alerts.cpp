@@ -86,8 +86,8 @@ void Alerts::dropped(const HostId& host) {
       clear(one.alert.kind, host.text, {.code = host_removed});
 }
 
-// A new controller knows the VMs of a silent host only from its agent's last report. An empty host
-// may be silent because a person works on it.
+// A new controller knows the VMs of a silent host only from its agent's last report. After a power
+// cut, such a host may still boot. An empty host may be silent because a person works on it.
 void Alerts::watch(Instant now, const Host& host, bool blind) {
   const HostActor& actor = host.actor;
   const bool silent = actor.state() == HostState::unreachable && !blind;
@@ -102,7 +102,7 @@ void Alerts::watch(Instant now, const Host& host, bool blind) {
   };
   if (silent && (vms > 0 || !excused))
     raise_if_it_lasts(AlertKind::unreachable, {stays_silent, {vms}, name}, now,
-                      vms > 0 ? kVmsAreSilent : kPeerIsLate);
+                      residents > 0 ? kVmsAreSilent : kPeerIsLate);
   else
     over(AlertKind::unreachable, actor.answers() ? "it answers again" : "see nemuri status");
   if (actor.in_maintenance() && residents > 0)

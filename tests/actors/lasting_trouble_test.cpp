@@ -46,7 +46,9 @@ TEST_CASE("alerts: a host with VMs hangs, and its BMC says on") {
   CHECK(sent(world) == Sent{"unreachable wh1 raised"});
   world.check_replays();
   world.run_without_controller(1s);
-  world.run(45s);
+  world.run(5min);
+  CHECK(sent(world).empty());  // as after a power cut, while it boots
+  world.run(6min);
   hang(world, "wh1", false);
   world.run(15s);
   CHECK(sent(world) == Sent{"unreachable wh1 raised", "unreachable wh1 cleared"});

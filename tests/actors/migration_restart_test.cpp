@@ -50,6 +50,19 @@ TEST_CASE("migration: cleared away, then started and destroyed on the target: no
   CHECK(life.phase() == ended);
 }
 
+TEST_CASE("migration: cleared away, and the storage keeps a lock for 200 s: started after that") {
+  Life life = cleared_one();
+  life.look(DomainState::shut_off, DomainState::absent);
+  for (int i = 0; i < 10; ++i) {
+    life.on(ActFailed{ports::DomainAct::start, "locked", reactor::Errc::locked});
+    CHECK(life.migration.reason().code == ReasonCode::start_locked);
+    life.after(20s, Tick{});
+    CHECK(life.look(DomainState::shut_off, DomainState::absent).effects ==
+          std::vector{MigrationEffect::start_at_source});
+  }
+  CHECK(life.phase() == restarting);
+}
+
 TEST_CASE("migration: cleared away, and it can't be started: lost, and why") {
   Life life = cleared_one();
   for (int i = 0; i < 6; ++i) {
