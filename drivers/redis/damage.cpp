@@ -9,6 +9,7 @@
 #include <optional>
 #include <sstream>
 
+#include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/redis/text.h"
 
@@ -20,6 +21,7 @@ namespace fs = std::filesystem;
 
 constexpr const char* kData = "/redis/appendonlydir";
 constexpr const char* kManifest = "appendonly.aof.manifest";
+constexpr std::uintmax_t kUnsyncedBytes = 1 << 20;  // what a hundred agents write in ten seconds
 
 /// Reads a line such as "*3" or "$5", and returns its number.
 std::optional<std::int64_t> read_count(std::istream& in, char mark) {
@@ -108,6 +110,7 @@ Damage set_data_aside(const std::string& state_dir) {
   static_cast<void>(make_private_folder(state_dir + kDamaged));
   fs::remove_all(copy, error);
   fs::rename(data, copy, error);
+  log::warn("{} is damaged, and moves to {}", data, copy);
   return {fmt::format("{} was damaged, so the journal, pauses and maintenances are lost; repeat "
                       "them, and check where a shut-off VM ran last before you start it; the data "
                       "is now in {}",
@@ -124,9 +127,11 @@ std::vector<Damage> cut_increments(const std::string& state_dir, const Manifest&
     if (error) std::ofstream{file, std::ios::app}.close();
     const std::uintmax_t whole = out.empty() ? length_of_whole_commands(file) : 0;
     if (error || whole == size) continue;
+    const bool grave = size - whole > kUnsyncedBytes;
     const std::string lost =
-        fmt::format("the last {} bytes that Redis wrote are lost", size - whole);
-    out.push_back({keep_copy(state_dir, file, lost)});
+        fmt::format("the last {} bytes that Redis wrote are lost{}", size - whole,
+                    grave ? "; repeat your last pause and maintenances" : "");
+    out.push_back({keep_copy(state_dir, file, lost), grave});
     fs::resize_file(file, whole, error);
   }
   return out;
@@ -143,6 +148,7 @@ std::string keep_copy(const std::string& state_dir, const fs::path& file, const 
   static_cast<void>(make_private_folder(state_dir + kDamaged));
   fs::copy_file(file, copy, fs::copy_options::overwrite_existing, error);
   if (error) std::remove(copy.c_str());
+  log::warn("{} is damaged", file.string());  // the tail says more, if the start gets that far
   return fmt::format("{} was damaged, so {}; {}", file.string(), lost,
                      error ? "no copy was made: " + error.message() : "a copy is " + copy);
 }

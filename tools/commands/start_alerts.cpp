@@ -1,5 +1,7 @@
 #include "tools/commands/start_alerts.h"
 
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 
@@ -53,7 +55,10 @@ void send_alert(drivers::local::ExecAlert& command, const Loaded& config, actors
 }  // namespace
 
 // After a power cut, the mail server may come later than we do. So a failed alert does not count.
+// A user who may not write the pool's files is not its controller.
 void raise_down(const Loaded& config, const std::string& why) {
+  const auto folder = std::filesystem::path{down_file(config)}.parent_path();
+  if (access(folder.c_str(), W_OK) != 0 && errno == EACCES) return;
   const reactor::Duration now = wall_clock();
   Sent sent = read_down(config).value_or(Sent{.first = now});
   if (config.drivers.alert.argv.empty() || abs(now - sent.last) < config.settings.alerts.every)
