@@ -51,7 +51,8 @@ class Doctor(PoolTest):
 
     def test_a_pool_with_its_agents(self):
         self.run_pool(self.settings)
-        self.wait(actor="host", name="h2", to="awake")
+        for host in self.lab.names:
+            self.wait(actor="host", name=host, to="awake")
         code, text, took = self.doctor("--json")
         self.assertEqual(code, 0, text)
         cells = self.cells(text)
