@@ -92,7 +92,7 @@ class BadTarget(PoolTest):
     def test_the_vm_goes_elsewhere(self):
         self.hook_on("h2", '[ "$2" = migrate ] || exit 0\nsleep 600')
         self.run_pool({"migration": {"status_timeout": "4s", "cool_down": "15s"}, "power": {"never_sleep": ["h2"]},
-                       "exclude": ["vm1"]})
+                       "hold": {"default": "4s"}, "exclude": ["vm1"]})
         late = self.wait(actor="migration", text="no switch to h2", after=self.overload())
         self.lab("in", "h2", "ip", "route", "add", "blackhole", ADDRESS)  # only h1 still reaches it
         stranded = self.wait(actor="migration", to="stranded", after=late)
