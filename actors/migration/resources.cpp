@@ -58,9 +58,8 @@ Problem problem_of(Condition condition) {
       return {
           "{host} exports {it} by NFS, but uses it as a local disk, which libvirt does not migrate",
           "shut down the VMs that use the folder, rename it on {host}, export it by its new name, "
-          "and mount that at the old path "
-          "on all hosts, also on {host}; a newer libvirt (Debian 13) also takes the folder as "
-          "`shared_filesystems` in qemu.conf"};
+          "and mount that at the old path on all hosts, also on {host}; a newer libvirt (Debian "
+          "13) also takes the folder as `shared_filesystems` in qemu.conf"};
     case Condition::local_device:
       return {"{it} is a local disk of {host}",
               "put it on storage that all hosts share; if all hosts have this very device, {rule}"};

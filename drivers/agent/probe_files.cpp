@@ -52,6 +52,7 @@ reactor::Fd open_as_owner(const std::string& path, int flags) {
 struct Opened {
   int error = 0;              ///< an errno
   std::string fingerprint{};  ///< equal for all clients of one storage; empty: not known
+  bool locked = false;        ///< a process writes it
 };
 
 // A client may answer stat() and open() from its cache, but only the server knows locks and free
@@ -69,7 +70,8 @@ Opened try_to_use(const std::string& path, bool writable) {
   lock.l_type = F_WRLCK;
   if (writable && fcntl(file.get(), F_OFD_GETLK, &lock) != 0)
     return {errno == EINVAL || errno == ENOSYS ? 0 : errno};
-  if (writable && lock.l_type != F_UNLCK) return {0, fmt::format("inode {} locked", state.st_ino)};
+  if (writable && lock.l_type != F_UNLCK)
+    return {0, fmt::format("inode {} locked", state.st_ino), true};
   return {0, fmt::format("inode {} size {} mtime {}.{}", state.st_ino, state.st_size,
                          state.st_mtim.tv_sec, state.st_mtim.tv_nsec)};
 }
@@ -79,7 +81,7 @@ Opened try_to_use(const std::string& path, bool writable) {
 // fstab is an alias, because one name may lead each host to another address of the server. It may
 // also lead to a replica, so hosts that can ask for the lock must agree about it, too.
 void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std::string& path,
-              ino_t inode) {
+              ino_t inode, const Opened& use) {
   const std::string address = mount.option("addr");
   file.identity = fmt::format("{} inode {}", mount.type, inode);
   if (address.empty()) return;
@@ -89,13 +91,12 @@ void identify(actors::ports::ResourceStatus& file, const Mount& mount, const std
       mount.source.substr(begin) + '/' + path.substr(mount.point.size());
   file.identity = address + ':' + there.lexically_normal().string();
   if (inode == 0) return;
-  const bool asked = file.aliases.has_value();
-  const bool locked = asked && file.aliases->front().ends_with("locked");
+  const bool asked = !use.fingerprint.empty();
   const std::string name = fmt::format("{}{} inode {}", mount.source.substr(0, begin),
                                        there.lexically_normal().string(), inode);
   if (!asked) file.aliases.emplace();
-  if (!locked) file.aliases->push_back(name);
-  if (locked || !asked) file.aliases->push_back(name + " locked");
+  if (!use.locked) file.aliases->push_back(name);
+  if (use.locked || !asked) file.aliases->push_back(name + " locked");
 }
 
 // The target's QEMU reads the length of an image once, when it takes over. The kernel and
@@ -115,12 +116,14 @@ bool caches_length(const AgentSettings& settings, const Mount& mount) {
 
 // `error` is that of stat().
 Probed use_shared(const AgentSettings& settings, const Resource& file, const Mount& mount,
-                  int error) {
-  if (file.writable && mount.is_read_only()) return found(Condition::read_only);
+                  ino_t inode, int error) {
+  if (file.writable && mount.is_read_only()) error = EROFS;
   const Opened use =
       error != 0 ? Opened{error} : try_to_use(reach(settings, file.id), file.writable);
   Probed out = from_errno(use.error);
   if (!use.fingerprint.empty()) out.status.aliases.emplace({use.fingerprint});
+  identify(out.status, mount, file.id, inode, use);
+  out.status.backend = mount.point;
   const bool works =
       out.status.condition == Condition::ok || out.status.condition == Condition::denied;
   if (works && file.grows && caches_length(settings, mount))
@@ -165,9 +168,7 @@ Probed probe_file(const AgentSettings& settings, const Resource& file) {
   if (error == 0 && !S_ISREG(state.st_mode)) return found(Condition::local_device);
   const RegularFile regular{path, state.st_ino, state.st_size};
   if (const Mount mount = mount_of(settings, path); is_shared(settings, mount, path)) {
-    Probed out = use_shared(settings, resolved, mount, error);
-    identify(out.status, mount, path, state.st_ino);
-    out.status.backend = mount.point;
+    Probed out = use_shared(settings, resolved, mount, state.st_ino, error);
     if (error == 0) out.file = regular;
     return out;
   }
