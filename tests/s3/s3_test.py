@@ -249,6 +249,12 @@ class ByOrders(S3Test):
         self.assertEqual(self.bmc.calls(), calls)
         self.report(f"alarm in 4 s: back after {took:.2f} s, slept {slept:.2f} s")
 
+    def test_a_clock_that_looks_only_a_day_ahead_gets_an_earlier_alarm(self):
+        self.wait(actor="host", name="s1", to="awake")
+        week = 7 * 24 * 3600  # s
+        self.assertIn("refused", self.guest.ask(f"echo +{week} >/sys/class/rtc/rtc0/wakealarm || echo refused"))
+        self.reply("going_down", self.order("suspend", wake_after_ms=week * 1000))
+
     def test_what_cannot_go_well_is_refused_before_the_goodbye(self):
         self.wait(actor="host", name="s1", to="awake")
         self.guest.ask("mkdir /tmp/none; mount --bind /tmp/none /sys/class/rtc")
