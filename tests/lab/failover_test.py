@@ -5,6 +5,7 @@ NEMURI_FAULTS=50 plays more faults, and NEMURI_SEED other ones.
 """
 import json
 import os
+import pathlib
 import random
 import socket
 import time
@@ -50,13 +51,15 @@ class Failover(PoolTest):
     def nemuri(self, node, *words, check=True):
         return self.lab("node", node, "in", "nemuri", *words, "--config", self.config, check=check)
 
+    def state_folder(self, node):
+        return self.lab.folder + ("/nemuri" if node == "c1" else f"/nodes/{node}/nemuri")
+
     def ask(self, node, **request):
         """The answer on the node's command socket; empty if there is none."""
-        folder = self.lab.folder + ("" if node == "c1" else f"/nodes/{node}")
         try:
             with socket.socket(socket.AF_UNIX) as line:
                 line.settimeout(2)
-                line.connect(f"{folder}/nemuri/nemuri.sock.commands")
+                line.connect(f"{self.state_folder(node)}/nemuri.sock.commands")
                 line.sendall(json.dumps(request).encode() + b"\n")
                 return next(answer for answer in map(json.loads, line.makefile()) if answer["type"] != "change")
         except (OSError, StopIteration):
@@ -144,7 +147,9 @@ class Failover(PoolTest):
         for vm in self.guests:
             self.nemuri(who["leader"], "migrate", vm, "h1", check=False)
         until(lambda: [self.lab.state_of(host) for host in ("h3", "h4")] == ["asleep"] * 2, 60, "h3 and h4 sleep")
+        kept_off = pathlib.Path(self.state_folder(who["standby"]), "keep-off.json")
         self.nemuri(who["leader"], "maintenance", "h4")
+        until(lambda: kept_off.exists() and "h4" in kept_off.read_text(), 10, "the standby has heard of the maintenance")
         self.assertIn("type the command on the leader, " + who["leader"], self.nemuri(who["standby"], "pool", "pause", check=False))
         gone = [who["leader"], *(node for node in SERVERS if node != who["master"])]
         for node in gone:

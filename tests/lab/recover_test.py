@@ -27,7 +27,7 @@ class Recover(PoolTest):
         for host in hosts:
             if bmc or host["name"] == "h3":
                 host["power_command"] = [LAB_TOOL, "power", host["name"]]
-        self.controller = self.start({"hosts": hosts, 
+        self.controller = self.start({"hosts": hosts,
                                       "migration": {"status_timeout": "4s", "resume_wait": "1s",
                                                     "half_open_timeout": "5s", **migration}})
         self.tail = self.controller.follow()
