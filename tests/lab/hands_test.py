@@ -151,7 +151,7 @@ class Places(ByHand):
         self.run_awake(OWN)
         typed = self.types("h1", "migrate", "--live", "--p2p", "--persistent", "--undefinesource", "--postcopy",
                            "--bandwidth", "4", "vm0", self.lab("uri", "h3"))
-        until(lambda: "Unbounded" in self.virsh("h1", "domjobinfo", "vm0"), 20, "vm0 is copied")
+        until(self.is_copied, 20, "vm0 is copied")
         self.migrate()
         refused = self.wait(actor="migration", name="vm0", to="failed", text="another program migrates it")
         self.assertEqual(refused["from"], "preparing")  # so Redis never listed it as nemuri's migration

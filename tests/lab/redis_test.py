@@ -119,6 +119,12 @@ class OwnRedis(RedisTest):
         self.next_one_starts_with_nothing(epoch_of(leading), there["name"])
         self.replay()
 
+    def brings_back(self, vm):
+        """h1 has room for it once the load has left the windows."""
+        until(lambda: time.sleep(1) or sum(host.get("cpu_mcores", 0) for host in self.controller.status()["hosts"]) < 400,
+              60, "the guests are idle")
+        self.controller.command("migrate", vm, "h1")
+
     # A pool at rest has turns, but says nothing: the line is that a VM departs.
     def killed_at_its_next_line(self, controller):
         mark, turn = self.tail.mark(), self.tail.lines[-1]["turn"] + 1
@@ -133,7 +139,7 @@ class OwnRedis(RedisTest):
     # Its windows begin anew, and hosts obey it: it has heard of their epoch. One that sleeps would not be
     # known to it, so h2 is awake.
     def next_one_starts_with_nothing(self, epoch, moved):
-        self.controller.command("migrate", moved, "h1")
+        self.brings_back(moved)
         self.controller.end(signal.SIGKILL)
         self.lab("wake", "h2")
         self.overload()
@@ -148,8 +154,7 @@ class OwnRedis(RedisTest):
         self.assertGreater(took, WINDOW_S / 2)  # half a second by the statistics of an earlier controller
         self.wait(actor="vm", to="waiting", after=full)
         self.assertGreater(self.tail.find(to="waiting")[0].index, full.index)
-        self.relieved(leading)
-        self.controller.command("migrate", self.tail.find(actor="migration")[0]["name"], "h1")
+        self.brings_back(self.relieved(leading)["name"])
         self.settled()
         order = entry_of(Redis(self.lab)("XREVRANGE", "nemuri:{lab}:orders:h2", "+", "-", "COUNT", "1"))
         self.assertGreaterEqual(int(order[order.index("epoch") + 1]), epoch)
