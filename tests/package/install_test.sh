@@ -85,7 +85,7 @@ make_disk() {
   cp -r "$SCRATCH/first" "$disk/root/nemuri/build/packages"
   cp -r "$SCRATCH/second" "$disk/root/"
   chroot "$disk" apt-get install -y libvirt-daemon-system libvirt-daemon-driver-qemu libvirt-clients qemu-system-x86 &&
-    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb redis-sentinel || return 1
+    chroot "$disk" apt-get install -y --download-only /root/nemuri/build/packages/{nemuri,nemuri-agent}.deb redis-{server,sentinel} || return 1
   install -m 755 "$HERE/suspend" "$disk/usr/local/bin/suspend"
   printf '#!/bin/sh\n' >"$disk/root/nemuri/tools/package"
   cat >"$disk/usr/local/bin/ethtool" <<'END'
