@@ -120,7 +120,7 @@ class Room(unittest.TestCase):
         return self.tail.wait(LONG, self.mark if after is None else after, **wanted)
 
     def alerts(self):
-        lines = on("srv1", "cat /var/lib/nemuri/alerts 2>/dev/null || true").splitlines()
+        lines = re.findall("{.*}", on("srv1", "cat /var/lib/nemuri/alerts 2>/dev/null || true"))  # a power cut leaves zeros
         return [(alert["alert"], alert["name"], alert["step"]) for alert in map(json.loads, lines)]
 
     def runs_well_on(self, host):
