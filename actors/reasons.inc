@@ -164,6 +164,7 @@ ROW(load_fell, "no longer has to move: the load of {about} fell to {0p} (limit {
 ROW(drain_useless,
     "no longer has to move: {about} cannot sleep, because {detail} must stay there"),
 ROW(held, "not moved yet: it has just migrated, or nemuri measures its load"),
+ROW(held_manually, "stays where `nemuri migrate` has put it, until `hold.manual` is over"),
 ROW(cooling_down, "not moved yet: its migration failed or was only proposed ({0n time})"),
 ROW(flapping, "not moved yet: it has migrated away and back {0n time} recently"),
 ROW(ping_pong, "migrated away and back {0n time} in {1d}; check its load and the thresholds"),

@@ -65,7 +65,10 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
 
 // Remembers these events in every state, so that none is lost when the state changes.
 void VmActor::note(const Turn& turn) {
-  if (const auto* terms = turn.get<StayTerms>()) terms_ = *terms;
+  if (const auto* terms = turn.get<StayTerms>()) {
+    terms_ = *terms;
+    manual_until_ = std::min(manual_until_, turn.now + terms_.manual_hold);
+  }
   if (const auto* no = turn.get<Refused>(); no && no->why.code == not_stopped) stop_until_ = {};
   if (const auto* measure = turn.get<Measure>()) {
     average_ = measure->average;
@@ -266,8 +269,7 @@ VmActor::Step VmActor::came(const Turn& turn, const CameTo& event) {
   cool_until_ = {};
   average_.reset();
   hold(turn);
-  if (motive_ == Motive::asked)
-    hold_until_ = std::max(hold_until_, turn.now + turn.settings.hold_manual);
+  if (motive_ == Motive::asked) manual_until_ = turn.now + terms_.manual_hold;
   if (saves_power(motive_) || motive_ == Motive::evacuation)
     flapping_.came_back(turn.now, settings);
   if (motive_ == Motive::overload && flapping_.too_often(turn.now, settings))
@@ -298,11 +300,18 @@ void VmActor::avoid_target() {
 
 void VmActor::hold(const Turn& turn) {
   hold_until_ = turn.now + terms_.hold;
+  manual_until_ = {};
+}
+
+std::optional<Reason> VmActor::why_held(Instant now) const {
+  if (now >= std::max(hold_until_, manual_until_)) return std::nullopt;
+  if (manual_until_ > hold_until_) return Reason{.code = held_manually, .clears_at = manual_until_};
+  return Reason{.code = held, .clears_at = hold_until_};
 }
 
 std::optional<Reason> VmActor::fixed(Instant now) const {
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
-  if (now < hold_until_) return Reason{.code = held, .clears_at = hold_until_};
+  if (auto why = why_held(now)) return why;
   if (now < cool_until_) return cools();
   if (state_ != resting && state_ != asking) return Reason{.code = not_ready};
   return std::nullopt;
@@ -318,8 +327,7 @@ std::optional<Reason> VmActor::waits(Instant now) const {
   if (slot_ == Slot::awaited) return Reason{.code = no_slot};
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (now < cool_until_) return cools();
-  if (now < hold_until_) return Reason{.code = held, .clears_at = hold_until_};
-  return std::nullopt;
+  return why_held(now);
 }
 
 }  // namespace actors

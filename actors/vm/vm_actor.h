@@ -18,8 +18,10 @@ struct StayTerms {
   Duration hold{};  ///< the policy does not move a VM for this long after it came
   /// A VM asks to leave when its load is below this share of its vCPUs. None: it never asks.
   std::optional<std::int64_t> leave_below_pct{};
+  Duration manual_hold{};  ///< the hold after `nemuri migrate`; a shorter one applies at once
   static void fields(auto& archive, auto& self) {
     archive("hold_ms", self.hold)("leave_below_pct", self.leave_below_pct);
+    archive("manual_hold_ms", self.manual_hold);
   }
   friend bool operator==(const StayTerms&, const StayTerms&) = default;
 };
@@ -127,8 +129,10 @@ class VmActor {
   std::optional<Mcores> average() const { return average_; }
   /// Why the policy may not move the VM now; none: it may. `nemuri migrate` does not check this.
   std::optional<Reason> fixed(reactor::Instant now) const;
-  /// When its hold, its cool-down and its time to shut down are all over.
-  reactor::Instant free_at() const { return std::max({hold_until_, cool_until_, stop_until_}); }
+  /// When its holds, its cool-down and its time to shut down are all over.
+  reactor::Instant free_at() const {
+    return std::max({hold_until_, manual_until_, cool_until_, stop_until_});
+  }
   /// What the VM waits for, and until when.
   std::optional<Reason> waits(reactor::Instant now) const;
   /// True if a migration to this host failed or never began, and the VM has not migrated since.
@@ -142,7 +146,7 @@ class VmActor {
     archive("vcpus", self.vcpus_)("hold_until", self.hold_until_)("cool_until", self.cool_until_);
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
-    archive("failed", self.failed_)("slot", self.slot_);
+    archive("failed", self.failed_)("slot", self.slot_)("manual_until", self.manual_until_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -174,6 +178,7 @@ class VmActor {
   Next to_and_fro(const Turn& turn);
   void cool(const Turn& turn, std::int64_t before);
   Reason cools() const;
+  std::optional<Reason> why_held(reactor::Instant now) const;
   void avoid_target();
   void hold(const Turn& turn);
   std::optional<std::int64_t> threshold() const;
@@ -188,7 +193,8 @@ class VmActor {
   StayTerms terms_;  ///< of its host
   std::optional<Mcores> average_;
   std::int64_t vcpus_ = 1;
-  reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
+  reactor::Instant hold_until_{};    ///< end of the hold after a move, or after being unmanaged
+  reactor::Instant manual_until_{};  ///< end of the hold after `nemuri migrate`
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down
   reactor::Instant retry_at_{};    ///< when the VM asks for a ticket again

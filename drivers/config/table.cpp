@@ -127,7 +127,7 @@ Table admission(actors::Settings& s) {
       {"hold.warehouse", time_or_zero(s.hold_warehouse, kSecond, kDay),
        "The hold on a warehouse node of `paper2011`."},
       {"hold.manual", time_or_zero(s.hold_manual, kSecond, kDay),
-       "The hold after `nemuri migrate`, if it is longer."}};
+       "The hold after `nemuri migrate`, if it is longer. A maintenance ends it."}};
 }
 
 Table migration(actors::MigrationSettings& m, actors::FlappingSettings& f) {

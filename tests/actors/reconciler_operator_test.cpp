@@ -282,3 +282,18 @@ TEST_CASE("reconciler: nemuri wake: a host that would sleep now stays awake for 
   CHECK(world.run_until([&] { return world.state(host) == HostState::asleep; }, 15min));
   world.check_replays();
 }
+
+TEST_CASE("reconciler: a maintenance ends the hold after `nemuri migrate`") {
+  for (const Duration later : {5s, 120s}) {
+    World world = quiet_world();
+    respect_people(world);
+    world.give(input::MoveAsked{vm_id("a"), {"s1"}});
+    REQUIRE(world.run_until([&] { return world.out("a"); }));
+    world.run(later);
+    const VmActor& a = world.pool().vms.at(vm_id("a")).actor;
+    CHECK(a.waits(world.now()).value().code == ReasonCode::held_manually);
+    world.give(input::MaintenanceAsked{{"s1"}, true});
+    CHECK(world.run_until([&] { return world.parked("a"); }, 30s));
+    world.check_replays();
+  }
+}

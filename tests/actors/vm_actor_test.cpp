@@ -294,8 +294,8 @@ TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") 
 
 TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
   Life life = moving_vm(Motive::asked);
-  life.on(CameTo{kOther, kAny, {}});
-  const Instant until = life.now + life.settings.hold_manual;
+  life.on(CameTo{kOther, {.hold = 20s, .manual_hold = 10min}, {}});
+  const Instant until = life.now + 10min;
   CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
   CHECK(to(life.after(1min, Movable{})) == unknown);
   CHECK(life.actor.free_at() == until);
