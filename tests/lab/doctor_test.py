@@ -62,6 +62,16 @@ class Doctor(PoolTest):
         self.assertEqual([f for f in findings if f["check"] not in ("clock", "memory", "libvirt")], [])
         self.assertEqual(json.loads(text)["unseen"], [])
         self.report(f"2 hosts, 2 VMs in {took:.2f} s: {answer}")
+        self.a_file_is_checked()
+
+    def a_file_is_checked(self):
+        path = f"{self.lab.scratch}/new.xml"
+        with open(path, "w", encoding="utf-8") as out:
+            out.write(CLASH.replace("</domain>", "<devices><disk><driver type='qcow2'/><source file='/srv/none.qcow2'/>"
+                                    "<target dev='vda'/></disk></devices></domain>"))
+        code, text, _ = self.doctor(path)
+        self.assertEqual(code, 1, text)
+        self.assertRegex(text, r"(?s)backing files of vm1 .* unchecked.*no \(disk\).*none.qcow2")
 
     def test_a_vm_with_the_cpu_of_its_host_fits_an_equal_host(self):
         self.start_own("<cpu mode='maximum'/>")
