@@ -23,7 +23,8 @@ struct Problem {
 };
 
 constexpr Problem kNotMounted{"{it} is not on shared storage on {host}",
-                              "mount the shared storage on {host}, at the same path"};
+                              "mount the shared storage on {host}, at the same path; an NFS "
+                              "server, too, must mount it by NFS"};
 constexpr Problem kOtherData{
     "{it} on {host} is not the same as on the VM's host",
     "give both hosts the same storage, or equal copies of a read-only file; if you are sure that "

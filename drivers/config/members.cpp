@@ -17,7 +17,7 @@ reactor::Result<Members> read_members(const std::string& state_dir) {
   const auto unreadable = [](const std::string& why) {
     return reactor::Error{reactor::Errc::refused,
                           "the pool's hosts are unknown, because " + why +
-                              "; type the command as root, and let the user nemuri own its files"};
+                              "; type the command as root; if you did, let the user nemuri own it"};
   };
   Members out;
   std::error_code error;
