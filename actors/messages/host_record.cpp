@@ -92,8 +92,10 @@ void HostRecord::count(bool good) {
   last_ += good ? '+' : '-';
 }
 
+// `method` may be beyond the list, because conf.yaml can change during a wake.
 void HostRecord::count_tries(const HostConfig& config, std::int64_t method) {
-  for (std::int64_t i = 0; i <= method; ++i)
+  const std::int64_t last = std::min<std::int64_t>(method, std::ssize(config.wake_methods));
+  for (std::int64_t i = 0; i <= last; ++i)
     ++of(config, i).tried;
 }
 
