@@ -186,7 +186,7 @@ std::optional<bool> nova_permits_postcopy(const std::string& folder) {
   for (const char* more : {"/nova.conf.d/", "/nova-compute.conf.d/"}) {
     const auto names = names_in(folder + more);
     for (const std::string& name : std::set(names.begin(), names.end()))
-      if (name.ends_with(".conf")) files.push_back(folder + more + name);
+      if (name.ends_with(".conf")) files.push_back(std::string{folder}.append(more).append(name));
   }
   constexpr std::array kTrue{"true"sv, "True"sv, "TRUE"sv, "yes"sv, "on"sv, "1"sv};
   bool permits = false;
