@@ -105,11 +105,12 @@ struct ResourceStatus {
   std::string backend{};
   /// Further identities. Hosts that reach one storage in different ways have one of them in common.
   std::optional<std::vector<std::string>> aliases{};
+  std::optional<std::vector<std::string>> backing_files{};  ///< paths; only if the Probe asks
   friend bool operator==(const ResourceStatus&, const ResourceStatus&) = default;
   static void fields(auto& archive, auto& self) {
     Resource::fields(archive, self.resource);
     archive("condition", self.condition)("detail", self.detail)("identity", self.identity);
-    archive("backend", self.backend)("aliases", self.aliases);
+    archive("backend", self.backend)("aliases", self.aliases)("backing_files", self.backing_files);
   }
 };
 
@@ -138,8 +139,11 @@ struct Probe {
   std::string id;                     ///< the answer repeats it
   std::optional<VmId> vm{};           ///< asks for all resources of this VM, which runs there
   std::vector<Resource> resources{};  ///< asks for these resources
+  /// Asks for their backing files, which libvirt adds to a definition only when the VM starts.
+  std::optional<bool> backing_files{};
   static void fields(auto& archive, auto& self) {
     archive("id", self.id)("vm", self.vm)("resources", self.resources);
+    archive("backing_files", self.backing_files);
   }
 };
 

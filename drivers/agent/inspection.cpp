@@ -110,7 +110,7 @@ std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions&
   std::set<std::string> backends;
   for (const Resource& resource : xml::read_resources(vm.running))
     if (is_backend(resource.kind)) backends.insert(resource.id);
-  for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Checksums::skip)) {
+  for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Content::unread)) {
     if (!status.backend.empty()) backends.insert(status.backend);
     if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
       attachments.blockers.push_back(std::move(status));
@@ -127,15 +127,14 @@ actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
   if (!facts) return {.unmovable = "its definition cannot be read"};
   return {
       .resources = probe(
-          vm, facts->requirements.name, [](const Resource&) { return true; }, Checksums::compute),
+          vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
       .unmovable = why_unmovable(vm),
       .console_open = has_open_console(vm.running)};
 }
 
 // Ignores a resource of the next start if this host lacks it, too.
 std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::string& name,
-                                              bool (*wanted)(const Resource&),
-                                              Checksums checksums) {
+                                              bool (*wanted)(const Resource&), Content content) {
   std::vector<Resource> in_use = xml::read_resources(vm.running);
   // A running VM also shows the address from qemu.conf, for which the target uses its own.
   std::erase_if(
@@ -147,7 +146,7 @@ std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::
   // libvirt saves the definition there after the switch. If that fails, the VM is lost.
   all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
   std::erase_if(all, std::not_fn(wanted));
-  std::vector<Probed> probed = prober_.probe(libvirt_, all, checksums);
+  std::vector<Probed> probed = prober_.probe(libvirt_, all, content);
   const QemuProcess qemu{prober_.settings(), name};  // now the kernel knows which files are gone
   const std::vector<Resource> images = xml::read_images(vm.running);
   std::vector<ResourceStatus> out;

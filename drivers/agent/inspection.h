@@ -29,7 +29,7 @@ class Inspection {
 
  private:
   std::vector<ResourceStatus> probe(const Definitions& vm, const std::string& name,
-                                    bool (*wanted)(const Resource&), Checksums checksums);
+                                    bool (*wanted)(const Resource&), Content content);
   bool has_open_console(const std::string& xml) const;
 
   Prober& prober_;

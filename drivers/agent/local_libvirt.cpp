@@ -110,7 +110,7 @@ Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const
   // After a restart of libvirtd, only a call shows that the connection is dead.
   if (virConnectNumOfDomains(connection) < 0)
     return Error{Errc::unreachable, "counting the domains"};
-  if (!probe.vm) return ProbeResult{.resources = prober.probe(connection, probe.resources)};
+  if (!probe.vm) return ProbeResult{.resources = prober.answer(connection, probe)};
   const Owned<virDomain> domain{virDomainLookupByUUIDString(connection, probe.vm->text().c_str()),
                                 virDomainFree};
   if (!domain) return ProbeResult{.unmovable = last_error()};

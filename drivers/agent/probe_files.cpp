@@ -1,3 +1,4 @@
+#include <endian.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <fnmatch.h>
@@ -143,6 +144,22 @@ std::vector<std::string> builtin_roms(const AgentSettings& settings) {
   return out;
 }
 
+// Empty: the image names none. Source: QEMU's docs/interop/qcow2, "Header".
+std::string backing_name_in(const reactor::Fd& image) {
+  constexpr std::uint32_t kMagic = 0x514649fb, kMaxName = 1023;
+  struct {
+    std::uint32_t magic, version;
+    std::uint64_t name_offset;
+    std::uint32_t name_size, cluster_bits;
+  } header{};
+  if (read(image.get(), &header, sizeof header) != sizeof header ||
+      be32toh(header.magic) != kMagic || header.name_offset == 0)
+    return {};
+  std::string name(std::min(be32toh(header.name_size), kMaxName), '\0');
+  const auto offset = static_cast<off_t>(be64toh(header.name_offset));
+  return pread(image.get(), name.data(), name.size(), offset) == std::ssize(name) ? name : "";
+}
+
 }  // namespace
 
 Probed probe_path(const AgentSettings& settings, const Resource& path) {
@@ -223,6 +240,20 @@ Probed digest_of(const AgentSettings& settings, const RegularFile& copy) {
   EVP_DigestFinal(sum.get(), block.data(), nullptr);
   block.resize(16);
   return {{.identity = fmt::format("{:02x}", fmt::join(block, ""))}};
+}
+
+std::vector<std::string> backing_files_of(const AgentSettings& settings, std::string image) {
+  constexpr std::size_t kMaxDepth = 32;  // a damaged chain may be a circle
+  std::vector<std::string> out;
+  while (out.size() < kMaxDepth) {
+    const std::string name =
+        backing_name_in(open_as_owner(reach(settings, resolve(settings, image)), O_RDONLY));
+    const bool has_protocol = name.find(':') < name.find('/');
+    if (name.empty() || has_protocol) break;
+    image = std::filesystem::path{image}.parent_path() / name;
+    out.push_back(image);
+  }
+  return out;
 }
 
 }  // namespace drivers::agent

@@ -61,13 +61,13 @@ bool has_ended(const std::pair<const std::string, std::shared_future<Probed>>& j
 
 // Each resource gets half of the time that is left, so one hung mount does not fail the others.
 std::vector<Probed> Prober::probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
-                                  Checksums checksums) {
+                                  Content content) {
   const Deadline end = Deadline::clock::now() + settings_.probe_limit;
   std::vector<Probed> out;
   for (const Resource& resource : resources) {
     const Deadline deadline = end - (end - Deadline::clock::now()) / 2;
-    Probed one = within(deadline, libvirt, resource);
-    if (!one.version.empty() && checksums == Checksums::compute)
+    Probed one = within(deadline, libvirt, resource, content);
+    if (!one.version.empty() && content == Content::checksum)
       one.status = digest(deadline, one).status;
     if (is_backend(resource.kind)) one.status.backend = resource.id;
     one.status.resource = resource;
@@ -76,23 +76,30 @@ std::vector<Probed> Prober::probe(virConnectPtr libvirt, const std::vector<Resou
   return out;
 }
 
-std::vector<ResourceStatus> Prober::probe(virConnectPtr libvirt,
-                                          const std::vector<Resource>& resources) {
+std::vector<ResourceStatus> Prober::answer(virConnectPtr libvirt,
+                                           const actors::ports::Probe& question) {
+  const Content content =
+      question.backing_files == true ? Content::backing_files : Content::checksum;
   std::vector<ResourceStatus> out;
-  std::ranges::transform(probe(libvirt, resources, Checksums::compute), std::back_inserter(out),
+  std::ranges::transform(probe(libvirt, question.resources, content), std::back_inserter(out),
                          &Probed::status);
   return out;
 }
 
-Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& resource) {
+Probed Prober::within(Deadline deadline, virConnectPtr libvirt, const Resource& resource,
+                      Content content) {
   const std::string group = std::string{actors::name_of(resource.kind)} + ' ' +
                             resource.id.substr(0, resource.id.rfind('/'));
   if (deadline - Deadline::clock::now() < kLeastTime || is_blocked(group))
     return found(Condition::timeout);
   virConnectRef(libvirt);
-  const auto job =
-      on_own_thread([settings = settings_, own = Owned<virConnect>{libvirt, virConnectClose},
-                     resource] { return probe_any(settings, own.get(), resource); });
+  const auto job = on_own_thread(
+      [settings = settings_, own = Owned<virConnect>{libvirt, virConnectClose}, resource, content] {
+        Probed out = probe_any(settings, own.get(), resource);
+        if (content == Content::backing_files && out.file)
+          out.status.backing_files = backing_files_of(settings, out.file->path);
+        return out;
+      });
   if (job.wait_until(deadline) == std::future_status::ready) return job.get();
   const std::lock_guard lock{mutex_};
   late_.emplace(group, job);

@@ -13,7 +13,8 @@
 
 namespace drivers::agent {
 
-enum class Checksums { skip, compute };
+/// What a probe reads from a file.
+enum class Content { unread, checksum, backing_files };
 
 class Prober {
  public:
@@ -24,15 +25,16 @@ class Prober {
   /// Returns a status for each resource, in their order. Blocks for about `probe_limit` at most.
   /// Several threads may call it.
   std::vector<Probed> probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
-                            Checksums checksums);
-  /// The same, with checksums, as a target needs it.
-  std::vector<ResourceStatus> probe(virConnectPtr libvirt, const std::vector<Resource>& resources);
+                            Content content);
+  /// The same, for a question that names resources.
+  std::vector<ResourceStatus> answer(virConnectPtr libvirt, const actors::ports::Probe& question);
 
  private:
   using Deadline = std::chrono::steady_clock::time_point;
   using Jobs = std::map<std::string, std::shared_future<Probed>>;
 
-  Probed within(Deadline deadline, virConnectPtr libvirt, const Resource& resource);
+  Probed within(Deadline deadline, virConnectPtr libvirt, const Resource& resource,
+                Content content);
   Probed digest(Deadline deadline, const Probed& copy);
   bool is_blocked(const std::string& group);
 

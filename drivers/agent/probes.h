@@ -41,6 +41,9 @@ Probed probe_file(const AgentSettings& settings, const Resource& file);
 Probed probe_firmware(const AgentSettings& settings, const Resource& firmware);
 /// Reads the file, and gives its SHA-256 as identity.
 Probed digest_of(const AgentSettings& settings, const RegularFile& copy);
+/// The paths below a qcow2 image, nearest first. The list ends at a file that cannot be read, and
+/// before a network disk.
+std::vector<std::string> backing_files_of(const AgentSettings& settings, std::string image);
 
 // probe_devices.cpp
 Probed probe_block_device(const AgentSettings& settings, dev_t device, bool writable);

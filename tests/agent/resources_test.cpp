@@ -94,7 +94,8 @@ struct WrittenPair {
   }
   std::string verdict(Text xml, const actors::ports::ProbeResult& here) {
     const actors::ports::ProbeResult there{
-        .resources = h2.prober.probe(h2.libvirt.get(), resources_of(here))};
+        .resources =
+            h2.prober.answer(h2.libvirt.get(), {.id = {}, .resources = resources_of(here)})};
     const auto requirements = drivers::xml::read_domain(xml).value().requirements;
     const auto all =
         actors::preflight::examine({.vm = requirements,
@@ -168,7 +169,10 @@ TEST_CASE_FIXTURE(WrittenPair,
       h2.mount(way);
       expect(vm, "yes");
     }
-    const auto alias = h2.prober.probe(h2.libvirt.get(), drivers::xml::read_images(vm))[0].aliases;
+    const auto alias =
+        h2.prober
+            .answer(h2.libvirt.get(), {.id = {}, .resources = drivers::xml::read_images(vm)})[0]
+            .aliases;
     CHECK(alias.value().front().ends_with("locked") == runs);  // a replica has no lock
   }
 }
@@ -202,7 +206,8 @@ TEST_CASE_FIXTURE(WrittenPair, "resources: an NFS server that uses its own folde
 
 TEST_CASE_FIXTURE(WrittenPair, "resources: a file with a console on one host's address") {
   const std::string xml = sample("vnc-on-host-address");
-  const auto here = h1.prober.probe(h1.libvirt.get(), drivers::xml::read_resources(xml));
+  const auto here = h1.prober.answer(h1.libvirt.get(),
+                                     {.id = {}, .resources = drivers::xml::read_resources(xml)});
   CHECK(verdict(xml, {.resources = here})
             .starts_with("no: h2 has no address 192.0.2.1, on which the VM's console"));
 }
@@ -477,4 +482,27 @@ TEST_CASE_FIXTURE(WrittenPair,
   h1.file("/srv/shared/vm.qcow2");
   expect(sample("volume"), "no: volume images/vm.qcow2 was deleted or replaced");
   CHECK(attachments(sample("volume")).blockers.size() == 1);
+}
+
+TEST_CASE_FIXTURE(WrittenHost, "resources: the agent reads the backing files from qcow2 headers") {
+  const auto overlay = [this](Text image, Text backing) {
+    std::string header = "QFI\xfb" + std::string(68, '\0');
+    header[15] = 72;
+    header[19] = static_cast<char>(backing.size());
+    file(image, header + backing);
+  };
+  const auto chain = [this] {
+    const Resource top{.id = "/srv/shared/vm.qcow2", .writable = true, .grows = true};
+    const actors::ports::Probe question{.id = {}, .resources = {top}, .backing_files = true};
+    return prober.answer(libvirt.get(), question).at(0).backing_files.value();
+  };
+  CHECK(chain().empty());
+  overlay("/srv/shared/vm.qcow2", "old/a:1");
+  overlay("/srv/shared/old/a:1", "/var/base");
+  const std::vector<std::string> both{"/srv/shared/old/a:1", "/var/base"};
+  CHECK(chain() == both);
+  overlay("/var/base", "nbd://nas/base");
+  CHECK(chain() == both);
+  overlay("/var/base", "base");
+  CHECK(chain().size() < 100);
 }

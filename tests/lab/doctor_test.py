@@ -71,7 +71,7 @@ class Doctor(PoolTest):
                                     "<target dev='vda'/></disk></devices></domain>"))
         code, text, _ = self.doctor(path)
         self.assertEqual(code, 1, text)
-        self.assertRegex(text, r"(?s)backing files of vm1 .* unchecked.*no \(disk\).*none.qcow2")
+        self.assertRegex(text, r"(?s)no \(disk\).*none.qcow2")
 
     def test_a_vm_with_the_cpu_of_its_host_fits_an_equal_host(self):
         self.start_own("<cpu mode='maximum'/>")

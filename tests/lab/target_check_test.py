@@ -81,6 +81,8 @@ class TargetCheck(PoolTest):
         self.lab("storage", "h2", "mend")
         self.shell("h2", f"echo other 1<>{LOCAL}/base.img")
         self.is_refused("web", "base.img on h2 is not the same")
+        definition = f"{self.lab.folder}/hosts/h1/run/web.xml"  # names only the volume
+        self.assertIn("base.img on h2 is not the same", self.doctor(definition).stdout)
         self.shell("h2", f"head -c 1M /dev/zero >{LOCAL}/base.img; ip link set br0 type bridge stp_state 1")
         self.is_refused("web", "network lan on h2 runs STP")
         self.shell("h2", "ip link set br0 type bridge stp_state 0; mount -o remount,bind,ro /etc/libvirt")

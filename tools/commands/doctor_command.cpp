@@ -151,22 +151,17 @@ int run_doctor(const DoctorOptions& options) {
   if (!config) return kBadUsage;
   if (config->settings.hosts.empty())
     return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");
-  PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
+  const PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
   std::vector<Row> rows = judge(pool, config->settings);
   if (const auto name = unknown(rows, subjects.value()))
     return fail("doctor", "no VM '" + *name + "' found on the hosts that answered");
   add_last_errors(*config, rows);
-  for (const doctor::NewVm& vm : subjects.value().new_vms) {
+  for (const doctor::NewVm& vm : pool.new_vms) {
     auto row = judge(pool, config->settings, vm);
     if (!row)
       return fail("doctor",
                   "no agent has answered in time; a host must be awake, and the controller must "
                   "run; on a busy machine, raise --limit");
-    if (std::ranges::any_of(vm.resources, &actors::ports::Resource::grows))
-      pool.advice.push_back("libvirt finds the backing files of " + row->name +
-                            " only when it starts, so they may be unchecked\n  fix: when the VM "
-                            "runs, type: nemuri doctor " +
-                            row->name);
     rows.push_back(*std::move(row));
   }
   const std::string said = options.json ? as_json(pool, rows) : as_text(pool, rows);

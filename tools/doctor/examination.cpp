@@ -60,6 +60,19 @@ std::vector<Probe> probes_for(const std::set<Resource>& resources) {
   return out;
 }
 
+// Not for a raw image: its guest can write anything into the first bytes.
+Probe probe_of_backing_files(const NewVm& vm) {
+  Probe out{.id = {}, .backing_files = true};
+  std::ranges::copy_if(vm.resources, std::back_inserter(out.resources), &Resource::grows);
+  return out;
+}
+
+void add_backing_files(NewVm& vm, const actors::ports::ResourceStatus& image) {
+  if (!image.backing_files || std::ranges::count(vm.resources, image.resource) == 0) return;
+  for (const std::string& path : *image.backing_files)
+    vm.resources.push_back({.id = path});
+}
+
 }  // namespace
 
 Examination::Examination(reactor::Loop& loop, const Loaded& config,
@@ -226,17 +239,30 @@ void Examination::probe_sources() {
     std::vector<Probe> probes;
     for (const actors::ports::VmRequirements& vm : host.inspection.vms)
       probes.push_back({.id = {}, .vm = vm.vm});
+    std::ranges::transform(subjects_.new_vms, std::back_inserter(probes), probe_of_backing_files);
     send_probes(host, std::move(probes));
   }
   answered();
 }
 
+// Takes the answers about backing files out of `probed`, which is for the next step.
+void Examination::complete_new_vms() {
+  pool_.new_vms = subjects_.new_vms;
+  for (HostSeen& host : pool_.hosts) {
+    if (!host.probed) continue;
+    for (const auto& image : std::exchange(host.probed->resources, {}))
+      for (NewVm& vm : pool_.new_vms)
+        add_backing_files(vm, image);
+  }
+}
+
 void Examination::probe_targets() {
+  complete_new_vms();
   next_ = &Examination::finish;
   waiting_ = 1 + pool_.hosts.size();
   retry_until_ = loop_.now() + limit_;
   std::set<Resource> all;
-  for (const NewVm& vm : subjects_.new_vms)
+  for (const NewVm& vm : pool_.new_vms)
     all.insert(vm.resources.begin(), vm.resources.end());
   for (const HostSeen& host : pool_.hosts)
     for (const auto& [vm, result] : host.probed_vms)

@@ -44,6 +44,7 @@ class Examination final : private actors::ports::HypervisorListener {
   void compare_cpus();
   void compared(HostSeen& host, const reactor::Result<actors::ports::Inspection>& inspection);
   void probe_sources();
+  void complete_new_vms();
   void probe_targets();
   void send_probes(HostSeen& host, std::vector<actors::ports::Probe> probes);
   void finish();

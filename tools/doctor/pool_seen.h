@@ -30,18 +30,19 @@ struct HostSeen {
   bool seen() const { return why_unseen.empty(); }
 };
 
-struct PoolSeen {
-  std::vector<HostSeen> hosts;        ///< in the order of conf.yaml
-  std::string why_no_redis;           ///< why Redis did not answer; empty: it answered
-  std::vector<std::string> advice{};  ///< about the set-up of the pool
-  bool cloud_works = true;            ///< false: `advice` has a fault of the pool's cloud
-};
-
 /// A definition from a file.
 struct NewVm {
   actors::ports::VmRequirements requirements;
   std::optional<actors::ports::GuestCpu> cpu;
   std::vector<actors::ports::Resource> resources;
+};
+
+struct PoolSeen {
+  std::vector<HostSeen> hosts;        ///< in the order of conf.yaml
+  std::string why_no_redis;           ///< why Redis did not answer; empty: it answered
+  std::vector<std::string> advice{};  ///< about the set-up of the pool
+  bool cloud_works = true;            ///< false: `advice` has a fault of the pool's cloud
+  std::vector<NewVm> new_vms{};       ///< those of Subjects, with their backing files
 };
 
 /// What to examine. If both lists are empty: all running VMs.
