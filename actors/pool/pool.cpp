@@ -26,7 +26,8 @@ Place place_of(const Vm& known) {
           .flaps = vm.ping_pong(),
           .unread = !known.requirements,
           .slot = vm.slot(),
-          .asks_at = vm.asks_at()};
+          .asks_at = vm.asks_at(),
+          .free_at = vm.free_at()};
 }
 
 const std::vector<std::string>& labels_of(const Vm& vm) {

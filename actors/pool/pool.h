@@ -210,6 +210,7 @@ struct Place {
   bool listens = false, flaps = false, unread = false;
   Slot slot = Slot::none;
   std::optional<reactor::Instant> asks_at;
+  reactor::Instant free_at{};
   friend bool operator==(const Place&, const Place&) = default;
 };
 

@@ -46,11 +46,8 @@ void Moves::set_terms() {
     host->terms = policy_->terms(pool_, *host);
     if (host->terms.stay == before) continue;
     const std::set<VmId> residents = host->use.residents;
-    for (const VmId& vm : residents) {
+    for (const VmId& vm : residents)
       vms_.tell(vm, host->terms.stay);
-      const reactor::Instant free_at = pool_.vms.at(vm).actor.free_at();
-      if (free_at > context_.now) context_.queue.add_at(*host, free_at);
-    }
   }
 }
 
