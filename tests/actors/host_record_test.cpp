@@ -86,3 +86,11 @@ TEST_CASE("wake record: kept and read by a controller on another clock: as old a
   CHECK_FALSE(SavedHost::read("{}", 0h));
   CHECK_FALSE(SavedHost::read("not JSON", 0h));
 }
+
+TEST_CASE("wake record: a method beyond the list counts as one try") {
+  HostRecord record;
+  record.failed(kPlan, 1'000);
+  for (const WakeMethodRecord& method : record.methods())
+    CHECK(method.tried == 1);
+  CHECK(record.methods().size() == 3);
+}
