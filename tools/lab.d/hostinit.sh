@@ -88,13 +88,16 @@ fill_host_names() {
   echo "$HOST" >"$1/hostname"
 }
 
-# Each driver slows the start of libvirtd, and some need udev.
+# Each driver slows the start of libvirtd, and some need udev. A copy would look like a new libvirt, which probes QEMU again.
 keep_drivers() {
   local folder driver
   for folder in /usr/lib/*/libvirt/connection-driver; do
     mkdir -p /run/drivers
-    for driver; do cp "$folder/libvirt_driver_$driver.so" /run/drivers/; done
-    mount --bind /run/drivers "$folder"
+    for driver; do
+      driver=libvirt_driver_$driver.so
+      : >"/run/drivers/$driver" && mount --bind "$folder/$driver" "/run/drivers/$driver"
+    done
+    mount --rbind /run/drivers "$folder"
   done
 }
 

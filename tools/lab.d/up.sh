@@ -89,12 +89,11 @@ make_hosts() {
 }
 
 # What libvirt found out about QEMU, for the next lab: probing takes seconds. libvirt itself checks
-# whether it still holds.
+# whether it still holds. That depends on its drivers, and a lab with storage has more of them.
+kept_capabilities() { echo "$CACHE/capabilities$(! has_storage || echo -storage)"; }
 keep_capabilities() {
-  local kept=$CACHE/capabilities
-  [ -d "$kept" ] && [ "$kept" -nt /usr/bin/qemu-system-x86_64 ] && return 0
   virsh_in "$1" capabilities >/dev/null || return 1
-  rm -rf "$kept" && cp -r "$(home_of "$1")/cache" "$kept"
+  cp -rT "$(home_of "$1")/cache" "$(kept_capabilities)"
 }
 
 lab_conf() {
