@@ -39,18 +39,26 @@ lab_guest() {
   [ "$nic" != default ] || nic=$(bridged_nic "$name")
   settings=$(io_settings "$name" "$rate") || exit 1
   guest_xml "$name" "$memory" "$disk$nic$devices" "$settings" >"$(home_of "$host")/run/$name.xml"
-  create_guest "$host" "$name" "$persistent" && wait_for_guest "$host" "$name"
+  [ -z "$persistent" ] || virsh_in "$host" define "/run/$name.xml" >/dev/null || exit 1
+  if [ "$(accelerator)" = kvm ] || [ -n "$disk$nic$devices" ]; then
+    boot_guest "$host" "$name"
+  else
+    restore_guest "$host" "$name"
+  fi
 }
 
-create_guest() {
-  local host=$1 name=$2 persistent=$3
-  rm -f "$(home_of "$host")/log/$name.console"
-  if [ -n "$persistent" ]; then
-    virsh_in "$host" define "/run/$name.xml" && virsh_in "$host" start "$name"
-  else
-    virsh_in "$host" create "/run/$name.xml"
-  fi >/dev/null
+boot_guest() { # boot_guest HOST NAME
+  rm -f "$(home_of "$1")/log/$2.console"
+  virsh_in "$1" create "/run/$2.xml" >/dev/null && wait_for_guest "$1" "$2"
 }
+
+# An emulated boot takes 7 s, and a restore 1 s. So the cache keeps the memory of a guest without devices.
+restore_guest() { # restore_guest HOST NAME
+  local image
+  image=$CACHE/memory-$({ cat "$(home_of "$1")/run/$2.xml"; stat -c %Z /usr/bin/qemu-system-x86_64; } | sha256sum | cut -c 1-16).img
+  [ -e "$image" ] || { boot_guest "$1" "$2" && virsh_in "$1" save "$2" "$image.new" && mv "$image.new" "$image"; } || return 1
+  virsh_in "$1" restore "$image"
+} >/dev/null
 
 # Makes an empty image, and prints its XML. A host that crashed may still have a lock on the old file.
 new_disk() {
