@@ -244,7 +244,7 @@ void Inventory::load(const HostId& host, const SavedCopies& saved) {
       edit(one.first, host, [&](VmEntry& vm) { set(vm.copies[host], one.second); });
   };
   each(saved.names,
-       [](Copy& copy, auto name) { copy = {.state = DomainState::shut_off, .name = name}; });
+       [](Copy& copy, const auto& name) { copy = {.state = DomainState::shut_off, .name = name}; });
   each(saved.ends, [](Copy& copy, auto number) { copy.last_end = number; });
   each(saved.memory, [](Copy& copy, auto memory) { copy.saved = memory; });
   changed_.erase(host);

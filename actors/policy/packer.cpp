@@ -175,7 +175,7 @@ bool Packer::make_room(HostView& on, const Group& group, Motive motive) {
       return std::tuple{exchanges && other.cpu.now.count > cpu_left, spare < 0, std::abs(spare),
                         other.cpu.now};
     });
-    const Group other = *next;
+    const Group other = std::move(*next);
     others.erase(next);
     if (const auto to = best_target(other, false)) {
       move(other, *to->host, own, why);

@@ -13,7 +13,7 @@ namespace actors {
 template <class Tag>
 struct Id {
   std::string text;
-  friend auto operator<=>(const Id&, const Id&) = default;  // NOLINT(modernize-use-nullptr)
+  friend auto operator<=>(const Id&, const Id&) = default;
 };
 
 using HostId = Id<struct HostTag>;            ///< host name as in conf.yaml
@@ -36,7 +36,7 @@ class VmId {
   std::string text() const;
   constexpr std::uint64_t low() const { return low_; }
 
-  friend auto operator<=>(const VmId&, const VmId&) = default;  // NOLINT(modernize-use-nullptr)
+  friend auto operator<=>(const VmId&, const VmId&) = default;
 
  private:
   std::uint64_t high_ = 0, low_ = 0;

@@ -55,7 +55,6 @@ struct Resource {
   bool writable = false;
   bool grows = false;      ///< writes can make the file longer, as with qcow2
   bool shareable = false;  ///< the disk is marked <shareable/>
-  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 misreads the generated comparison
   friend auto operator<=>(const Resource&, const Resource&) = default;
   static void fields(auto& archive, auto& self) {
     archive("type", self.kind)("id", self.id)("writable", self.writable);

@@ -184,7 +184,7 @@ Failure end_connection(const TcpConnection& connection) {
   const int error =
       answered ? error_in(buffer.data() + NLMSG_HDRLEN, buffer.size() - NLMSG_HDRLEN) : errno;
   if (error == 0 || error == ENOENT) return std::nullopt;
-  const std::string what = "ending a TCP connection (SOCK_DESTROY): " + word(error);
+  std::string what = "ending a TCP connection (SOCK_DESTROY): " + word(error);
   if (error != EOPNOTSUPP) return what;
   return what + "; this kernel has no CONFIG_INET_DIAG_DESTROY";
 }

@@ -170,6 +170,7 @@ std::string to_text(const Faults& faults, std::string_view file, std::string_vie
 
 std::vector<actors::HostId> host_names(const Loaded& config) {
   std::vector<actors::HostId> out;
+  out.reserve(config.settings.hosts.size());
   for (const actors::HostConfig& host : config.settings.hosts)
     out.push_back(host.name);
   return out;

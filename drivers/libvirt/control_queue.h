@@ -54,7 +54,7 @@ class ControlQueue {
     const auto fail = [done](reactor::Error error) { done(std::move(error)); };
     const std::uint64_t id =
         admit({.line = line, .what = what, .late = late, .fail = fail, .start = {}});
-    const auto answered = [this, id, done](reactor::Result<T> result) {
+    const auto answered = [this, id, done = std::move(done)](reactor::Result<T> result) {
       if (end(id)) done(std::move(result));
     };
     enqueue(id, [this, call = std::move(call), answered]() mutable {

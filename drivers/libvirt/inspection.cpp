@@ -59,6 +59,7 @@ std::vector<FreePages> free_pages(const Conn& conn, const std::vector<Kib>& size
   const int got = virNodeGetFreePages(conn.get(), static_cast<unsigned>(asked.size()), asked.data(),
                                       -1, 1, counts.data(), 0);  // -1: sum of all NUMA cells
   std::vector<FreePages> out;
+  out.reserve(sizes.size());
   for (std::size_t i = 0; i < sizes.size(); ++i)
     out.push_back({sizes[i], got < 0 ? 0 : to_figure(counts[i])});
   return out;

@@ -204,7 +204,7 @@ std::optional<std::size_t> SimHypervisor::connected(const HostId& host) const {
 template <class T, class How>
 void SimHypervisor::ask(const HostId& host, Duration takes, Done<T> done, How how) {
   const auto place = connected(host);
-  loop_.after(takes, [this, host, place, how, done = std::move(done)] {
+  loop_.after(takes, [this, host, place, how = std::move(how), done = std::move(done)] {
     if (!place || !daemon_runs(*place))
       return done(Error{Errc::unreachable, "libvirt of " + host.text + ": no connection"});
     const Result<T> result = how(*place);

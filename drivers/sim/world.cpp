@@ -204,6 +204,7 @@ Ucores World::waits(const Domain& domain) const {
 
 Ucores World::squeeze(Host& host, Ucores most) {
   std::vector<Ucores> demands;
+  demands.reserve(host.domains.size());
   for (const Domain& domain : host.domains)
     demands.push_back(domain.rate);
   const std::vector<Ucores> grants = max_min(most, demands);

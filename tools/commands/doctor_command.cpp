@@ -97,6 +97,7 @@ void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out)
 
 void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
   std::vector<drivers::openstack::PoolHost> hosts;
+  hosts.reserve(pool.hosts.size());
   for (const doctor::HostSeen& host : pool.hosts)
     hosts.push_back({host.host, host.info && host.info->facts ? host.info->facts->cloud_postcopy
                                                               : std::nullopt});

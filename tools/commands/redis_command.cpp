@@ -213,6 +213,7 @@ int print_redis_script(const RedisOptions& options) {
   const auto script = sentinel_script(*config, options.machines);
   if (!script.ok()) return fail("redis script", script.error().detail);
   std::vector<drivers::redis::HostPort> sentinels;
+  sentinels.reserve(options.machines.size());
   for (const std::string& machine : options.machines)
     sentinels.push_back({machine, kSentinelPort});
   fmt::print("{}echo 'After all three machines, type: nemuri redis use sentinel://{}/nemuri'\n",

@@ -237,6 +237,7 @@ void Examination::probe_sources() {
   for (HostSeen& host : pool_.hosts) {
     if (host.seen() && host.info) host.probed.emplace();
     std::vector<Probe> probes;
+    probes.reserve(host.inspection.vms.size());
     for (const actors::ports::VmRequirements& vm : host.inspection.vms)
       probes.push_back({.id = {}, .vm = vm.vm});
     std::ranges::transform(subjects_.new_vms, std::back_inserter(probes), probe_of_backing_files);

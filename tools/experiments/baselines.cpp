@@ -76,6 +76,7 @@ struct Room {
 // Returns the VMs of each host. A VM that fits nowhere goes to the host with the most free CPU.
 std::vector<std::vector<VmCpu>> first_fit(const Scenario& scenario, const Wanted& wanted) {
   std::vector<Room> rooms;
+  rooms.reserve(scenario.hosts.size());
   for (const HostModel& host : scenario.hosts)
     rooms.push_back({host.capacity.count * kUcoresPerMcore - host.overhead,
                      host.memory.count - scenario.settings.memory_reserve.count});

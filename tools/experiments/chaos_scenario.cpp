@@ -125,6 +125,7 @@ std::vector<HostModel> hosts(const Random& random) {
   const std::int64_t count = of_pool.between(6, 20);
   const std::int64_t warehouses = of_pool.between(1, std::max(count / 4, std::int64_t{1}));
   std::vector<HostModel> out;
+  out.reserve(static_cast<std::size_t>(count));
   for (std::int64_t i = 0; i < count; ++i)
     out.push_back(host(random.branch(static_cast<std::uint64_t>(i) + 1), i, i < warehouses));
   return out;

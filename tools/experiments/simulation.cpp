@@ -48,7 +48,7 @@ void Simulation::start_controller() {
   ports_ = std::make_unique<PortsOfOneStart>(
       loop_, actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.store()},
       referee_);
-  const auto if_current = [this, start = ++starts_](auto use) {
+  const auto if_current = [this, start = ++starts_](const auto& use) {
     return [this, start, use](const auto& line) {
       if (start == starts_) use(line);
     };

@@ -15,7 +15,7 @@ class Resumer {
 
  private:
   /// Drops the answers to an earlier migration.
-  auto current(auto work) {
+  auto current(const auto& work) {
     return [this, run = runs_, work](const auto&... result) {
       if (run == runs_) work(result...);
     };

@@ -93,6 +93,7 @@ std::optional<report::Reference> reference_of(const Plan& plan, RunKind kind) {
 
 std::vector<report::Booked> booked_of(const actors::Energy& energy) {
   std::vector<report::Booked> out;
+  out.reserve(actors::kCauses);
   for (std::size_t i = 0; i < actors::kCauses; ++i)
     out.push_back({std::string{actors::name_of(static_cast<actors::Cause>(i))},
                    static_cast<double>(energy.mj[i]) / kMilli});
