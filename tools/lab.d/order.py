@@ -1,9 +1,11 @@
 """order.py PORT LINE: gives one order to a guest by its serial port (a socket, or ADDRESS:NUMBER) and prints the reply.
 
 The connection stays open until the reply is there: QEMU drops one that is shut for writing. A ping
-goes first, as the answer to a predecessor's order may still be on its way.
+goes first, as the answer to a predecessor's order may still be on its way. A guest that boots loses
+the ping, so it is repeated.
 """
 import os
+import select
 import socket
 import sys
 import time
@@ -12,10 +14,13 @@ LIMIT_S = 50 if sys.argv[-1] == "verify" else 20  # `verify` reads the disk, and
 
 
 def replies(connection):
+    """The lines of the guest, and None after each silent second."""
     end = time.monotonic() + LIMIT_S
     rest = b""
     while time.monotonic() < end:
-        connection.settimeout(max(end - time.monotonic(), 0.01))
+        if not select.select([connection], [], [], 1)[0]:
+            yield None
+            continue
         rest += connection.recv(4096) or sys.exit("the guest's port was closed")
         *lines, rest = rest.replace(b"\r", b"\n").split(b"\n")
         yield from (line.decode(errors="replace") for line in lines if line)
@@ -34,11 +39,13 @@ def connect(path):
 def main(port, line):
     connection = connect(port)
     word = f"{os.getpid()}.{time.monotonic_ns()}"
-    connection.sendall(f"\nping {word}\n{line}\n".encode())
-    answers = replies(connection)
-    while next(answers) != f"ok pong {word}":
-        pass
-    verdict, _, text = next(answers).partition(" ")
+    answers, answer, pong = replies(connection), None, f"ok pong {word}"
+    while answer != pong:
+        if answer is None:
+            connection.sendall(f"\nping {word}\n".encode())
+        answer = next(answers)
+    connection.sendall(f"{line}\n".encode())
+    verdict, _, text = next(answer for answer in answers if answer not in (None, pong)).partition(" ")
     print(text)
     return 0 if verdict == "ok" else 1
 
