@@ -35,6 +35,7 @@ class Failover(PoolTest):
         cls.config = f"{cls.lab.folder}/nemuri/conf.yaml"
         with open(cls.config, "w", encoding="utf-8") as out:
             out.write(cls.lab.conf({**SETTINGS, "hosts": cls.lab.equal_hosts(awake=2)}))
+        cls.lab.boot(cls.guests, ())
         for vm in cls.guests:
             cls.lab.load(vm, IDLE)
         cls.lab("standby")

@@ -313,7 +313,7 @@ class Ends(ByHand):
         self.addCleanup(self.virsh, "h1", "managedsave-remove", "vm0", check=False)
         self.virsh("h1", "managedsave", "vm0")
         self.virsh("h1", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        until(lambda: self.lab.idles("vm0"), 120, "vm0 has booted")
+        self.lab("stat", "vm0")  # it has booted
         self.run_awake()
         self.assertIn("old saved memory", self.migrate_until("failed")["text"])
         self.virsh("h1", "suspend", "vm0")  # an emulated guest may not survive a second pass
@@ -419,7 +419,7 @@ class AtWork(ByHand):
         self.virsh("h1", "resume", "vm0")
         time.sleep(1)  # nemuri must not pause it again
         self.assertIsNone(self.paused_for_good())
-        self.assertTrue(self.lab.idles("vm0"))
+        self.lab("stat", "vm0")  # it answers
 
     # As a backup script does. The `resume` waits until the migration is aborted. It works only if nemuri pauses the
     # VM again within the few milliseconds until libvirt ends the job (docs/libvirt.md). So nemuri may lose this race,

@@ -76,13 +76,12 @@ class Lab(RunningLab):
         self.busy = set()  # guests with a load
         self.worked_at = 0  # when a guest last booted, or stopped being busy
 
-    def up(self, hosts, guests, host_options=(), guest_options=()):
+    def up(self, hosts, options=()):
         self.names = [f"h{n + 1}" for n in range(hosts)]
         remove_lab_of_killed_test()
         until(lambda: not owner_of_bridge(), LAB_IS_FREE_WITHIN, "the machine's lab is free")
-        self.limit = 1800 if "--cloud" in host_options else self.limit
-        self("up", str(hosts), *host_options)
-        self.boot(guests, guest_options)
+        self.limit = 1800 if "--cloud" in options else self.limit
+        self("up", str(hosts), *options)
 
     def boot(self, guests, options):
         starts = [subprocess.Popen([LAB_TOOL, "guest", "h1", name, *options], env=self.environment) for name in guests]
@@ -91,30 +90,16 @@ class Lab(RunningLab):
         self.worked_at = time.monotonic() if guests else self.worked_at
 
     def reset(self, guests, options):
-        """Awake hosts, these guests idle on h1, no other domain, and a pool that no controller has seen."""
+        """Awake hosts, new guests on h1, no other domain, and a pool that no controller has seen."""
         for host in self.names:
             self("wake", host)
         for folder in ("redis", "definitions"):
             shutil.rmtree(f"{self.folder}/nemuri/{folder}", ignore_errors=True)
-        domains = [(host, name) for host in self.names for name in self.domains(host, "--all")]
-        fresh = self.domains("h1", "--state-running", "--no-autostart", "--persistent" if "--persistent" in options else "--transient")
-        kept = [vm for vm in guests if vm in fresh and [on for on, name in domains if name == vm] == ["h1"] and self.idles(vm)]
-        for host, name in domains:
-            if name not in kept:
+        for host in self.names:
+            for name in self("in", host, "virsh", "-q", "list", "--name", "--all").split():
                 self("in", host, "virsh", "-q", f"destroy {name}; undefine {name} --managed-save --snapshots-metadata "
                      "--checkpoints-metadata", check=False)
-        self.boot([vm for vm in guests if vm not in kept], options)
-
-    def domains(self, host, *options):
-        return self("in", host, "virsh", "-q", "list", "--name", *options).split()
-
-    def idles(self, vm):
-        """Ends the guest's load. False: it does not answer."""
-        try:
-            self.load(vm, IDLE)
-            return True
-        except AssertionError:
-            return False
+        self.boot(guests, options)
 
     def load(self, vm, percent, dirty_mib_s=2, wss_mib=16):
         self("load", vm, str(percent), str(dirty_mib_s), str(wss_mib))

@@ -112,13 +112,13 @@ class PoolTest(unittest.TestCase):
         cls.addClassCleanup(lambda: cls.lab.down())
         atexit.register(cls.doClassCleanups)  # unittest does not clean up after Ctrl-C
         signal.signal(signal.SIGTERM, signal.default_int_handler)  # so SIGTERM cleans up, too
-        cls.lab.up(cls.hosts, cls.guests, cls.host_options, cls.guest_options)
+        cls.lab.up(cls.hosts, cls.host_options)
 
     def run(self, result=None):
         if self.spoilt:
             old, type(self).lab, type(self).spoilt = self.lab, Lab(), False
             old.down()
-            self.lab.up(self.hosts, self.guests, self.host_options, self.guest_options)
+            self.lab.up(self.hosts, self.host_options)
         return super().run(result)
 
     def setUp(self):

@@ -32,7 +32,8 @@ class SoakedPool:
         self.looked_at = 0  # lines of the tail that is on
 
     def up(self, hosts):
-        self.lab.up(hosts, self.guests, ["--storage"], ["--persistent"])
+        self.lab.up(hosts, ["--storage"])
+        self.lab.boot(self.guests, ["--persistent"])
         self.lab.limit = fault.LIMIT_S
 
     def start_anew(self, vm):
