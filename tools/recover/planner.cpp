@@ -62,7 +62,7 @@ Verdict Planner::boot(Verdict out) const {
 
 Copies Planner::candidates() const {
   if (wishes_.keep) return {find_on(all_, wishes_.keep)};
-  if (senders_.size() == 1) return senders_;
+  if (senders_.size() == 1) return {senders_.front()};
   Copies out;
   for (const Seen* copy : all_)
     if (!copy->old && (is_gone(copy->state) || copy->definition)) out.push_back(copy);
