@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <fstream>
+#include <map>
 #include <optional>
 #include <sstream>
 
@@ -85,18 +86,22 @@ struct Manifest {
   std::vector<fs::path> increments;  ///< oldest first
 };
 
-// Each line reads "file NAME seq NUMBER type b|h|i". Redis lists the newest increment last.
+// Each line has pairs of a key and a value: "file NAME seq NUMBER type b|h|i". Newer versions of
+// Redis add keys, so only what a power cut does counts as damage. The newest increment is last.
 std::optional<Manifest> parse_manifest(const fs::path& folder, const std::string& text) {
-  if (!text.ends_with(" type i\n")) return std::nullopt;
+  if (!text.ends_with('\n') || text.find('\0') != text.npos) return std::nullopt;
   Manifest out;
   std::istringstream lines{text};
-  for (std::string file, name, seq, number, type, kind;
-       lines >> file >> name >> seq >> number >> type >> kind;) {
-    if (file != "file" || name.find('/') != name.npos) return std::nullopt;
-    if (kind == "b") out.base = folder / name;
-    if (kind == "i") out.increments.push_back(folder / name);
+  for (std::string line; std::getline(lines, line);) {
+    std::map<std::string, std::string> values;
+    std::istringstream words{line};
+    for (std::string key; words >> key;)
+      words >> values[key];
+    const fs::path file = folder / fs::path{values["file"]}.filename();
+    if (values["type"] == "b") out.base = file;
+    if (values["type"] == "i") out.increments.push_back(file);
   }
-  return out;
+  return out.increments.empty() ? std::nullopt : std::optional{out};
 }
 
 // Redis is about to report that itself, with the right advice.

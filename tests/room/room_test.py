@@ -198,7 +198,8 @@ class Room(unittest.TestCase):
         self.said(actor="vm", name="vm1", to="resting")
         self.runs_well_on("srv1")
         self.said(name="srv2", to="awake")
-        self.assertNotIn("down", [alert for alert, _, _ in self.alerts()])
+        self.assertFalse({"down", "damaged"} & {alert for alert, _, _ in self.alerts()})
+        self.assertIn("pool default: paused", on("srv1", "nemuri status"))
 
 
 if __name__ == "__main__":
