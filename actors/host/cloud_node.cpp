@@ -11,6 +11,8 @@ namespace {
 
 // The cloud may have chosen the host just before the cordon. Its books show that a little later.
 constexpr reactor::Duration kRequestsArrive{3'000};
+// The parts of a cloud learn of an uncordon one after the other. On the lab, this took up to 5 s.
+constexpr reactor::Duration kOpensWithin{20'000};
 constexpr std::int64_t kMostUncordons = 4;
 
 }  // namespace
@@ -28,6 +30,9 @@ std::optional<Reason> CloudNode::why_closed() const {
   if (is_stuck()) return Reason{.code = ReasonCode::cloud_closed, .detail = error_};
   if (last_.scheduling == Scheduling::open || last_.scheduling == Scheduling::cordoned)
     return std::nullopt;
+  const bool opens = call_ == false || (call_ended_ != reactor::Instant{} &&
+                                        read_began_ < call_ended_ + kOpensWithin);
+  if (opens && last_.scheduling == Scheduling::down) return std::nullopt;
   return Reason{.code = ReasonCode::cloud_closed, .detail = last_.why_closed};
 }
 

@@ -32,7 +32,7 @@ void CloudNodes::take(const input::CloudRead& event) {
     const bool was_open = host.cloud->is_open();
     const auto closed = host.cloud->was_read() ? host.cloud->why_closed() : std::nullopt;
     host.cloud->read(began, context_.now, changed[id]);
-    if (changed[id]) report_change(host, closed);
+    report_change(host, closed);
     changed[id] || was_open != host.cloud->is_open() ? context_.touch_use(host)
                                                      : context_.touch(host);
   }

@@ -436,3 +436,21 @@ TEST_CASE("cloud: a broken postcopy is resumed through libvirt") {
   REQUIRE(world.run_until([&] { return asleep(world) == 2; }));
   CHECK(world.effects<effect::ResumePostcopy>().size() == 1);
 }
+
+TEST_CASE("cloud: a host that still looks down just after its uncordon gets time to open") {
+  CloudNode node;
+  const auto read = [&](Duration at, Scheduling state) {
+    const ports::CloudHost host{.host = {"h"}, .scheduling = state};
+    node.read(reactor::Instant{at}, reactor::Instant{at}, &host);
+  };
+  read(1s, Scheduling::cordoned);
+  REQUIRE(node.want(false));
+  read(2s, Scheduling::down);
+  CHECK_FALSE(node.why_closed());
+  node.call_ended(reactor::Instant{3s}, {});
+  read(4s, Scheduling::down);
+  CHECK_FALSE(node.why_closed());
+  CHECK_FALSE(node.is_open());
+  read(30s, Scheduling::down);
+  CHECK(node.why_closed());
+}
