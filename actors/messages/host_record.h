@@ -148,7 +148,7 @@ class HostRecord {
   std::string last_;  ///< results of the last 32 wakes, newest last: + woke, - failed
   RecentTimes took_;
   std::vector<WakeMethodRecord> methods_;
-  // These fields are none if they are not set, or if an older version saved the record.
+  // These fields are none until they are set.
   std::optional<bool> maintenance_, alarm_works_, dead_;
   std::optional<LastPower> last_power_;
   std::optional<reactor::Instant> used_until_, maintenance_until_;

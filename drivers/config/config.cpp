@@ -11,8 +11,8 @@
 #include "drivers/config/contradictions.h"
 #include "drivers/config/edit.h"
 #include "drivers/config/hosts.h"
-#include "drivers/config/old_names.h"
 #include "drivers/config/rules.h"
+#include "drivers/config/table.h"
 #include "reactor/fd.h"
 
 namespace drivers::config {
@@ -43,7 +43,7 @@ std::optional<Fault> strange_character(std::string_view text) {
 using StateReader = std::function<Members(Loaded&)>;
 
 void read_root(Reader& reader, const YAML::Node& root, const StateReader& state, Loaded& into) {
-  read_settings(reader, root, "", {"hosts", "rules", "meters"}, into);
+  reader.map(root, {settings_table(into), "", "", {"hosts", "rules", "meters"}});
   if (!reader.places().contains("admission.memory_reserve"))
     into.settings.vm_overhead = kVmOverhead;
   if (const OpenStackSettings& openstack = into.drivers.openstack; !openstack.cloud.empty())
@@ -99,7 +99,6 @@ std::variant<Loaded, Faults> read_text(std::string_view text, const StateReader&
   else
     reader.fault(root.Mark(), "", "is not a list of `key: value` lines");
   if (reader.any_fault()) return std::move(reader).take_faults();
-  loaded.warnings = reader.warnings();
   loaded.text = text;
   return loaded;
 }
@@ -144,7 +143,8 @@ std::optional<Loaded> load_leniently(const std::string& path) {
     const auto document = strange_character(part) ? Faults{} : parsed(part);
     const auto* root = std::get_if<YAML::Node>(&document);
     Reader ignored;
-    if (root && root->IsMap()) read_settings(ignored, *root, "", {"hosts", "rules", "meters"}, out);
+    if (root && root->IsMap())
+      ignored.map(*root, {settings_table(out), "", "", {"hosts", "rules", "meters"}});
     return root != nullptr;
   };
   if (!take(text.value()))

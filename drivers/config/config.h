@@ -24,7 +24,6 @@ using Faults = std::vector<Fault>;  ///< sorted by line and column
 struct Loaded {
   actors::Settings settings;
   DriverSettings drivers;
-  Faults warnings{};   ///< about old names
   std::string text{};  ///< of the file
 };
 

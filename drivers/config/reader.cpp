@@ -17,16 +17,11 @@ std::string line_of(const YAML::Mark& mark) {
   return "line " + std::to_string(mark.line + 1);
 }
 
-const OldName* old_name(const Reader::Section& section, const std::string& key) {
-  const auto found = std::ranges::find(section.old_names, key, &OldName::key);
-  return found == section.old_names.end() ? nullptr : &*found;
-}
-
 // Returns the keys that are allowed directly in a section, such as "tickets" in "admission".
 std::vector<std::string> siblings(const Reader::Section& section) {
   std::vector<std::string> out{section.besides.begin(), section.besides.end()};
   for (const Setting& setting : section.table) {
-    if (!setting.key.starts_with(section.path) || old_name(section, setting.key)) continue;
+    if (!setting.key.starts_with(section.path)) continue;
     std::string next = setting.key.substr(section.path.size());
     next.resize(std::min(next.find('.'), next.size()));
     if (std::ranges::find(out, next) == out.end()) out.push_back(next);
@@ -60,7 +55,6 @@ std::string advice(const Reader::Section& section, const std::string& key) {
   const std::string near = nearest(key, siblings(section));
   if (!near.empty()) return "unknown key; did you mean '" + near + "'?";
   if (!home.empty()) return "unknown key here; did you mean " + home + "?";
-  if (siblings(section).empty()) return "unknown key; `nemuri settings` lists all keys";
   return "unknown key; known here: " + fmt::format("{}", fmt::join(siblings(section), ", "));
 }
 
@@ -69,10 +63,6 @@ std::string advice(const Reader::Section& section, const std::string& key) {
 void Reader::fault(const YAML::Mark& mark, std::string key, std::string message) {
   faulty_.insert(key);
   faults_.push_back({mark.line + 1, mark.column + 1, std::move(key), std::move(message)});
-}
-
-void Reader::warn(const YAML::Mark& mark, std::string key, std::string message) {
-  warnings_.push_back({mark.line + 1, mark.column + 1, std::move(key), std::move(message)});
 }
 
 Faults Reader::take_faults() && {
@@ -105,38 +95,17 @@ void Reader::entry(const Section& section, const YAML::Node& key, const YAML::No
   if (section.path.empty() && section.besides.contains(path)) return;
   if (key.Scalar().find('.') != std::string::npos)  // "a.b: 1" must be written nested
     return unknown(section, key.Scalar(), key.Mark());
-  if (const OldName* old = old_name(section, path)) return old_entry(section, *old, value);
   const auto setting = std::ranges::find(section.table, path, &Setting::key);
   const auto is_below = [&](const auto& row) { return row.key.starts_with(path + "."); };
-  const bool has_below = std::ranges::any_of(section.table, is_below) ||
-                         (value.IsMap() && std::ranges::any_of(section.old_names, is_below));
   if (setting != section.table.end() && value.IsNull())
     fault(key.Mark(), label,
           "has no value; expected " + expected(*setting) + ", or leave the key out");
   else if (setting != section.table.end())
     this->value(*setting, label, value);
-  else if (has_below)
+  else if (std::ranges::any_of(section.table, is_below))
     subsection(section, path, key.Mark(), value);
   else
     unknown(section, key.Scalar(), key.Mark());
-}
-
-// If the file has both names, the new one counts. An internal setting takes effect only if it still
-// has a row in the table.
-void Reader::old_entry(const Section& section, const OldName& old, const YAML::Node& value) {
-  const std::string label = section.label + old.key;
-  warn(place(label), label,
-       old.now.empty() ? "is no longer supported; remove it"
-                       : fmt::format("is an old name; write {}", fmt::join(old.now, " and ")));
-  for (const Setting& setting : section.table) {
-    const std::string new_label = section.label + setting.key;
-    const bool inherits =
-        std::ranges::count(old.now, setting.key) > 0 && !places_.contains(new_label);
-    if (!inherits && setting.key != old.key) continue;
-    places_.emplace(new_label, place(label));
-    if (!faulty(label)) this->value(setting, label, value);
-    if (faulty(label)) faulty_.insert(new_label);
-  }
 }
 
 void Reader::unknown(const Section& section, const std::string& key, const YAML::Mark& mark) {
@@ -145,7 +114,7 @@ void Reader::unknown(const Section& section, const std::string& key, const YAML:
 
 void Reader::subsection(const Section& section, const std::string& path, const YAML::Mark& mark,
                         const YAML::Node& value) {
-  const Section below{section.table, section.label, path + ".", {}, section.old_names};
+  const Section below{section.table, section.label, path + ".", {}};
   if (value.IsMap())
     map(value, below);
   else

@@ -8,7 +8,6 @@
 
 #include <map>
 #include <set>
-#include <span>
 
 #include "drivers/config/config.h"
 #include "drivers/config/setting.h"
@@ -26,12 +25,10 @@ class Reader {
     const Table& table;
     std::string label, path;
     std::set<std::string> besides;  ///< keys that are read elsewhere
-    std::span<const OldName> old_names{};
   };
 
   void map(const YAML::Node& node, const Section& section);
   void fault(const YAML::Mark& mark, std::string key, std::string message);
-  void warn(const YAML::Mark& mark, std::string key, std::string message);
   /// Reads an argument list. Returns false if the list has a fault.
   bool command(const std::string& key, const YAML::Node& node, std::vector<std::string>& into);
 
@@ -45,11 +42,9 @@ class Reader {
   bool faulty(const std::string& key) const { return faulty_.contains(key); }
   bool any_fault() const { return !faults_.empty(); }
   Faults take_faults() &&;
-  const Faults& warnings() const { return warnings_; }
 
  private:
   void entry(const Section& section, const YAML::Node& key, const YAML::Node& value);
-  void old_entry(const Section& section, const OldName& old, const YAML::Node& value);
   void unknown(const Section& section, const std::string& key, const YAML::Mark& mark);
   void subsection(const Section& section, const std::string& path, const YAML::Mark& mark,
                   const YAML::Node& value);
@@ -59,7 +54,7 @@ class Reader {
   void read(const Names& slot, const std::string& key, const YAML::Node& node);
   void read(const Command& slot, const std::string& key, const YAML::Node& node);
 
-  Faults faults_, warnings_;
+  Faults faults_;
   std::set<std::string> faulty_;
   Places places_;
 };

@@ -2,7 +2,6 @@
 #include <fmt/ranges.h>
 
 #include "drivers/config/hosts.h"
-#include "drivers/config/old_names.h"
 #include "drivers/config/table.h"
 #include "drivers/config/wake_methods.h"
 
@@ -47,14 +46,6 @@ also bring its own rules as [labels](operation.md#rules-and-labels).
 A list of watt meters: smart plugs, PDUs, UPSs. Meters with the same URL or program share one
 request. [energy.md](energy.md) has examples.
 
-{}
-## Old names
-nemuri accepts these keys with a warning. If you also write the new name, its value counts.
-`distribution.threshold` minus `warehouse.admission_margin` gives `admission.max_cpu`.
-
-| old | new |
-|---|---|
-| `limit` of a wake method | `timeout` |
 {})";
 
 std::string describe(const Setting& setting) {
@@ -99,15 +90,6 @@ std::string describe_wake_methods() {
   return out;
 }
 
-std::string describe_old_names() {
-  std::string out;
-  for (const OldName& old : old_names())
-    out += old.now.empty()
-               ? fmt::format("| `{}` | none; remove it |\n", old.key)
-               : fmt::format("| `{}` | `{}` |\n", old.key, fmt::join(old.now, "` and `"));
-  return out;
-}
-
 }  // namespace
 
 std::string reference() {
@@ -117,7 +99,7 @@ std::string reference() {
   MeterSettings meter;
   return fmt::format(kPage, describe_sections(), describe(host_table(host, host_power)),
                      describe_wake_methods(), describe(rule_table(rule)),
-                     describe(meter_table(meter)), describe_old_names());
+                     describe(meter_table(meter)));
 }
 
 }  // namespace drivers::config

@@ -84,12 +84,6 @@ struct Setting {
 };
 using Table = std::vector<Setting>;
 
-/// A key of an earlier version. It is accepted with a warning.
-struct OldName {
-  std::string key;
-  std::vector<std::string> now;  ///< the settings that get its value; empty: it is internal now
-};
-
 template <class Enum>
 Choice choice_of(Enum& value) {
   Choice out;

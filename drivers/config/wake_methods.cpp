@@ -98,10 +98,7 @@ std::string unknown_kind(const std::string& kind) {
 void read_way_settings(Reader& reader, const std::string& label, const YAML::Node& node,
                        WakeMethodSettings& way) {
   const Table table = wake_method_table(way);
-  std::vector<OldName> old;
-  if (std::ranges::count(table, std::string{"timeout"}, &Setting::key) > 0)
-    old.push_back({"limit", {"timeout"}});
-  reader.map(node, {table, label, "", {}, old});
+  reader.map(node, {table, label, "", {}});
   for (const std::string& key : required_keys(way))
     if (!reader.places().contains(label + key))
       reader.fault(node.Mark(), label + key,

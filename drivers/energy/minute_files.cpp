@@ -29,7 +29,6 @@ namespace {
 
 constexpr std::int64_t kMsPerSecond = 1'000;
 constexpr std::string_view kEnd = ".csv";
-constexpr std::size_t kOldColumns = actors::kCauses + 4;  // the oldest files have only these
 
 // Lists the columns, for both writing and reading. Energy is in joules, times are in milliseconds.
 template <class Out, class Any>
@@ -84,8 +83,7 @@ class Fields {
     good_ = good_ && value;
     return good_ ? *value : 0;
   }
-  bool at_end() const { return rest_.empty(); }
-  bool good() const { return good_ && at_end(); }
+  bool good() const { return good_ && rest_.empty(); }
 
  private:
   std::string_view rest_;
@@ -97,10 +95,7 @@ std::optional<EnergyEntry> minute_of(std::string_view line) {
   EnergyEntry out;
   out.at = reactor::Duration{fields.number() * kMsPerSecond};
   out.name = fields.text();
-  std::size_t column = 0;
-  columns(out.joules, [&](const std::string&, std::int64_t& value) {
-    value = ++column > kOldColumns && fields.at_end() ? 0 : fields.number();
-  });
+  columns(out.joules, [&](const std::string&, std::int64_t& value) { value = fields.number(); });
   return fields.good() ? std::optional{out} : std::nullopt;
 }
 

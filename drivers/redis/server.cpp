@@ -274,11 +274,10 @@ void Server::set_up() {
   check_pid(*admin_, process_.pid(), then([this, last] { configure(last); }));
 }
 
-// An adopted server may have another pool's name, or a port that an older nemuri has opened.
+// An adopted server may have another pool's name.
 void Server::configure(Done<Unit> done) {
   admin_->command(
       {"ACL", "SETUSER", settings_.user, "resetkeys", "~" + Keys{settings_.pool}.prefix() + "*"});
-  admin_->command({"CONFIG", "SET", "tls-port", "0"});
   admin_->command({"CONFIG", "SET", "maxmemory", std::to_string(settings_.most_bytes)},
                   [done = std::move(done)](const Result<Value>& reply) {
                     reply.ok() ? done(Unit{}) : done(reply.error());

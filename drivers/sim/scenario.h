@@ -242,7 +242,6 @@ struct Scenario {
   std::vector<ManualAction> deeds;  ///< virsh commands of people and tools, not of nemuri
   Baseline baseline = Baseline::same_hosts;
   std::vector<PaperFigure> paper;
-  config::Faults warnings{};  ///< about old names in `conf`
 };
 
 /// Sets one value of the file, even if the file does not contain it. Examples of keys:

@@ -56,16 +56,16 @@ class Usage(unittest.TestCase):
         alone = nemuri("vm")
         self.assertEqual((alone.returncode, alone.stderr), (2, nemuri("vm", "help").stdout))
 
-    def test_nouns_and_old_spellings_lead_to_the_same_command(self):
-        for words, command in (("vm start", "start"), ("host maintenance", "maintenance"), ("vm destroy", "stop"),
-                               ("host ready", "maintenance"), ("host explain", "explain"), ("explain vm", "explain")):
+    def test_nouns_lead_to_the_same_command(self):
+        for words, command in (("vm start", "start"), ("host maintenance", "maintenance"),
+                               ("host explain", "explain"), ("explain vm", "explain")):
             self.assertIn(f"nemuri {command}: cannot connect to /nonexistent",
                           nemuri("--socket", "/nonexistent", *words.split(), "status").stderr)
         self.assertEqual(nemuri("help", "vm", "start").stdout, nemuri("start", "--help").stdout)
 
     def test_a_typo_gets_a_suggestion(self):
         for words, meant in (("stauts", "nemuri status"), ("help enrgy", "nemuri energy"), ("vm strat a", "nemuri vm start"),
-                             ("pool puase", "nemuri pool pause"), ("tset", "nemuri power test"),
+                             ("pool puase", "nemuri pool pause"), ("tset", "nemuri power test"), ("pause", "nemuri pool pause"),
                              ("status --jsno", "--json"), ("migrate --no-wiat", "--no-wait"), ("--verison", "--version")):
             done = nemuri(*words.split())
             self.assertEqual(done.returncode, 2)
@@ -85,12 +85,6 @@ class Usage(unittest.TestCase):
         settings = {one["key"]: one for one in json.loads(nemuri("settings", "--json").stdout)["settings"]}
         self.assertEqual(settings["window"]["default"], "10s")
         self.assertIn("hosts[].wake[].wol.mac", settings)
-
-    def test_pause_and_resume_without_pool_still_run_and_give_a_hint(self):
-        for word in ("pause", "resume"):
-            done = nemuri(word, "--socket", "/nonexistent")
-            self.assertEqual(done.returncode, 1)
-            self.assertRegex(done.stderr, f"(?s)is now `nemuri pool {word}`.*/nonexistent")
 
     def test_replay_skips_the_entries_of_an_earlier_version(self):
         with open(os.path.join(os.path.dirname(__file__), "../fuzz/corpus/journal/turns"), encoding="utf-8") as new, \
@@ -295,11 +289,11 @@ class Controller(WithController):
         day = time.strftime("%Y-%m-%d", time.gmtime(now))
         with open(f"{self.state}/energy/{day}.csv", "w", encoding="utf-8") as out:
             out.write("names of the columns\n"
-                      f"{now},wh1,3600000,3600000,0,0,0,0,7200000,7200000,60000,0\n"
-                      f"{now},s1,0,0,36000,0,0,0,3600000,36000,60000,0\n")
+                      f"{now},wh1,3600000,3600000,0,0,0,0,7200000,7200000,60000,0,0,0\n"
+                      f"{now},s1,0,0,36000,0,0,0,3600000,36000,60000,0,0,0\n")
         with open(f"{self.state}/energy/vms/{day}.csv", "w", encoding="utf-8") as out:
-            out.write("names of the columns\n" + f"{now},web 1,36000,0,0,0,0,0,0,0,0,0\n"
-                      f"{now},db,108000,0,0,0,0,0,0,0,0,0\n")
+            out.write("names of the columns\n" + f"{now},web 1,36000,0,0,0,0,0,0,0,0,0,0,0\n"
+                      f"{now},db,108000,0,0,0,0,0,0,0,0,0,0,0\n")
         self.assertRegex(nemuri("energy", "--config", self.config, "--by", "vm").stdout,
                          r"^db +30.0 Wh +75 %.*\n\"web 1\" +10.0 Wh +25 %.*\nThe current hour.*\n.* 100 % is estimated.\n$")
         shown = nemuri("energy", "--config", self.config).stdout
@@ -320,7 +314,7 @@ class Controller(WithController):
         with open(f"{self.state}/energy/{time.strftime('%Y-%m-%d', time.gmtime(now))}.csv", "w", encoding="utf-8") as out:
             out.write("names of the columns\n")
             for busy_ms in range(6000, 60001, 6000):  # 50 W, and 100 W more under full load
-                out.write(f"{now},s1,{busy_ms // 10},3000,0,0,0,0,0,0,60000,60000,{busy_ms}\n")
+                out.write(f"{now},s1,{busy_ms // 10},3000,0,0,0,0,0,0,60000,60000,{busy_ms},0\n")
         line = json.loads(nemuri("calibrate", "s1", "--json", "--config", self.config).stdout)
         self.assertEqual((round(line["idle_w"]), round(line["full_w"])), (50, 150))
 
@@ -416,17 +410,6 @@ class Controller(WithController):
         self.assertEqual(nemuri("pool", "resume", "--socket", self.socket).returncode, 0)
         self.until(lambda: self.status()["state"] == "leading")
 
-    def test_the_pause_file_of_an_earlier_version_moves_into_redis(self):
-        self.end(self.start())  # Redis now says that there is no pause, as after a downgrade
-        with open(f"{self.state}/pause", "w", encoding="utf-8") as out:
-            out.write("until resumed")
-        for _ in range(2):
-            process = self.start(leads=False)
-            self.until(lambda: self.status()["state"] == "paused")
-            self.assertEqual(nemuri("pause", "--for", "1ms", "--socket", self.socket).returncode, 0)  # shortens nothing
-            self.assertFalse(os.path.exists(f"{self.state}/pause"))
-            self.end(process)
-
     def test_it_raises_a_low_limit_of_open_files(self):
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)
         self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
@@ -459,15 +442,6 @@ class Controller(WithController):
         self.until(lambda: "read again" in self.log())
         self.assertIn("window: 10s -> 20s", self.log())
         self.assertTrue(any("window: 10s -> 20s" in line for line in self.tail().stdout))
-
-    def test_an_old_name_gets_a_warning_in_the_check_at_the_start_and_at_a_reload(self):
-        self.write(CONF + "start_patience: 5s\n")
-        warning = "conf.yaml:8:1: start_patience: is an old name; write startup_timeout"
-        checked = nemuri("run", "--check", "--config", self.config)
-        self.assertEqual(checked.returncode, 0)
-        self.assertIn(warning, checked.stderr)
-        self.start().send_signal(signal.SIGHUP)
-        self.until(lambda: self.log().count(warning) == 2)
 
     def test_a_reload_says_that_a_dry_run_needs_a_restart(self):
         process = self.start()

@@ -60,14 +60,4 @@ TEST_CASE("energy files: damaged lines are skipped and counted") {
   CHECK(sum == 12);
 }
 
-TEST_CASE("energy files: a line of an older version has one column less") {
-  const TempFolder folder;
-  const MinuteFiles files{folder.file("energy")};
-  REQUIRE(files.append({minute(kNewYear, "a", 4)}).ok());
-  std::ofstream{folder.file("energy/2026-01-01.csv"), std::ios::app}
-      << "1767225660,a,0,8,0,0,0,0,16,8,60000,60000\n";
-  CHECK(files.read(kNewYear, [](const EnergyEntry&) {}) == 0);
-  CHECK(sum_since(files, kNewYear) == 12);
-}
-
 }  // namespace

@@ -77,19 +77,12 @@ TEST_CASE("own server: our run is killed: the next one adopts the server, with i
   Loop loop;
   ServerSettings settings = state.settings();
   settings.pool = "renamed";
-  const std::string pem = state.path() + kCertificate;  // older versions let Redis listen itself
-  REQUIRE(own_certificate(pem).ok());
-  REQUIRE(ask_once(state.controller(),
-                   {"CONFIG", "SET", "tls-auth-clients", "no", "tls-cert-file", pem, "tls-key-file",
-                    pem, "bind", "127.0.0.1", "tls-port", std::to_string(free_port())})
-              .ok());
   Server server{loop, settings};
   REQUIRE(started(loop, server).ok());
   CHECK(server.adopted());
   CHECK(server.pid() == pid);
   Connection connection{loop, state.controller(), {}, 1};
   CHECK(ask(loop, connection, hset(Keys{"renamed"}, "h9")).ok());
-  CHECK(ask(loop, connection, {"CONFIG", "GET", "tls-port"}).value().items.at(1).text == "0");
 
   ::kill(pid, SIGKILL);  // an adopted one is started again too
   REQUIRE(run_until(loop, [&] { return server.pid() != 0 && server.pid() != pid; }));

@@ -206,8 +206,8 @@ class PageOfARealPool(unittest.TestCase):
             new = not os.path.exists(path)
             with open(path, 'a', encoding='utf-8') as out:
                 out.write(('names of the columns\n' if new else '') +
-                          f'{minute},srv1,1200,3000,0,0,0,0,4200,4200,60000,60000\n'
-                          f'{minute},srv2,0,0,300,0,0,0,3000,300,60000,0\n')
+                          f'{minute},srv1,1200,3000,0,0,0,0,4200,4200,60000,60000,0,0\n'
+                          f'{minute},srv2,0,0,300,0,0,0,3000,300,60000,0,0,0\n')
         page = folder.name + '/report.html'
         subprocess.run([os.environ['NEMURI'], 'report', '--state-dir', folder.name, '--since', '3h', '--out', page],
                        check=True, stdout=subprocess.DEVNULL)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <map>
 #include <string_view>
 
 #include "tools/command_line/help.h"
@@ -69,25 +68,6 @@ bool take_help(const CLI::App& app, Words& words) {
   return true;
 }
 
-/// Turns `host ready h1` into `maintenance --end h1`, and so on.
-void replace_old_spelling(Words& words) {
-  if (words.size() > 2 && words[0] == "join") words.insert(words.begin() + 2, "--address");
-  const std::map<Words, Words> spellings{{{"vm", "destroy"}, {"stop", "--now"}},
-                                         {{"host", "ready"}, {"maintenance", "--end"}},
-                                         {{"join"}, {"host", "add"}},
-                                         {{"version"}, {"--version"}},
-                                         {{"pause"}, {"pool", "pause"}},
-                                         {{"resume"}, {"pool", "resume"}}};
-  for (const auto& [old, now] : spellings) {
-    if (std::ranges::mismatch(old, words).in1 != old.end()) continue;
-    if (now[0] == "pool")
-      std::fprintf(stderr, "nemuri: this command is now `nemuri pool %s`\n", now[1].c_str());
-    words.insert(words.erase(words.begin(), words.begin() + std::ssize(old)), now.begin(),
-                 now.end());
-    return;
-  }
-}
-
 /// Turns `vm start web1` into `start web1`, and `explain host h1` into `explain h1`.
 void drop_noun(const CLI::App& app, Words& words) {
   const auto is_noun = [](const std::string& word) { return word == "vm" || word == "host"; };
@@ -125,7 +105,7 @@ int parse(CLI::App& app, const CLI::App& command, const Words& words, const int&
 int run_words(CLI::App& app, Words words, const int& exit_code) {
   const Words pool = take_pool_options(words);
   const bool helps = take_help(app, words);
-  replace_old_spelling(words);
+  if (words == Words{"version"}) words = {"--version"};
   drop_noun(app, words);
   const auto [command, rest] = find_command(app, words);
   const bool has_more = rest != words.end();

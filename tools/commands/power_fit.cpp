@@ -16,8 +16,7 @@ constexpr double kLeastSpread = 0.05;  // standard deviation of the load
 
 }  // namespace
 
-// An awake host always uses some CPU. So a minute without CPU means that the host slept, or that an
-// older version of nemuri wrote the record.
+// An awake host always uses some CPU. So a minute without CPU means that the host slept.
 void PowerFit::add(const Joules& minute) {
   if (minute.metered_ms == 0 || minute.covered_ms == 0) return;
   const auto ms = static_cast<double>(minute.covered_ms);

@@ -6,7 +6,6 @@
 #include <set>
 #include <utility>
 
-#include "actors/controller/tables.h"
 #include "actors/pool/doubt.h"
 #include "actors/pool/shut_off.h"
 #include "actors/ports/json.h"
@@ -14,11 +13,8 @@
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
 #include "actors/views/status.h"
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/commands/line_text.h"
-#include "tools/commands/wall_clock.h"
 
 namespace commands {
 
@@ -62,15 +58,11 @@ bool lasts_longer(const actors::HostRecord& record, std::optional<reactor::Insta
 }  // namespace
 
 Requests::Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-                   const actors::EnergyBooks& books, std::function<void(Json&)> complete_status,
-                   std::string pause_file)
+                   const actors::EnergyBooks& books, std::function<void(Json&)> complete_status)
     : loop_(loop),
       controller_(controller),
       books_(books),
-      complete_status_(std::move(complete_status)),
-      pause_file_(std::move(pause_file)) {
-  continue_pause();
-}
+      complete_status_(std::move(complete_status)) {}
 
 std::string Requests::answer(const std::string& text, bool may_act) {
   changed_ = false;
@@ -250,20 +242,10 @@ Requests::Answer Requests::pause(const Request& request) {
   const bool shortens =
       on && known && known->on && known->until.value_or(never) > until.value_or(never);
   if (!shortens) controller_.command(input::PauseAsked{on, until});
-  std::remove(pause_file_.c_str());
   Json out{{"type", "pause"}, {"was_on", known && known->on}, {"longer", shortens}};
   if (const auto end = shortens ? known->until : until)
     out["ends_in_ms"] = (*end - loop_.now()).count();
   return out;
-}
-
-// Continues the pause of an earlier version. The next pause or resume deletes its file.
-void Requests::continue_pause() {
-  const auto text = drivers::redis::read_small_file(pause_file_);
-  if (!text.ok()) return drivers::log::error("{}", text.error().detail);
-  const reactor::Instant now = loop_.now();
-  const auto old = actors::tables::pause(text.value(), now, wall_clock() - now.time_since_epoch());
-  if (old.on) controller_.command(old);
 }
 
 }  // namespace commands

@@ -11,11 +11,9 @@ namespace commands {
 
 class Requests {
  public:
-  /// `complete_status`: adds what the controller's core does not know. `pause_file`: where earlier
-  /// versions saved the pause.
+  /// `complete_status`: adds what the controller's core does not know.
   Requests(const reactor::Scheduler& loop, actors::Controller& controller,
-           const actors::EnergyBooks& books, std::function<void(actors::Json&)> complete_status,
-           std::string pause_file);
+           const actors::EnergyBooks& books, std::function<void(actors::Json&)> complete_status);
 
   /// Takes and returns a line of JSON. `may_act`: the client may change something.
   std::string answer(const std::string& text, bool may_act);
@@ -37,13 +35,11 @@ class Requests {
   Answer start(const Request& request);
   Answer stop(const Request& request);
   Answer pause(const Request& request);
-  void continue_pause();
 
   const reactor::Scheduler& loop_;
   actors::Controller& controller_;
   const actors::EnergyBooks& books_;
   std::function<void(actors::Json&)> complete_status_;
-  std::string pause_file_;
   bool changed_ = false;
 };
 

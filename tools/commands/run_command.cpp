@@ -166,8 +166,6 @@ int run_real(const RunOptions& options) {
   if (!config && !options.check) raise_down_for_faults(options.config);
   if (!config) return kBadUsage;
   if (options.dry_run) config->settings.dry_run = true;
-  for (const auto& warning : config->warnings)
-    drivers::log::warn("{}", to_text(warning, options.config));
   if (options.check) return check(options.config, *config);
   for (const std::string& fault : keep_unwakeable_awake(*config))
     drivers::log::warn("{}", fault);
@@ -181,8 +179,6 @@ int run_real(const RunOptions& options) {
 int run_simulated(const RunOptions& options) {
   const auto scenario = load_simulation(options);
   if (!scenario) return kBadUsage;
-  for (const auto& warning : scenario->warnings)
-    drivers::log::warn("{}", to_text(warning, options.simulate));
   const auto folder = StateFolder::open(options.state_dir);
   if (!folder.ok()) return fail("run", folder.error().detail);
   Loaded config;

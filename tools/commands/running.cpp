@@ -69,14 +69,11 @@ Running::Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts&
       dry_run_(loop, config_.drivers, controller_, [this](const auto& line) { publish(line); }),
       page_(loop, node.web_address(), controller_, energy_, dry_run_, node.peers(),
             !options_.simulate.empty()),
-      requests_(
-          loop, controller_, energy_.books(),
-          [this](actors::Json& status) {
-            status.update(node_.peers().view());
-            for (const actors::Json& vm : recover_.unrecovered())
-              status["shut_off"].push_back(vm);
-          },
-          config_.drivers.state_dir + "/pause") {
+      requests_(loop, controller_, energy_.books(), [this](actors::Json& status) {
+        status.update(node_.peers().view());
+        for (const actors::Json& vm : recover_.unrecovered())
+          status["shut_off"].push_back(vm);
+      }) {
   relay_.set(&controller_, &controller_);
   if (!config_.drivers.redis.listen.empty())
     enrolment_.emplace(loop, node.parts().redis, config_, [this] { reload(); });
@@ -196,8 +193,6 @@ void Running::take(Loaded config) {
     if (change.needs_restart) said += " (takes effect at the next start)";
   }
   if (said.empty()) said = "nothing changed";
-  if (!config.warnings.empty())
-    said += "; " + actors::clean(to_text(config.warnings, options_.config, "; "), kLongestFaults);
   config.settings.pool = config_.settings.pool;
   config.settings.dry_run = config_.settings.dry_run;
   config.settings.cloud = config_.settings.cloud;

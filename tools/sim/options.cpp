@@ -143,8 +143,6 @@ std::variant<Scenario, BadUsage> load(const SimOptions& options) {
   const std::string file = scenario_file(options.scenario);
   auto loaded = drivers::sim::load_scenario(file, std::get<Overrides>(overrides));
   if (auto* scenario = std::get_if<Scenario>(&loaded)) {
-    for (const auto& warning : scenario->warnings)
-      fmt::print(stderr, "{}\n", to_text(warning, file));
     scenario->name = scenario_name(options.scenario);
     return std::move(*scenario);
   }

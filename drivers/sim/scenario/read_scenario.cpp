@@ -1,6 +1,6 @@
 
-#include "drivers/config/old_names.h"
 #include "drivers/config/rules.h"
+#include "drivers/config/table.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/overrides.h"
 #include "drivers/sim/scenario/reading.h"
@@ -25,8 +25,7 @@ void read_conf(Reading& in, const YAML::Node& node) {
   if (!node.IsMap())
     return in.reader.fault(node.Mark(), "conf", "is not a section; expected settings of conf.yaml");
   config::Loaded conf{in.out.settings, {}};
-  config::read_settings(in.reader, node, "conf.", {"rules"}, conf);
-  in.out.warnings = in.reader.warnings();
+  in.reader.map(node, {config::settings_table(conf), "conf.", "", {"rules"}});
   in.out.settings = conf.settings;
 }
 

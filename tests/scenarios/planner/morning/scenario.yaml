@@ -4,7 +4,7 @@
 # Limits: lost_cpu_s <= 16400, hosts_on_mean <= 2.75
 length: 2h
 conf:
-  power: {suspend_deadline: 2m, wake_each: 8m, wake_deadline: 10m}
+  power: {suspend_timeout: 2m, wake_method_timeout: 8m, wake_timeout: 10m}
 link: {bandwidth_mb_s: 1250, usable: 80%}
 hosts:
   - {name: "h{n}", count: 5, cores: 16, memory: 384GiB, verify: command, watts: {idle: 100W, full: 250W, asleep: 5W}, suspend_takes: 30s, resume_takes: 240s}
