@@ -68,7 +68,6 @@ find_modules(SYSTEMD libsystemd)
 find_modules(PUGIXML pugixml)
 find_modules(CURL libcurl)
 find_modules(MICROHTTPD libmicrohttpd)
-find_modules(OPENIPMI OpenIPMI)
 find_path(DYGRAPHS dygraph.min.js PATHS /usr/share/javascript/dygraphs NO_DEFAULT_PATH)
 find_file(DYGRAPHS_LICENCE copyright PATHS /usr/share/doc/libjs-dygraphs NO_DEFAULT_PATH)
 if(NOT DYGRAPHS OR NOT DYGRAPHS_LICENCE)
@@ -154,8 +153,7 @@ include(drivers/web/embed_page.cmake)
 embed_page(drivers_web drivers::web ${CMAKE_SOURCE_DIR}/drivers/web/page/page.html page.js)
 nemuri_library(drivers_http drivers/http reactor PkgConfig::CURL)
 nemuri_library(drivers_openstack drivers/openstack actors drivers_http yaml-cpp)
-nemuri_library(drivers_power drivers/power actors drivers_process drivers_http PkgConfig::PUGIXML
-               PkgConfig::OPENIPMI)
+nemuri_library(drivers_power drivers/power actors drivers_process drivers_http PkgConfig::PUGIXML)
 nemuri_library(drivers_agent drivers/agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
 # With -O2, g++ takes the copy of a Result that holds an Error for a read of its unset value.

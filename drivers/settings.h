@@ -79,7 +79,7 @@ struct IpmiSettings {
   std::string address;  ///< of the BMC; a name is looked up each time
   std::int64_t port = 623;
   std::string user, password_file;
-  std::int64_t cipher_suite = 3;  ///< 3 or 17; suite 17 needs the program `ipmitool`
+  std::int64_t cipher_suite = 3;  ///< 3 or 17
   reactor::Duration limit{5'000};
 };
 

@@ -34,6 +34,7 @@ function(nemuri_tests name)  # NAME [SUITE suite] LIBRARY...
   compile_quickly(${name}_tests)
   if(ARG_SUITE)
     add_dependencies(long_tests ${name}_tests)
+    set_target_properties(${name}_tests PROPERTIES EXCLUDE_FROM_ALL ON)  # it may need more packages
   else()
     add_dependencies(tests ${name}_tests)
     set(ARG_SUITE short)
@@ -65,7 +66,7 @@ nemuri_tests(energy drivers_energy)
 nemuri_tests(power SUITE power drivers_power)
 target_sources(power_tests PRIVATE power/ipmi_sim/sim_bmc.cpp)
 # Loaded by ipmi_sim, which has no sanitizer.
-add_library(bmc_commands MODULE power/ipmi_sim/more_commands.cpp)
+add_library(bmc_commands MODULE EXCLUDE_FROM_ALL power/ipmi_sim/more_commands.cpp)
 target_link_options(bmc_commands PRIVATE -fno-sanitize=all)
 target_compile_options(bmc_commands PRIVATE -fno-sanitize=all)
 add_dependencies(power_tests bmc_commands)

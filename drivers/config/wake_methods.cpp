@@ -44,7 +44,7 @@ Table table_of(IpmiSettings& way) {
           {"port", port(way.port), "UDP port."},
           {"user", Text{&way.user, bad_ipmi_user}, "A user with the privilege OPERATOR."},
           {"password_file", Text{&way.password_file, bad_secret}, "Secret of up to 20 bytes."},
-          {"cipher_suite", suite(way.cipher_suite), "17 needs the program `ipmitool`."},
+          {"cipher_suite", suite(way.cipher_suite), "Newer BMCs may take only 17."},
           {"timeout", limit(way.limit), "Timeout of one request."}};
 }
 

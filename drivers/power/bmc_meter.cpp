@@ -21,9 +21,10 @@ class BmcSource final : public MeterSource {
   void ask() override {
     if (loop_.now() < not_before_) return;
     not_before_ = reactor::Instant::max();
-    bmc_->measure([this](const reactor::Result<Milliwatts>& reading) {
+    const reactor::Instant next = loop_.now() + bmc_->min_measure_interval();
+    bmc_->measure([this, next](const reactor::Result<Milliwatts>& reading) {
       pause_ = reading.ok() ? reactor::Duration{} : pause_after(reading.error());
-      not_before_ = loop_.now() + pause_;
+      not_before_ = std::max(next, loop_.now() + pause_);
       tell_(host_, reading);
     });
   }

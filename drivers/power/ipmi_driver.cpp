@@ -1,11 +1,14 @@
 #include "drivers/power/ipmi_driver.h"
 
-#include <utility>
+#include <fmt/format.h>
+
+#include <sstream>
 
 #include "drivers/power/secret.h"
 
 namespace drivers::power {
 
+using namespace std::chrono_literals;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;
@@ -13,12 +16,68 @@ using reactor::Unit;
 
 namespace {
 
-Error refusal_of(std::uint8_t code) {
-  return {Errc::refused,
-          "the BMC refused it, completion code " + std::to_string(code) + " (IPMI 2.0 §5.2)"};
+/// A failed login, by a text that `ipmitool -v` prints. The first match counts.
+struct LoginFailure {
+  std::string_view printed;
+  Errc code;
+  const char* advice;
+};
+constexpr auto kLoginFailures = std::to_array<LoginFailure>(
+    {{"Address lookup", Errc::unreachable, "cannot resolve this name"},
+     {"insufficient resources", Errc::unreachable, "the BMC has no free session"},
+     {"HMAC is invalid", Errc::refused, "login failed; check user and password_file"},
+     {"indicates an error", Errc::refused,
+      "the BMC does not let this user in; it has to exist, with privilege OPERATOR or more"},
+     {"is not what we requested 0x", Errc::refused,
+      "the BMC answers with another cipher suite, so it may be a false one; check the address"},
+     {"Error in open session response", Errc::refused,
+      "the BMC does not take this cipher suite; try cipher_suite: 17, or 3"},
+     {"does not support IPMI v2", Errc::refused, "the BMC does not speak IPMI 2.0 (RMCP+)"}});
+
+// Every user can see the arguments, so ipmitool reads the password from its file. Without -v, it
+// prints the same for a wrong password and for a silent BMC.
+std::vector<std::string> ipmitool_command(const IpmiSettings& bmc, const std::string& secret) {
+  const std::vector<std::pair<std::string, std::string>> options{
+      {"-I", "lanplus"},
+      {"-C", std::to_string(bmc.cipher_suite)},
+      {"-H", bmc.address},
+      {"-p", std::to_string(bmc.port)},
+      {"-U", bmc.user},
+      {"-f", secret},
+      {"-L", "OPERATOR"},
+      {"-N", std::to_string(std::max<std::int64_t>(1, bmc.limit / 2s))},  // seconds for one packet
+      {"-R", "2"}};                                                       // tries
+  std::vector<std::string> out{"ipmitool", "-v"};
+  for (const auto& [option, value] : options)
+    out.insert(out.end(), {option, value});
+  out.emplace_back("raw");
+  return out;
+}
+
+Result<std::string> ipmi_password_file(const std::string& source) {
+  constexpr std::size_t kMaxBytes = 20;
+  if (const auto password = read_secret(source);
+      password.ok() && password.value().size() > kMaxBytes)
+    return Error{Errc::refused,
+                 "the password in " + source + " is too long; IPMI 2.0 takes at most 20 bytes"};
+  return secret_file(source);
+}
+
+// BMCs use many other codes while the host is off.
+bool never_measures(std::uint8_t code) {
+  constexpr std::uint8_t kUnknownCommand = 0xc1, kNoPrivilege = 0xd4, kDisabled = 0xd6;
+  return code == kUnknownCommand || code == kNoPrivilege || code == kDisabled;
 }
 
 }  // namespace
+
+std::vector<std::uint8_t> bytes_of(const std::string& raw_answer) {
+  std::vector<std::uint8_t> out;
+  std::istringstream words{raw_answer};
+  for (unsigned byte = 0; words >> std::hex >> byte && byte <= UINT8_MAX;)
+    out.push_back(static_cast<std::uint8_t>(byte));
+  return out;
+}
 
 // IPMI 2.0 table 20-7.
 std::optional<Power> power_of_acpi(std::uint8_t system_state) {
@@ -54,136 +113,91 @@ std::optional<Milliwatts> reading_of_dcmi(std::span<const std::uint8_t> answer) 
   return watts > 0 ? std::optional{Milliwatts{watts * kMwPerWatt}} : std::nullopt;
 }
 
-// BMCs use many other codes while the host is off. Source: IPMI 2.0 table 5-2.
-bool never_measures(std::uint8_t code) {
-  constexpr std::uint8_t kUnknownCommand = 0xc1, kNoPrivilege = 0xd4, kDisabled = 0xd6;
-  return code == kUnknownCommand || code == kNoPrivilege || code == kDisabled;
-}
-
-IpmiDriver::IpmiDriver(reactor::Loop& loop, IpmiLibrary& library, IpmiSettings settings)
-    : loop_(loop),
-      library_(library),
-      settings_(std::move(settings)),
-      begin_(loop, [this] { look_up(); }),
-      deadline_(loop, [this] {
-        fail({Errc::unreachable, "no answer within " + std::to_string(settings_.limit.count()) +
-                                     " ms; is that its address, and has it IPMI over LAN?"});
-      }) {}
-
 // Some BMCs refuse "power up" for a host that is on. So the power state decides after a refusal.
 void IpmiDriver::wake(Done<Unit> done) {
-  begin(IpmiRequest::power_up, [this, done = std::move(done)](const Outcome& outcome) {
-    if (outcome.ok() && (!refusal_ || outcome.value().power == Power::on)) return done(Unit{});
-    done(refusal_ ? named(*refusal_) : outcome.error());
+  const auto chassis_power_up = {0x00, 0x02, 0x01};
+  request(chassis_power_up, Errc::outcome_unknown, [this, done](const Result<Reply>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    if (reply.value().code == 0) return done(Unit{});
+    read([done, refused = refusal(reply.value())](const Result<Power>& power) {
+      power.ok() && power.value() == Power::on ? done(Unit{}) : done(refused);
+    });
   });
 }
 
 void IpmiDriver::read(Done<Power> done) {
-  begin(IpmiRequest::acpi_power_state, [done = std::move(done)](const Outcome& outcome) {
-    if (outcome.ok()) return done(outcome.value().power);
-    done(outcome.error());
+  const auto get_acpi_power_state = {0x06, 0x07};
+  request(get_acpi_power_state, Errc::unreachable, [this, done](const Result<Reply>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    const auto& data = reply.value().data;
+    const auto power = data.empty() ? std::nullopt : power_of_acpi(data.front());
+    power ? done(*power) : read_chassis(done);
+  });
+}
+
+void IpmiDriver::read_chassis(const Done<Power>& done) {
+  const auto get_chassis_status = {0x00, 0x01};
+  request(get_chassis_status, Errc::unreachable, [this, done](const Result<Reply>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    if (reply.value().code != 0) return done(refusal(reply.value()));
+    if (reply.value().data.empty())
+      return done(error(Errc::malformed, "an answer without a state"));
+    done((reply.value().data.front() & 1U) != 0 ? Power::on : Power::off);
   });
 }
 
 void IpmiDriver::measure(Done<Milliwatts> done) {
-  begin(IpmiRequest::power_reading, [done = std::move(done)](const Outcome& outcome) {
-    if (outcome.ok()) return done(outcome.value().reading);
-    done(outcome.error());
+  const auto get_power_reading = {0x2c, 0x02, 0xdc, 0x01, 0x00, 0x00};
+  request(get_power_reading, Errc::unreachable, [this, done](const Result<Reply>& reply) {
+    if (!reply.ok()) return done(reply.error());
+    if (const auto reading = reading_of_dcmi(reply.value().data)) return done(*reading);
+    done(never_measures(reply.value().code) ? refusal(reply.value()) : error(Errc::busy, kNoWatts));
   });
 }
 
-void IpmiDriver::begin(IpmiRequest request, Done<Answer> done) {
-  request_ = request;
-  done_ = std::move(done);
-  sent_ = false;
-  refusal_.reset();
-  deadline_.start(settings_.limit);
-  if (session_) return ask(request);
-  begin_.start({});
-}
-
-void IpmiDriver::look_up() {
-  auto password = read_secret(settings_.password_file);
-  if (!password.ok()) return fail(password.error());
-  password_ = std::move(password).value();
-  if (password_.size() > kLongestIpmiPassword)
-    return fail({Errc::refused, "the password in " + settings_.password_file +
-                                    " is too long; IPMI 2.0 takes at most 20 bytes"});
-  if (reactor::is_address(settings_.address)) return log_in(settings_.address);
-  const auto begun = resolver_.emplace(loop_).look_up(
-      settings_.address, [this](const Result<std::string>& address) {
-        if (!address.ok()) return fail({Errc::unreachable, address.error().detail});
-        log_in(address.value());
-      });
-  if (!begun.ok()) fail({Errc::refused, begun.error().detail});
-}
-
-void IpmiDriver::log_in(const std::string& address) {
-  const IpmiTarget target{.address = address,
-                          .port = settings_.port,
-                          .user = settings_.user,
-                          .password = std::exchange(password_, {})};
-  session_.emplace(loop_, library_).open(target, [this](const Result<Unit>& opened) {
-    if (!opened.ok()) return fail(opened.error());
-    ask(request_);
-  });
-}
-
-void IpmiDriver::ask(IpmiRequest request) {
-  request_ = request;
-  sent_ = true;
-  session_->ask(request, [this](const Result<IpmiReply>& reply) {
-    if (!reply.ok()) return fail(reply.error());
-    replied(reply.value());
-  });
-}
-
-void IpmiDriver::replied(const IpmiReply& reply) {
-  constexpr std::uint8_t kNoState = 0x7f;
-  const bool good = reply.code == 0;
-  const std::uint8_t state = good && !reply.data.empty() ? reply.data.front() : kNoState;
-  switch (request_) {
-    case IpmiRequest::power_up:
-      if (good) return end(Answer{});
-      refusal_ = refusal_of(reply.code);
-      return ask(IpmiRequest::acpi_power_state);
-    case IpmiRequest::acpi_power_state:
-      if (const auto power = power_of_acpi(state)) return end(Answer{.power = *power});
-      return ask(IpmiRequest::chassis_status);
-    case IpmiRequest::chassis_status:
-      if (good && reply.data.empty()) return fail({Errc::malformed, "an answer without a state"});
-      if (good) return end(Answer{.power = (state & 1U) != 0 ? Power::on : Power::off});
-      break;
-    case IpmiRequest::power_reading:
-      if (const auto reading = reading_of_dcmi(reply.data); good && reading)
-        return end(Answer{.reading = *reading});
-      if (!never_measures(reply.code)) return fail({Errc::busy, kNoWatts});
-      break;
+void IpmiDriver::request(std::initializer_list<int> bytes, Errc unanswered, Done<Reply> done) {
+  const auto file = ipmi_password_file(settings_.password_file);
+  if (!file.ok()) {
+    refuse_.emplace(loop_, [done, why = error(Errc::refused, file.error().detail)] { done(why); });
+    return refuse_->start({});
   }
-  fail(refusal_of(reply.code));
+  std::vector<std::string> argv = ipmitool_command(settings_, file.value());
+  for (const int byte : bytes)
+    argv.push_back(std::to_string(byte));
+  children_.run({argv, settings_.limit},
+                [this, unanswered, done = std::move(done)](const process::ChildResult& run) {
+                  done(reply_of(run, unanswered));
+                });
 }
 
-// If a wake request was sent but not answered, the host may be waking.
-void IpmiDriver::fail(Error error) {
-  if (error.code == Errc::unreachable && sent_ && request_ == IpmiRequest::power_up)
-    error.code = Errc::outcome_unknown;
-  end(named(error));
+Result<IpmiDriver::Reply> IpmiDriver::reply_of(const process::ChildResult& run,
+                                               Errc unanswered) const {
+  constexpr std::string_view kCode = "rsp=0x";
+  const auto printed = [&](std::string_view text) { return run.err.find(text) != run.err.npos; };
+  if (run.good()) return Reply{0, bytes_of(run.out)};
+  if (!run.failure.empty())
+    return error(Errc::refused, "cannot run ipmitool (" + run.failure + "); install it");
+  if (printed(kCode)) {
+    const auto code = bytes_of(run.err.substr(run.err.find(kCode) + kCode.size(), 2));
+    if (!code.empty()) return Reply{code.front()};
+  }
+  if (printed("RAW REQ")) return error(unanswered, "no answer after the login");
+  for (const LoginFailure& failure : kLoginFailures)
+    if (printed(failure.printed)) return error(failure.code, failure.advice);
+  if (!run.timed_out) return error(Errc::unreachable, process::describe({"ipmitool"}, run));
+  return error(Errc::unreachable,
+               fmt::format("no answer within {} ms; is that its address, and has it IPMI over LAN?",
+                           settings_.limit.count()));
 }
 
-Error IpmiDriver::named(const Error& error) const {
-  return {error.code, "IPMI " + settings_.address + " port " + std::to_string(settings_.port) +
-                          ", user " + settings_.user + ": " + error.detail};
+Error IpmiDriver::error(Errc code, const std::string& what) const {
+  return {code, fmt::format("IPMI {} port {}, user {}: {}", settings_.address, settings_.port,
+                            settings_.user, what)};
 }
 
-void IpmiDriver::end(const Outcome& outcome) {
-  begin_.stop();
-  deadline_.stop();
-  password_.clear();
-  resolver_.reset();
-  const bool is_answered = outcome.ok() || outcome.error().code == Errc::busy;
-  if (!is_answered || request_ != IpmiRequest::power_reading) session_.reset();
-  const auto done = std::exchange(done_, nullptr);
-  done(outcome);
+Error IpmiDriver::refusal(const Reply& reply) const {
+  return error(Errc::refused,
+               fmt::format("the BMC refused it, completion code {} (IPMI 2.0 §5.2)", reply.code));
 }
 
 }  // namespace drivers::power

@@ -84,8 +84,9 @@ void Meters::add(const std::vector<MeterSettings>& sharing, Duration every) {
 void Meters::add_bmc(const HostId& host, const WakeMethodSettings& way, Duration every) {
   constexpr std::int64_t kAccuracyPct = 5;  // assumed: usual for the power supplies of servers
   constexpr Duration kFirstPause{30'000};
-  auto bmc = ways_.make(way, {});
+  auto bmc = make_driver(loop_, way, {});
   if (!bmc->measures()) return;
+  every = std::max(every, bmc->min_measure_interval());
   sources_.push_back(bmc_source(loop_, host.text, std::move(bmc), kFirstPause,
                                 std::bind_front(&Meters::take, this)));
   add_target(host.text, {std::string{kind_of(way)}, kAccuracyPct, every, false});

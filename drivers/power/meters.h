@@ -12,8 +12,7 @@ namespace drivers::power {
 
 class Meters final : public actors::ports::Meter {
  public:
-  Meters(reactor::Loop& loop, PowerDriverFactory& ways)
-      : loop_(loop), ways_(ways), timer_(loop, [this] { ask(); }) {}
+  explicit Meters(reactor::Loop& loop) : loop_(loop), timer_(loop, [this] { ask(); }) {}
 
   /// No meter is asked before this call, so a standby leaves the BMCs alone.
   void watch(actors::ports::MeterListener& listener) override;
@@ -37,7 +36,6 @@ class Meters final : public actors::ports::Meter {
   reactor::Result<Power> state_of(const actors::HostId& host, Milliwatts asleep_below);
 
   reactor::Loop& loop_;
-  PowerDriverFactory& ways_;
   actors::ports::MeterListener* listener_ = nullptr;
   std::map<std::string, Target> targets_;
   std::vector<std::unique_ptr<MeterSource>> sources_;

@@ -44,6 +44,8 @@ class PowerDriver {
 
   /// True if this driver can measure how much power the host uses.
   virtual bool measures() const { return false; }
+  /// The least time between two calls of measure().
+  virtual reactor::Duration min_measure_interval() const { return {}; }
   /// Call this only if measures() is true. Errors: as read(), and busy (the login works, but the
   /// BMC has no watts now, which is normal while the host is off or boots).
   virtual void measure(Done<Milliwatts> /*done*/) {  // NOLINT(performance-unnecessary-value-param)

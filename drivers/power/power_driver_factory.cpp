@@ -2,7 +2,6 @@
 
 #include "drivers/power/exec_driver.h"
 #include "drivers/power/ipmi_driver.h"
-#include "drivers/power/ipmitool_driver.h"
 #include "drivers/power/redfish_driver.h"
 
 namespace drivers::power {
@@ -11,7 +10,6 @@ namespace {
 
 struct Maker {
   reactor::Loop& loop;
-  std::unique_ptr<IpmiLibrary>& ipmi;
   reactor::Duration command_timeout;
 
   using Made = std::unique_ptr<PowerDriver>;
@@ -20,11 +18,7 @@ struct Maker {
         loop, ExecDriver::Commands{.wake = settings.argv, .read = {}}, command_timeout);
   }
   Made operator()(const IpmiSettings& settings) const {
-    constexpr std::int64_t kSuiteOfTheLibrary = 3;
-    if (settings.cipher_suite != kSuiteOfTheLibrary)
-      return std::make_unique<IpmitoolDriver>(loop, settings);
-    if (ipmi == nullptr) ipmi = std::make_unique<IpmiLibrary>(loop);
-    return std::make_unique<IpmiDriver>(loop, *ipmi, settings);
+    return std::make_unique<IpmiDriver>(loop, settings);
   }
   Made operator()(const RedfishSettings& settings) const {
     return std::make_unique<RedfishDriver>(loop, settings);
@@ -37,25 +31,22 @@ struct Maker {
 
 }  // namespace
 
-std::unique_ptr<PowerDriver> PowerDriverFactory::make(const WakeMethodSettings& way,
-                                                      reactor::Duration command_timeout) {
-  return std::visit(Maker{loop_, ipmi_, command_timeout}, way);
+std::unique_ptr<PowerDriver> make_driver(reactor::Loop& loop, const WakeMethodSettings& method,
+                                         reactor::Duration command_timeout) {
+  return std::visit(Maker{loop, command_timeout}, method);
 }
 
-HostDrivers PowerDriverFactory::make(const HostPower& host, reactor::Duration command_timeout) {
-  HostDrivers out;
-  for (const WakeMethodSettings& way : host.wake)
-    out.wake.push_back(make(way, command_timeout));
-  if (!host.power_command.empty())
-    out.reader = std::make_unique<ExecDriver>(
-        loop_, ExecDriver::Commands{.wake = {}, .read = host.power_command}, command_timeout);
-  return out;
-}
-
-PoolDrivers PowerDriverFactory::make(const WakeSettings& settings) {
+PoolDrivers make_drivers(reactor::Loop& loop, const WakeSettings& settings) {
   PoolDrivers out;
-  for (const auto& [name, host] : settings.hosts)
-    out.emplace(name, make(host, settings.command_timeout));
+  for (const auto& [name, host] : settings.hosts) {
+    HostDrivers& drivers = out[name];
+    for (const WakeMethodSettings& method : host.wake)
+      drivers.wake.push_back(make_driver(loop, method, settings.command_timeout));
+    if (!host.power_command.empty())
+      drivers.reader = std::make_unique<ExecDriver>(
+          loop, ExecDriver::Commands{.wake = {}, .read = host.power_command},
+          settings.command_timeout);
+  }
   return out;
 }
 

@@ -1,29 +1,17 @@
-// Makes drivers from their settings, and owns what they share.
+// Makes power drivers from their settings.
 #pragma once
 
 #include <memory>
 
-#include "drivers/power/ipmi_library.h"
 #include "drivers/power/waker.h"
 #include "drivers/settings.h"
 #include "reactor/loop.h"
 
 namespace drivers::power {
 
-class PowerDriverFactory {
- public:
-  /// The PowerDriverFactory must outlive the drivers that it makes.
-  explicit PowerDriverFactory(reactor::Loop& loop) : loop_(loop) {}
-
-  PoolDrivers make(const WakeSettings& settings);
-  std::unique_ptr<PowerDriver> make(const WakeMethodSettings& way,
-                                    reactor::Duration command_timeout);
-
- private:
-  HostDrivers make(const HostPower& host, reactor::Duration command_timeout);
-
-  reactor::Loop& loop_;
-  std::unique_ptr<IpmiLibrary> ipmi_;  ///< created for the first driver that needs it
-};
+/// `command_timeout` is only for the method `exec`.
+std::unique_ptr<PowerDriver> make_driver(reactor::Loop& loop, const WakeMethodSettings& method,
+                                         reactor::Duration command_timeout);
+PoolDrivers make_drivers(reactor::Loop& loop, const WakeSettings& settings);
 
 }  // namespace drivers::power

@@ -17,7 +17,6 @@
 #include "drivers/config/config.h"
 #include "drivers/local/line_client.h"
 #include "drivers/power/ipmi_driver.h"
-#include "drivers/power/ipmitool_driver.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/power/redfish.h"
 #include "drivers/power/wsman.h"

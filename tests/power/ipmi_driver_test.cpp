@@ -1,5 +1,4 @@
-// The way by IPMI against ipmi_sim, which is libOpenIPMI's own BMC, and against BMCs that are
-// broken.
+// The IPMI driver and the real ipmitool against ipmi_sim, and against BMCs that are broken.
 #include "drivers/power/ipmi_driver.h"
 
 #include <unistd.h>
@@ -20,16 +19,15 @@ using Bytes = std::vector<std::uint8_t>;
 
 struct Fixture {
   Result<Unit> wake(const drivers::IpmiSettings& settings) {
-    IpmiDriver way{running.loop, library, settings};
+    IpmiDriver way{running.loop, settings};
     return answer_of<Unit>(running, [&](auto done) { way.wake(done); });
   }
   Result<Power> read(const drivers::IpmiSettings& settings) {
-    IpmiDriver way{running.loop, library, settings};
+    IpmiDriver way{running.loop, settings};
     return answer_of<Power>(running, [&](auto done) { way.read(done); });
   }
 
   RunningLoop running;
-  IpmiLibrary library{running.loop};
 };
 
 }  // namespace
@@ -83,13 +81,13 @@ TEST_CASE("ipmi: ACPI's states: all that the table has") {
     CHECK_FALSE(power_of_acpi(unknown));
 }
 
-TEST_CASE("ipmi: power reading: again and again after one login, and a new login after a fault") {
+TEST_CASE("ipmi: power reading: missing for a while, or not supported") {
   const SimBmc bmc;
   Fixture fixture;
   Relay relay{fixture.running, bmc.port};
   drivers::IpmiSettings settings = through(relay, bmc.settings());
   settings.limit = 2s;
-  IpmiDriver way{fixture.running.loop, fixture.library, settings};
+  IpmiDriver way{fixture.running.loop, settings};
   const auto measure = [&] {
     return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
   };
@@ -103,18 +101,16 @@ TEST_CASE("ipmi: power reading: again and again after one login, and a new login
   }
   bmc.put("watts", "47\n");
   CHECK(measure().value().count == 47'000);
-  CHECK(relay.logins == 1);
+  bmc.put("watts", "-193\n");  // unknown command
+  CHECK(measure().error().code == Errc::refused);
   relay.deaf = true;
   CHECK(measure().error().code == Errc::unreachable);
-  relay.deaf = false;
-  CHECK(measure().value().count == 47'000);
-  CHECK(relay.logins == 2);
 }
 
 TEST_CASE("ipmi: power reading: none, where the BMC has no such command") {
   Fixture fixture;
   const auto measure = [&](const SimBmc& bmc) {
-    IpmiDriver way{fixture.running.loop, fixture.library, bmc.settings()};
+    IpmiDriver way{fixture.running.loop, bmc.settings()};
     return answer_of<Milliwatts>(fixture.running, [&](auto done) { way.measure(done); });
   };
   CHECK(measure(SimBmc{SimBmc::Knows::chassis_only}).error().code == Errc::refused);
@@ -200,7 +196,7 @@ TEST_CASE("ipmi: the BMC hangs: unreachable; when it goes on, the next call is a
   CHECK(fixture.wake(bmc.settings()).ok());
 }
 
-TEST_CASE("ipmi: wrong password: refused after one login, and no more while nobody asks") {
+TEST_CASE("ipmi: wrong password: refused after one login") {
   const SimBmc bmc;
   const TempFolder folder;
   Fixture fixture;
@@ -214,10 +210,6 @@ TEST_CASE("ipmi: wrong password: refused after one login, and no more while nobo
         std::string::npos);
   CHECK(result.error().detail.find("hunter2") == std::string::npos);
   CHECK(relay.logins == 1);
-  // The library left to itself logs in again after ten seconds.
-  const int datagrams = relay.datagrams;
-  fixture.running.run_for(12s);
-  CHECK(relay.datagrams == datagrams);
   CHECK(bmc.log().empty());
   private_file(folder, "secret");
   CHECK(fixture.wake(settings).ok());
@@ -261,7 +253,7 @@ TEST_CASE("ipmi: the link breaks after the login: a wake may have arrived, a rea
   CHECK(fixture.wake(settings).error().code == Errc::outcome_unknown);
 }
 
-TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told, the session is closed") {
+TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told") {
   const SimBmc bmc;
   Fixture fixture;
   Relay relay{fixture.running, bmc.port};
@@ -269,7 +261,7 @@ TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told, the sessi
     bool told = false;
     relay.datagrams = 0;
     {
-      IpmiDriver way{fixture.running.loop, fixture.library, through(relay, bmc.settings())};
+      IpmiDriver way{fixture.running.loop, through(relay, bmc.settings())};
       way.read([&](const Result<Power>&) { told = true; });
       fixture.running.until([&] { return relay.datagrams >= messages || told; });
     }
@@ -282,8 +274,8 @@ TEST_CASE("ipmi: a way goes in the middle of its call: nobody is told, the sessi
 TEST_CASE("ipmi: two ways to one BMC at once: both are answered") {
   const SimBmc bmc;
   Fixture fixture;
-  IpmiDriver first{fixture.running.loop, fixture.library, bmc.settings()};
-  IpmiDriver second{fixture.running.loop, fixture.library, bmc.settings()};
+  IpmiDriver first{fixture.running.loop, bmc.settings()};
+  IpmiDriver second{fixture.running.loop, bmc.settings()};
   int good = 0, answered = 0;
   for (IpmiDriver* way : {&first, &second})
     way->read([&](const Result<Power>& result) {
@@ -310,7 +302,7 @@ TEST_CASE("ipmi: thirty BMCs at once, and a dead one: that one holds up nobody")
     bmc->put("power", "0\n");
     drivers::IpmiSettings settings = bmc->settings();
     settings.limit = bmc == bmcs.front() ? 10s : 60s;
-    ways.push_back(std::make_unique<IpmiDriver>(fixture.running.loop, fixture.library, settings));
+    ways.push_back(std::make_unique<IpmiDriver>(fixture.running.loop, settings));
     ways.back()->wake([&](const Result<Unit>& result) {
       good += result.ok() ? 1 : 0;
       dead += result.ok() ? 0 : 1;
@@ -325,12 +317,23 @@ TEST_CASE("ipmi: thirty BMCs at once, and a dead one: that one holds up nobody")
     CHECK(bmcs[i]->power() == "1");
 }
 
-TEST_CASE("ipmi: errors of a login: what they mean and what to do") {
-  CHECK(login_error(0x02000001).code == Errc::unreachable);
-  CHECK(login_error(0x02000011).detail.find("cipher_suite: 17") != std::string::npos);
-  CHECK(login_error(0x0200000d).code == Errc::refused);
-  CHECK(login_error(0x010000c3).code == Errc::unreachable);
-  CHECK(login_error(0x01000081).code == Errc::refused);
-  CHECK(login_error(ENOENT).code == Errc::refused);
-  CHECK(login_error(ETIMEDOUT).code == Errc::unreachable);
+TEST_CASE("ipmi: the BMC lacks the cipher suite: refused, with advice") {
+  const SimBmc bmc;
+  drivers::IpmiSettings settings = bmc.settings();
+  settings.cipher_suite = 17;
+  const auto result = Fixture{}.wake(settings);
+  CHECK(result.error().code == Errc::refused);
+  CHECK(result.error().detail.find("try cipher_suite") != std::string::npos);
+}
+
+TEST_CASE("ipmi: a false BMC that offers a session without authentication is not believed") {
+  const SimBmc bmc;
+  bmc.put("power", "0\n");
+  Fixture fixture;
+  Relay relay{fixture.running, bmc.port};
+  relay.downgrades = true;
+  const auto result = fixture.read(through(relay, bmc.settings()));
+  REQUIRE_FALSE(result.ok());
+  CHECK(result.error().detail.find("it may be a false one") != std::string::npos);
+  CHECK(relay.logins == 0);
 }

@@ -1,4 +1,4 @@
-// What the tests of both ways by IPMI share.
+// Helpers for the tests of the IPMI driver.
 #pragma once
 
 #include <doctest/doctest.h>
@@ -37,9 +37,10 @@ class Relay {
   Relay& operator=(const Relay&) = delete;
 
   std::int64_t port = 0;
-  int logins = 0;     ///< RAKP messages 1, which name the user
-  int datagrams = 0;  ///< to the BMC
-  bool deaf = false;  ///< nothing gets through
+  int logins = 0;           ///< RAKP messages 1, which name the user
+  int datagrams = 0;        ///< to the BMC
+  bool deaf = false;        ///< nothing gets through
+  bool downgrades = false;  ///< the BMC seems to choose cipher suite 0
 
  private:
   static sockaddr_in loopback(std::int64_t port) {
@@ -65,7 +66,7 @@ class Relay {
     return reactor::Owned<uv_poll_t>{poll};
   }
   void pass() {
-    constexpr unsigned char kRmcpPlus = 0x06, kRakp1 = 0x12;
+    constexpr unsigned char kRmcpPlus = 0x06, kOpenSessionResponse = 0x11, kRakp1 = 0x12;
     std::array<unsigned char, 2'048> room{};
     socklen_t size = sizeof from_;
     for (ssize_t n = 0; (n = recvfrom(front_, room.data(), room.size(), 0,
@@ -74,8 +75,11 @@ class Relay {
       if (n > 5 && room[4] == kRmcpPlus && (room[5] & 0x3fU) == kRakp1) ++logins;
       if (!deaf) send_to(back_, room.data(), n, to_);
     }
-    for (ssize_t n = 0; (n = recv(back_, room.data(), room.size(), 0)) > 0;)
+    for (ssize_t n = 0; (n = recv(back_, room.data(), room.size(), 0)) > 0;) {
+      if (downgrades && room[4] == kRmcpPlus && room[5] == kOpenSessionResponse)
+        room[32] = room[40] = room[48] = 0;  // the three algorithms; IPMI 2.0 table 13-10
       if (!deaf) send_to(front_, room.data(), n, from_);
+    }
   }
   static void send_to(int fd, const void* data, ssize_t size, const sockaddr_in& to) {
     static_cast<void>(sendto(fd, data, static_cast<std::size_t>(size), 0,

@@ -19,6 +19,8 @@ struct Told final : PowerDriver {
       : loop(on), answer(std::move(says)), asked(times) {}
   void wake(Done<Unit> /*done*/) override { REQUIRE(false); }
   bool measures() const override { return true; }
+  Duration min_measure_interval() const override { return interval; }
+  Duration interval{};
   void measure(Done<Milliwatts> done) override {
     asked.push_back(loop.now());
     loop.post([this, done] { done(answer); });
@@ -79,4 +81,18 @@ TEST_CASE("meter: a BMC that has no watts now is asked again without a pause") {
     bmc->ask();
     return asked.size() >= 3;
   }));
+}
+
+TEST_CASE("meter: a BMC is not asked more often than its driver allows") {
+  RunningLoop running;
+  std::vector<reactor::Instant> asked;
+  auto driver = std::make_unique<Told>(running.loop, Error{Errc::busy, "no"}, asked);
+  driver->interval = Duration{300};
+  const auto bmc =
+      bmc_source(running.loop, "a", std::move(driver), {}, [](const auto&, const auto&) {});
+  REQUIRE(running.until([&] {
+    bmc->ask();
+    return asked.size() >= 2;
+  }));
+  CHECK(asked[1] - asked[0] >= Duration{300});
 }

@@ -233,11 +233,10 @@ TEST_CASE("waker: from settings: the commands of the file") {
   const TempFolder folder;
   const std::string log = folder.path / "log";
   RunningLoop running;
-  PowerDriverFactory maker{running.loop};
   drivers::WakeSettings settings;
   settings.hosts[kHost] = {.wake = {drivers::ExecSettings{{"sh", "-c", "echo woken >> " + log}}},
                            .power_command = {"echo", "off"}};
-  Waker waker{running.loop, maker.make(settings), settings.operations};
+  Waker waker{running.loop, make_drivers(running.loop, settings), settings.operations};
   CHECK(answer_of<Unit>(running, [&](auto done) { waker.wake(kHost, 0, done); }).ok());
   CHECK(answer_of<Power>(running, [&](auto done) { waker.read(kHost, done); }).value() ==
         Power::off);

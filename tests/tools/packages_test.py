@@ -29,7 +29,7 @@ class OtherSystem(unittest.TestCase):
     def test_the_build_names_all_missing_libraries(self):
         done = self.shell(f"build {self.folder} -DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", PKG_CONFIG_LIBDIR=self.folder)
         self.assertNotEqual(done.returncode, 0)
-        self.assertRegex(done.stderr, "(?s)Install these libraries.*CLI11.*hiredis.*OpenIPMI")
+        self.assertRegex(done.stderr, "(?s)Install these libraries.*CLI11.*hiredis.*libcurl")
 
 
 if __name__ == "__main__":

@@ -18,8 +18,8 @@ namespace {
 class RealHosts final : public PoolHosts {
  public:
   RealHosts(reactor::Loop& loop, const Loaded& config, actors::ports::HypervisorListener& domains)
-      : ways_(loop),
-        meters_(loop, ways_),
+      : loop_(loop),
+        meters_(loop),
         wake_(loop, make_ways(config), config.drivers.wake.operations),
         hypervisor_(loop, config.drivers.libvirt, domains) {
     meters_.configure(config.drivers);
@@ -40,7 +40,7 @@ class RealHosts final : public PoolHosts {
  private:
   drivers::power::PoolDrivers make_ways(const Loaded& config) {
     const drivers::WakeSettings& wake = config.drivers.wake;
-    drivers::power::PoolDrivers out = ways_.make(wake);
+    drivers::power::PoolDrivers out = drivers::power::make_drivers(loop_, wake);
     for (const actors::HostConfig& host : config.settings.hosts)
       if (host.verify == actors::SuspendCheck::watts)
         out.at(host.name).reader =
@@ -48,7 +48,7 @@ class RealHosts final : public PoolHosts {
     return out;
   }
 
-  drivers::power::PowerDriverFactory ways_;
+  reactor::Loop& loop_;
   drivers::power::Meters meters_;
   drivers::power::Waker wake_;
   drivers::libvirt::Hypervisor hypervisor_;

@@ -134,8 +134,8 @@ int check_named_hosts(const WakeOptions& options, const Loaded& config) {
 std::size_t wake(const drivers::WakeSettings& settings, const std::vector<HostId>& hosts,
                  reactor::Duration watch) {
   reactor::Loop loop;
-  drivers::power::PowerDriverFactory ways{loop};
-  drivers::power::Waker waker{loop, ways.make(settings), settings.operations};
+  drivers::power::Waker waker{loop, drivers::power::make_drivers(loop, settings),
+                              settings.operations};
   std::list<Waking> wakings;
   std::size_t left = hosts.size(), failed = 0;
   for (const HostId& host : hosts)
