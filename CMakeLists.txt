@@ -134,7 +134,7 @@ function(nemuri_library name folders)
 endfunction()
 
 nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
-set(ROOMS ports history inventory messages vm host migration pool energy policy reconciler controller)
+set(ROOMS base ports history inventory messages vm host migration pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
 nemuri_library(views actors/views actors)

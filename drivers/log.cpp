@@ -3,7 +3,7 @@
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::log {
 

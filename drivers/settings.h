@@ -10,7 +10,7 @@
 #include <variant>
 #include <vector>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 #include "actors/ports/power_model.h"
 #include "reactor/time.h"
 

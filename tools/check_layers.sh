@@ -25,10 +25,11 @@ room() {  # room NAME [ROOM...]
   name=$1
   shift
   forbid "actors/$name" '#include "actors/[a-z0-9_]+/' "this room may look into these only: ports $*" \
-    "\"actors/($(echo "$name" ports "$@" | tr ' ' '|'))/"
+    "\"actors/($(echo "$name" base ports "$@" | tr ' ' '|'))/"
 }
-forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/ports/'
-forbid actors '#include "actors/[a-z0-9_]+/' 'settings and reasons know no room' '^actors/[a-z]+/|"actors/ports/'
+forbid actors/base '#include "actors/' 'the base knows no port and no actor' '"actors/base/'
+forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/(base|ports)/'
+forbid actors '#include "actors/[a-z0-9_]+/' 'settings and reasons know no room' '^actors/[a-z]+/|"actors/(base|ports)/'
 room history
 room inventory
 room messages history inventory
@@ -46,7 +47,7 @@ room views "$below" pool policy reconciler energy controller
 forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms::tell() or Migrations::tell()' \
   '^actors/reconciler/(vms|migrations)\.cpp:'
 forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' \
-  '"actors/ports/|drivers/(config|settings\.h|sim/scenario).*"actors/'
+  '"actors/(base|ports|agent)/|drivers/(config|settings\.h|sim/scenario).*"actors/'
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
 forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
   '"(drivers/sim|tools/experiments)/'

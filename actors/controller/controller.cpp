@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "actors/controller/tables.h"
-#include "actors/ports/text.h"
 #include "reactor/overloaded.h"
 
 namespace actors {

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 namespace actors {
 

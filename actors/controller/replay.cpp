@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 namespace actors {
 

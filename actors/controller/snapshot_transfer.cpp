@@ -3,9 +3,9 @@
 // time.
 #include <algorithm>
 
+#include "actors/base/json.h"
 #include "actors/controller/controller.h"
 #include "actors/controller/tables.h"
-#include "actors/ports/json.h"
 
 namespace actors {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 
 namespace actors::tables {
 

@@ -9,9 +9,9 @@
 #include <span>
 #include <string>
 
+#include "actors/base/fields.h"
+#include "actors/base/units.h"
 #include "actors/ports/energy.h"
-#include "actors/ports/fields.h"
-#include "actors/ports/units.h"
 
 namespace actors {
 

@@ -7,7 +7,7 @@
 #include <span>
 #include <string>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors {
 

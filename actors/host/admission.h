@@ -4,7 +4,7 @@
 // Source: design.md §1 (admission, tickets, promises), §8 (invariant 2); paper §III-C.
 #pragma once
 
-#include "actors/reason.h"
+#include "actors/base/reason.h"
 #include "actors/settings.h"
 
 namespace actors {

@@ -4,8 +4,8 @@
 // Pure. Source: design.md §10.
 #pragma once
 
+#include "actors/base/reason.h"
 #include "actors/ports/cloud.h"
-#include "actors/reason.h"
 
 namespace actors {
 

@@ -1,7 +1,7 @@
 // The host actor's side of the agent and of libvirt.
+#include "actors/base/json_text.h"
 #include "actors/host/host_actor.h"
 #include "actors/messages/effect.h"
-#include "actors/ports/json_text.h"
 
 namespace actors {
 

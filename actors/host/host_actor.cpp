@@ -1,7 +1,7 @@
 #include "actors/host/host_actor.h"
 
+#include "actors/base/text.h"
 #include "actors/messages/effect.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

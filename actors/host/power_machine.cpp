@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/backoff.h"
-#include "actors/ports/text.h"
+#include "actors/base/backoff.h"
+#include "actors/base/text.h"
 #include "reactor/invariant.h"
 #include "reactor/overloaded.h"
 

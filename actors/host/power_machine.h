@@ -3,11 +3,11 @@
 // Pure: on() takes an event and the time and gives back a change and effects. Source: design.md §7.
 #pragma once
 
+#include "actors/base/reason.h"
 #include "actors/host/waking.h"
 #include "actors/messages/host_record.h"
 #include "actors/ports/agent_commands.h"
 #include "actors/ports/host_wake.h"
-#include "actors/reason.h"
 
 namespace actors {
 

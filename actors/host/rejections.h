@@ -4,7 +4,7 @@
 // The rejection then counts for all VMs on that backend. Source: design.md §7 "The target check".
 #pragma once
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors {
 

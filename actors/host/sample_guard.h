@@ -16,8 +16,8 @@
 // averages then start again.
 #pragma once
 
+#include "actors/base/reason.h"
 #include "actors/ports/facts.h"
-#include "actors/reason.h"
 #include "actors/settings.h"
 
 namespace actors {

@@ -1,7 +1,7 @@
 // What a turn tells people: lines of the tail (what changed, and why), and alerts.
 #pragma once
 
-#include "actors/reason.h"
+#include "actors/base/reason.h"
 
 namespace actors {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <tuple>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 namespace actors {
 

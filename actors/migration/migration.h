@@ -6,9 +6,9 @@
 // Source: design.md §7 "A migration"; libvirt.md §1 (order of events), §2 (how it breaks).
 #pragma once
 
+#include "actors/base/reason.h"
 #include "actors/migration/evidence.h"
 #include "actors/migration/phase.h"
-#include "actors/reason.h"
 
 namespace actors {
 

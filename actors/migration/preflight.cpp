@@ -6,8 +6,8 @@
 #include <array>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "actors/migration/resources.h"
-#include "actors/ports/text.h"
 
 namespace actors::preflight {
 

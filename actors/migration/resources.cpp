@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "actors/settings.h"
 
 namespace actors::preflight {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace actors {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/pool/doubt.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

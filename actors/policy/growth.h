@@ -3,8 +3,8 @@
 
 #include <vector>
 
-#include "actors/ports/fields.h"
-#include "actors/ports/units.h"
+#include "actors/base/fields.h"
+#include "actors/base/units.h"
 
 namespace actors {
 

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/policy/consolidation.h"
 #include "actors/policy/reserve.h"
 #include "actors/pool/doubt.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

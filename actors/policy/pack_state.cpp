@@ -1,6 +1,6 @@
 // Writes and reads the state of `pack`. In a file of its own, because it takes long to compile.
+#include "actors/base/json.h"
 #include "actors/policy/pack.h"
-#include "actors/ports/json.h"
 
 namespace actors {
 

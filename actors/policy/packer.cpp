@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace actors {
 

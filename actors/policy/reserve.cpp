@@ -11,7 +11,7 @@ using reactor::Instant;
 
 namespace {
 
-constexpr std::size_t kRemembered = 1'024;
+constexpr std::size_t kMaxDemands = 1'024;
 
 /// Returns the longest wake time (95th percentile) of any host. If no host has woken yet, returns
 /// the time limit for one wake method.
@@ -43,7 +43,7 @@ int cost_of_keeping(const HostActor& host) {
 void Reserve::demanded(Instant now, const PowerSettings& settings) {
   if (settings.reserve) return demands_.clear();
   std::erase_if(demands_, [&](Instant at) { return now - at >= settings.reserve_window; });
-  if (demands_.size() >= kRemembered) demands_.erase(demands_.begin());
+  if (demands_.size() >= kMaxDemands) demands_.erase(demands_.begin());
   demands_.push_back(now);
 }
 

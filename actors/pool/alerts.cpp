@@ -4,9 +4,9 @@
 #include <array>
 #include <utility>
 
+#include "actors/base/json_text.h"
+#include "actors/base/text.h"
 #include "actors/pool/pool.h"
-#include "actors/ports/json_text.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

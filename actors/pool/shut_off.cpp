@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/pool/doubt.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <cstdint>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 #include "reactor/time.h"
 
 namespace actors {

@@ -6,8 +6,8 @@
 // never from inside the call.
 #pragma once
 
+#include "actors/base/fields.h"
 #include "actors/ports/done.h"
-#include "actors/ports/fields.h"
 
 namespace actors::ports {
 

@@ -5,8 +5,8 @@
 // order. A meter may stop sending without any error.
 #pragma once
 
-#include "actors/ports/ids.h"
-#include "actors/ports/units.h"
+#include "actors/base/ids.h"
+#include "actors/base/units.h"
 #include "reactor/time.h"
 
 namespace actors::ports {

@@ -4,8 +4,8 @@
 // A call returns at once. Its `done` runs exactly once, on the loop, never from inside the call.
 #pragma once
 
+#include "actors/base/fields.h"
 #include "actors/ports/done.h"
-#include "actors/ports/fields.h"
 
 namespace actors::ports {
 

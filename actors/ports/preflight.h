@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors::ports {
 

@@ -6,7 +6,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors::ports {
 

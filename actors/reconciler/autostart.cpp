@@ -1,6 +1,6 @@
 // Starts the VMs that libvirt would have started at a boot, unless they run elsewhere by now.
 // Source: design.md §6 "Autostart".
-#include "actors/backoff.h"
+#include "actors/base/backoff.h"
 #include "actors/pool/shut_off.h"
 #include "actors/reconciler/vm_commands.h"
 

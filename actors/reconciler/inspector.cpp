@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 namespace actors {
 

@@ -1,5 +1,5 @@
 // Writes and reads the reconciler's state. In a file of its own, because it takes long to compile.
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "actors/reconciler/reconciler.h"
 
 namespace actors {

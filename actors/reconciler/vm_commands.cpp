@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "actors/pool/shut_off.h"
-#include "actors/ports/text.h"
 
 namespace actors {
 

@@ -3,11 +3,11 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
 #include "actors/policy/filters.h"
 #include "actors/pool/doubt.h"
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
 #include "actors/views/status.h"
 
 namespace actors {

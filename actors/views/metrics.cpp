@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 namespace actors {
 
@@ -33,7 +33,7 @@ class Text {
   std::string name_, text_;
 };
 
-// Clean texts (actors/ports/text.h) are escaped as in JSON.
+// Clean texts (actors/base/text.h) are escaped as in JSON.
 std::string label(const char* name, std::string_view value) {
   std::string out = std::string{name} + '=';
   append_quoted(out, value);

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 namespace actors {
 

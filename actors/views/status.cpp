@@ -2,10 +2,10 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "actors/pool/doubt.h"
 #include "actors/pool/migration_facts.h"
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
 #include "actors/views/power_status.h"
 
 namespace actors {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/backoff.h"
+#include "actors/base/backoff.h"
 #include "reactor/invariant.h"
 
 namespace actors {

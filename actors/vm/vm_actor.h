@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-#include "actors/reason.h"
+#include "actors/base/reason.h"
 #include "actors/settings.h"
 #include "actors/vm/flapping.h"
 

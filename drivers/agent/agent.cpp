@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/autostart.h"
 #include "drivers/agent/host_facts.h"
 #include "drivers/agent/incoming.h"

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/ids.h"
-#include "actors/ports/units.h"
+#include "actors/base/ids.h"
+#include "actors/base/units.h"
 #include "reactor/time.h"
 
 namespace drivers::agent {

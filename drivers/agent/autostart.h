@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 
 namespace drivers::agent {
 

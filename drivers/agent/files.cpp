@@ -9,7 +9,7 @@
 #include <ctime>
 #include <filesystem>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "reactor/fd.h"
 
 namespace drivers::agent {

@@ -23,7 +23,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/files.h"
 
 namespace drivers::agent {

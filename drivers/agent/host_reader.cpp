@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/files.h"
 
 namespace drivers::agent {

@@ -16,7 +16,7 @@
 #include <string>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "reactor/fd.h"
 
 namespace drivers::agent {

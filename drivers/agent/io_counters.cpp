@@ -7,7 +7,7 @@
 #include <array>
 #include <filesystem>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/files.h"
 
 namespace drivers::agent {

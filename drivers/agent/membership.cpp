@@ -6,7 +6,7 @@
 #include <sstream>
 #include <thread>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/agent/controllers.h"
 #include "drivers/member.h"
 #include "drivers/pki/pki.h"

@@ -7,7 +7,7 @@
 #include <sstream>
 #include <system_error>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/config/contradictions.h"
 #include "drivers/config/edit.h"
 #include "drivers/config/hosts.h"

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/config/wake_method_rules.h"
 #include "reactor/fd.h"

@@ -12,7 +12,7 @@
 #include <variant>
 #include <vector>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 #include "drivers/config/quantity.h"
 #include "drivers/settings.h"
 

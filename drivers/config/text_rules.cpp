@@ -5,7 +5,7 @@
 #include <charconv>
 #include <string_view>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/settings.h"
 
 namespace drivers::config {

@@ -13,8 +13,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "actors/ports/text.h"
-#include "actors/ports/units.h"
+#include "actors/base/text.h"
+#include "actors/base/units.h"
 
 namespace drivers::energy {
 

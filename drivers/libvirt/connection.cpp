@@ -7,7 +7,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/reach.h"
 

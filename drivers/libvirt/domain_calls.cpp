@@ -10,7 +10,7 @@
 #include <limits>
 #include <optional>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/libvirt/snapshot_calls.h"
 #include "drivers/xml/capabilities_xml.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <optional>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/libvirt/domain_calls.h"
 #include "drivers/libvirt/mapping.h"
 #include "drivers/xml/capabilities_xml.h"

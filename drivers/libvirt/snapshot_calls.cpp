@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::libvirt {
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::local {
 

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 
 namespace drivers::local {
 

@@ -4,8 +4,8 @@
 
 #include <ctime>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "drivers/openstack/clouds_yaml.h"
 
 namespace drivers::openstack {

@@ -7,7 +7,7 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 #include "drivers/http/client.h"
 #include "drivers/openstack/failure.h"
 #include "drivers/settings.h"

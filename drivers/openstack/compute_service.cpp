@@ -1,6 +1,6 @@
 #include "drivers/openstack/compute_service.h"
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::openstack {
 

@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/reader.h"
 

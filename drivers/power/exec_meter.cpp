@@ -1,7 +1,7 @@
 // Reads watts from the lines that a command prints. If the command ends, it is run again.
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/power/meter_source.h"
 #include "drivers/process/child.h"
 

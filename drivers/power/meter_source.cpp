@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <sstream>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::power {
 

@@ -4,7 +4,7 @@
 #include <functional>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::power {
 

@@ -10,8 +10,8 @@
 // has no such request, and no driver has the code for it.
 #pragma once
 
+#include "actors/base/units.h"
 #include "actors/ports/host_wake.h"
-#include "actors/ports/units.h"
 
 namespace drivers::power {
 

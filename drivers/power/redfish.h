@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/base/units.h"
 #include "actors/ports/host_wake.h"
-#include "actors/ports/units.h"
 #include "reactor/result.h"
 
 namespace drivers::power::redfish {

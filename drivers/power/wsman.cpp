@@ -3,7 +3,7 @@
 #include <optional>
 #include <pugixml.hpp>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::power::wsman {
 

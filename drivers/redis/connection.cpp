@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/private_files.h"

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::redis {
 

@@ -1,5 +1,5 @@
 // Writes a struct as the fields of a Redis hash or stream entry, and reads it back. It uses the
-// struct's `fields()` (actors/ports/json.h). Lists and nested structs become one field with JSON.
+// struct's `fields()` (actors/base/json.h). Lists and nested structs become one field with JSON.
 //
 // A field that is missing, too long or out of range is an error, and the error names the field.
 // Agents and controllers of different versions can work together: unknown fields are ignored, and
@@ -13,8 +13,8 @@
 #include <utility>
 #include <vector>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "drivers/redis/text.h"
 #include "drivers/redis/value.h"
 #include "reactor/result.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 
 namespace drivers::redis {
 

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/private_files.h"

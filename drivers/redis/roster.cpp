@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/redis/lease.h"
 
 namespace drivers::redis {

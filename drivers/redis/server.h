@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
+#include "actors/base/ids.h"
 #include "actors/ports/done.h"
-#include "actors/ports/ids.h"
 #include "drivers/process/process.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <string>
 
-#include "actors/ports/text.h"
-#include "actors/ports/units.h"
+#include "actors/base/text.h"
+#include "actors/base/units.h"
 
 namespace drivers::redis {
 

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 #include "reactor/result.h"
 
 struct redisReply;

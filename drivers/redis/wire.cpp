@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/redis/flat.h"
 #include "drivers/redis/text.h"
 

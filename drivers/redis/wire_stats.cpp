@@ -5,7 +5,7 @@
 #include <array>
 #include <charconv>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/redis/text.h"
 #include "drivers/redis/wire.h"
 

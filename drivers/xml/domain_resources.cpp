@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <set>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/xml/node_text.h"
 
 namespace drivers::xml {

@@ -12,7 +12,7 @@
 #include <pugixml.hpp>
 #include <sstream>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/xml/node_text.h"
 #include "reactor/invariant.h"
 

@@ -4,7 +4,7 @@
 #include <climits>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "tests/actors/dice.h"
 #include "tests/actors/pools.h"
 

@@ -1,6 +1,6 @@
 // What the pool remembers of its VMs' loads, and what it expects of them.
+#include "actors/base/json.h"
 #include "actors/policy/cost.h"
-#include "actors/ports/json.h"
 #include "tests/actors/pools.h"
 
 using namespace actors;

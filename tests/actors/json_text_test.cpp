@@ -1,11 +1,11 @@
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
 
+#include "actors/base/reason.h"
 #include "actors/messages/effect.h"
-#include "actors/reason.h"
 #include "tests/vm_id.h"
 
 using namespace actors;

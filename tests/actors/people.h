@@ -3,7 +3,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"
 

@@ -1,11 +1,11 @@
-#include "actors/reason.h"
+#include "actors/base/reason.h"
 
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
 #include <set>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "tests/actors/snapshot.h"
 
 using namespace actors;

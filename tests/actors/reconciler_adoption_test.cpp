@@ -1,8 +1,8 @@
 // Migrations that are in the middle when the reconciler comes: the controller before it was killed.
 #include <doctest/doctest.h>
 
+#include "actors/base/json.h"
 #include "actors/controller/tables.h"
-#include "actors/ports/json.h"
 #include "actors/reconciler/reconciler.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"

@@ -3,8 +3,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/base/json.h"
 #include "actors/policy/filters.h"
-#include "actors/ports/json.h"
 #include "actors/reconciler/reconciler.h"
 #include "actors/views/status.h"
 #include "tests/actors/witness.h"

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 /// The actor again, from its snapshot's text.
 template <class Actor>

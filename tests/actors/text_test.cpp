@@ -1,10 +1,10 @@
 // Texts of others: nothing in them reaches a terminal as it is, or speaks as nemuri.
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 #include <doctest/doctest.h>
 
+#include "actors/base/reason.h"
 #include "actors/controller/controller.h"
-#include "actors/reason.h"
 
 using namespace actors;
 

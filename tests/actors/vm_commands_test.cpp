@@ -1,7 +1,7 @@
 // nemuri create, start and stop, as the reconciler carries them out.
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "actors/views/explanation.h"
 #include "actors/views/status.h"
 #include "tests/actors/pools.h"

@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/files.h"
 #include "tests/agent/agent_bench.h"
 #include "tests/stopwatch.h"

@@ -8,7 +8,7 @@
 #include <deque>
 #include <fstream>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/openstack/api.h"
 #include "reactor/fd.h"
 #include "tests/temp_folder.h"

@@ -1,5 +1,5 @@
+#include "actors/base/json_text.h"
 #include "actors/controller/journal.h"
-#include "actors/ports/json_text.h"
 #include "drivers/redis/long_entries.h"
 #include "tests/redis/store_bench.h"
 #include "tests/stopwatch.h"

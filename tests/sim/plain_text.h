@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 namespace tests {
 

@@ -3,7 +3,7 @@
 
 #include <doctest/doctest.h>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "tools/experiments/simulation.h"
 
 using namespace drivers::sim;

@@ -5,7 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "actors/views/status.h"
 
 using namespace experiments;

@@ -7,8 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/base/json.h"
 #include "actors/policy/policy.h"
-#include "actors/ports/json.h"
 #include "actors/views/explanation.h"
 #include "tools/benchmarks/fleet.h"
 #include "tools/experiments/simulation.h"

@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/agent/agent.h"
 #include "drivers/agent/membership.h"
 #include "tools/command_line/options.h"

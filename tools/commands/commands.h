@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace commands {
 

@@ -8,8 +8,8 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 #include "tools/commands/wall_clock.h"
 #include "tools/sim/result_folder.h"

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "actors/base/json.h"
 #include "actors/host/power_profile.h"
-#include "actors/ports/json.h"
 #include "drivers/log.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/private_files.h"

@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"
 #include "tools/commands/journal_source.h"

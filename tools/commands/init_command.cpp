@@ -9,7 +9,7 @@
 #include <fstream>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 #include "drivers/config/edit.h"
 #include "drivers/config/wake_method_rules.h"
 #include "drivers/redis/private_files.h"

@@ -6,9 +6,9 @@
 #include <ctime>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/ids.h"
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/ids.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 
 namespace commands {
 

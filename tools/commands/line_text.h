@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace commands {
 

@@ -2,7 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
 #include "drivers/log.h"

@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <thread>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/config/text_rules.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/certificate.h"

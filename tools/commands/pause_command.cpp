@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"
 #include "tools/commands/socket_client.h"

@@ -8,7 +8,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/power/secret.h"
 #include "drivers/redis/certificate.h"
 #include "drivers/redis/private_files.h"

@@ -2,7 +2,7 @@
 // A controller does this all the time, as the leader and as a standby. Source: design.md §9.
 #pragma once
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 #include "drivers/config/config.h"
 #include "drivers/redis/lease.h"
 #include "drivers/redis/mirror.h"

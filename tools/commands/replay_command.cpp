@@ -9,9 +9,9 @@
 #include <set>
 #include <utility>
 
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "actors/controller/replay.h"
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
 #include "drivers/log.h"
 #include "drivers/redis/long_entries.h"
 #include "tools/commands/commands.h"

@@ -6,10 +6,10 @@
 #include <set>
 #include <utility>
 
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "actors/pool/doubt.h"
 #include "actors/pool/shut_off.h"
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
 #include "actors/views/status.h"

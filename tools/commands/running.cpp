@@ -4,7 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 #include "drivers/process/service.h"
 #include "tools/commands/load_config.h"

@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/config/hosts.h"
 #include "drivers/config/table.h"
 #include "drivers/config/wake_methods.h"

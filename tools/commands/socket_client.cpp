@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/settings.h"
 
 namespace commands {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 #include "reactor/fd.h"
 #include "reactor/result.h"
 

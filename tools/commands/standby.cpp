@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/log.h"
 #include "drivers/process/service.h"
 

@@ -5,8 +5,8 @@
 #include <cstdio>
 #include <cstdlib>
 
+#include "actors/base/json.h"
 #include "actors/pool/alerts.h"
-#include "actors/ports/json.h"
 #include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "tools/commands/wall_clock.h"

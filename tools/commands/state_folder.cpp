@@ -6,7 +6,7 @@
 #include <array>
 #include <set>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "reactor/fd.h"
 
 namespace commands {

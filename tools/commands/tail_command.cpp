@@ -6,7 +6,7 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 #include "drivers/config/spelling.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/line_text.h"

@@ -5,8 +5,8 @@
 #include <nlohmann/json.hpp>
 #include <optional>
 
+#include "actors/base/json.h"
 #include "actors/ports/facts.h"
-#include "actors/ports/json.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/fd.h"
 #include "tools/commands/commands.h"

@@ -6,8 +6,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "drivers/power/power_driver_factory.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"

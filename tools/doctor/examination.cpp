@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/ports/text.h"
-#include "actors/reason.h"
+#include "actors/base/reason.h"
+#include "actors/base/text.h"
 
 namespace doctor {
 

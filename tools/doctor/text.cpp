@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace doctor {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "actors/base/json_text.h"
 #include "actors/pool/doubt.h"
-#include "actors/ports/json_text.h"
 
 namespace experiments {
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/policy/rules.h"
-#include "actors/ports/text.h"
 #include "tools/experiments/pool_copy.h"
 
 namespace experiments {

@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "actors/base/json.h"
 #include "actors/controller/journal.h"
-#include "actors/ports/json.h"
 #include "drivers/redis/wire.h"
 
 namespace journal {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 #include <pugixml.hpp>
 
-#include "actors/ports/json.h"
-#include "actors/ports/text.h"
+#include "actors/base/json.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 #include "drivers/redis/private_files.h"
 #include "drivers/xml/domain_xml.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 #include "drivers/xml/domain_xml.h"
 

@@ -1,9 +1,9 @@
 // What the controller knows about the VMs of a survey, beyond the answers of the hosts.
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/policy/cluster_view.h"
 #include "actors/pool/shut_off.h"
-#include "actors/ports/text.h"
 #include "drivers/xml/domain_xml.h"
 #include "tools/recover/survey.h"
 

@@ -1,6 +1,6 @@
 #include "tools/recover/keeper.h"
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/log.h"
 
 namespace recover {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "actors/base/json.h"
 #include "actors/pool/shut_off.h"
-#include "actors/ports/json.h"
 
 namespace recover {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "actors/base/text.h"
 #include "actors/policy/filters.h"
-#include "actors/ports/text.h"
 
 namespace recover {
 

@@ -7,8 +7,8 @@
 #include <thread>
 #include <utility>
 
+#include "actors/base/text.h"
 #include "actors/policy/policy.h"
-#include "actors/ports/text.h"
 #include "tools/experiments/chaos.h"
 #include "tools/planners/planners.h"
 

@@ -8,8 +8,8 @@
 #include <fstream>
 #include <vector>
 
-#include "actors/ports/fields.h"
-#include "actors/ports/text.h"
+#include "actors/base/fields.h"
+#include "actors/base/text.h"
 
 namespace sim_tool {
 

@@ -6,7 +6,7 @@
 #include <cmath>
 #include <functional>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 #include "tools/sim/comparison.h"
 #include "tools/sim/summary.h"
 

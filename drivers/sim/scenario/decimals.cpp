@@ -1,6 +1,6 @@
 #include "drivers/sim/scenario/decimals.h"
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::sim {
 

@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "drivers/sim/scenario/decimals.h"
 #include "drivers/sim/scenario/packed_file.h"
 #include "drivers/sim/scenario/reading.h"

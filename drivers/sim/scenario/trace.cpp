@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 namespace drivers::sim {
 

@@ -1,4 +1,4 @@
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 
 #include <fmt/format.h>
 

@@ -1,10 +1,10 @@
-#include "actors/reason.h"
+#include "actors/base/reason.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "actors/ports/text.h"
+#include "actors/base/text.h"
 #include "reactor/invariant.h"
 
 namespace actors {
@@ -13,7 +13,7 @@ namespace {
 
 constexpr auto kRows = std::to_array<ReasonText>({
 #define ROW(code, text) (ReasonText{#code, text})
-#include "actors/reasons.inc"
+#include "actors/base/reasons.inc"
 #undef ROW
 });
 

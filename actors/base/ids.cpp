@@ -1,4 +1,4 @@
-#include "actors/ports/ids.h"
+#include "actors/base/ids.h"
 
 #include <array>
 

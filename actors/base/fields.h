@@ -17,8 +17,8 @@
 #include <variant>
 #include <vector>
 
-#include "actors/ports/ids.h"
-#include "actors/ports/units.h"
+#include "actors/base/ids.h"
+#include "actors/base/units.h"
 #include "reactor/result.h"
 #include "reactor/time.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors {
 
@@ -34,7 +34,7 @@ constexpr bool saves_power(Motive motive) {
 
 enum class ReasonCode {
 #define ROW(code, text) code
-#include "actors/reasons.inc"
+#include "actors/base/reasons.inc"
 #undef ROW
 };
 

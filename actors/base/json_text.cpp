@@ -1,11 +1,11 @@
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 #include <algorithm>
 #include <charconv>
 #include <cstring>
 #include <nlohmann/json.hpp>
 
-#include "actors/ports/json.h"
+#include "actors/base/json.h"
 
 namespace actors {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "actors/ports/ids.h"
-#include "actors/ports/json_text.h"
+#include "actors/base/ids.h"
+#include "actors/base/json_text.h"
 
 namespace actors {
 

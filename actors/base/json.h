@@ -1,4 +1,4 @@
-// Reads described structs and enums (actors/ports/fields.h) from the JSON that json_text.h writes.
+// Reads described structs and enums (actors/base/fields.h) from the JSON that json_text.h writes.
 //
 // A wrong type, a number out of range, or a missing key that is not optional makes the whole value
 // malformed. Unknown keys are ignored, because another version of nemuri may have written them.
@@ -13,7 +13,7 @@
 #include <set>
 #include <span>
 
-#include "actors/ports/json_text.h"
+#include "actors/base/json_text.h"
 
 namespace actors {
 

@@ -1,4 +1,4 @@
-// Writes described structs and enums (actors/ports/fields.h) as JSON text, without building a tree.
+// Writes described structs and enums (actors/base/fields.h) as JSON text, without building a tree.
 //
 // Keys appear in the order of `fields()`. Invalid UTF-8 in texts from outside becomes U+FFFD, both
 // live and in a replay. Integers only, no floats. json.h reads the text back.
@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "actors/ports/fields.h"
+#include "actors/base/fields.h"
 
 namespace actors {
 
