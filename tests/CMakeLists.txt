@@ -60,7 +60,7 @@ target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/workload/workloa
                ${CMAKE_SOURCE_DIR}/tools/workload/devices.cpp)
 nemuri_tests(redis drivers_redis)
 nemuri_tests(libvirt drivers_libvirt)
-nemuri_tests(process drivers_process)
+nemuri_tests(os drivers_os)
 nemuri_tests(local drivers_local)
 nemuri_tests(energy drivers_energy)
 nemuri_tests(power SUITE power drivers_power)

@@ -52,14 +52,14 @@ forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
 forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
   '"(drivers/sim|tools/experiments)/'
 forbid tools/planners '#include "(drivers|tools)/' 'planners see what a policy sees, and no models' '"tools/planners/'
-forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/log.h' \
-  '^./(tools/command_line/|drivers/log.cpp|tests/|build)'
+forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/os/log.h' \
+  '^./(tools/command_line/|drivers/os/log.cpp|tests/|build)'
 forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(agent/|redis/|xml/|pki/|process/|member\.h|log\.h|libvirt_objects\.h)'
-for driver in redis libvirt local power energy web process config xml pki http openstack; do
+  '"drivers/(agent/|redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h)'
+for driver in redis libvirt local power energy web os config xml pki http openstack; do
   forbid drivers/$driver '#include "drivers/' \
-    'drivers do not know one another (xml and pki are pure, process runs commands, http sends requests)' \
-    "\"drivers/($driver/|settings\.h|log\.h|libvirt_objects\.h|member\.h|xml/|pki/|process/|http/)"
+    'drivers do not know one another (xml and pki are pure, os runs commands, http sends requests)' \
+    "\"drivers/($driver/|settings\.h|libvirt_objects\.h|member\.h|xml/|pki/|os/|http/)"
 done
 # Comments cite pages of docs/ and their sections: "libvirt.md §2".
 cited=$(mktemp)

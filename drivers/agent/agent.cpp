@@ -7,7 +7,7 @@
 #include "drivers/agent/autostart.h"
 #include "drivers/agent/host_facts.h"
 #include "drivers/agent/incoming.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {

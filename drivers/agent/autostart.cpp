@@ -8,7 +8,7 @@
 
 #include "drivers/agent/files.h"
 #include "drivers/libvirt_objects.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/xml/domain_xml.h"
 
 namespace drivers::agent {

@@ -5,7 +5,7 @@
 
 #include "actors/base/text.h"
 #include "drivers/agent/files.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {

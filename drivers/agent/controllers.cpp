@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "drivers/agent/files.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/keys.h"
-#include "drivers/redis/private_files.h"
 
 namespace drivers::agent {
 
@@ -37,19 +37,18 @@ reactor::Result<redis::Endpoint> known_controllers(const AgentSettings& settings
 void Controllers::learn(redis::Connection& connection) {
   const redis::Endpoint& endpoint = connection.endpoint();
   if (!endpoint.unix_path.empty() || endpoint.trust != redis::Trust::own) return;
-  connection.command(
-      {"GET", redis::Keys{settings_.pool}.proxies()}, [this, &connection](const auto& reply) {
-        if (!reply.ok()) return;
-        const std::string& said = reply.value().text;
-        const std::string list = said.find(',') == std::string::npos ? "" : said;
-        if (std::exchange(visited_, list) != list) visit(connection.endpoint(), list);
-        if (list == first_word(controllers_file(settings_))) return;
-        log::info("the controllers of the pool are {}", said);
-        connection.set_servers(with_controllers(settings_, list).value().servers);
-        if (const auto saved = redis::write_private_file(controllers_file(settings_), list);
-            !saved.ok())
-          log::warn("this host will not know the standby after a boot: {}", saved.error().detail);
-      });
+  connection.command({"GET", redis::Keys{settings_.pool}.proxies()}, [this, &connection](
+                                                                         const auto& reply) {
+    if (!reply.ok()) return;
+    const std::string& said = reply.value().text;
+    const std::string list = said.find(',') == std::string::npos ? "" : said;
+    if (std::exchange(visited_, list) != list) visit(connection.endpoint(), list);
+    if (list == first_word(controllers_file(settings_))) return;
+    log::info("the controllers of the pool are {}", said);
+    connection.set_servers(with_controllers(settings_, list).value().servers);
+    if (const auto saved = os::write_private_file(controllers_file(settings_), list); !saved.ok())
+      log::warn("this host will not know the standby after a boot: {}", saved.error().detail);
+  });
 }
 
 // A connection must not be destroyed by its own event.

@@ -9,11 +9,11 @@
 #include "actors/base/json.h"
 #include "drivers/agent/controllers.h"
 #include "drivers/member.h"
+#include "drivers/os/child.h"
+#include "drivers/os/private_files.h"
 #include "drivers/pki/pki.h"
-#include "drivers/process/child.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
-#include "drivers/redis/private_files.h"
 #include "reactor/fd.h"
 
 namespace drivers::agent {
@@ -41,16 +41,16 @@ std::string pki_file(const std::string& name) {
 Result<std::string> setup_host(std::vector<std::string> argv, std::string input = {}) {
   argv.insert(argv.begin(), path_of("/usr/libexec/nemuri/setup-host"));
   reactor::Loop loop;
-  process::Children children{loop};
-  process::ChildResult result;
-  children.run({argv, reactor::Duration{600'000}, std::move(input)}, [&](process::ChildResult got) {
+  os::Children children{loop};
+  os::ChildResult result;
+  children.run({argv, reactor::Duration{600'000}, std::move(input)}, [&](os::ChildResult got) {
     result = std::move(got);
     loop.stop();
   });
   loop.run();
   if (result.good()) return result.out;
   std::fputs(result.out.c_str(), stdout);
-  return Error{Errc::refused, result.err.empty() ? process::describe(argv, result)
+  return Error{Errc::refused, result.err.empty() ? os::describe(argv, result)
                                                  : result.err.substr(0, result.err.size() - 1)};
 }
 
@@ -66,8 +66,8 @@ Result<std::string> own_public_key() {
   const auto old = reactor::read_file(pki_file("key.pem"));
   if (const auto key = old.ok() ? pki::public_key_in(old.value()) : std::nullopt) return *key;
   const std::string key = pki::new_key();
-  auto done = redis::make_private_folder(path_of("/etc/nemuri/pki"));
-  if (done.ok()) done = redis::write_private_file(pki_file("key.pem"), key);
+  auto done = os::make_private_folder(path_of("/etc/nemuri/pki"));
+  if (done.ok()) done = os::write_private_file(pki_file("key.pem"), key);
   if (!done.ok()) return done.error();
   return pki::public_key_in(key).value();
 }
@@ -128,7 +128,7 @@ struct Join {
     Result<Unit> done = Unit{};
     for (const auto& [name, text] : welcome.files)
       if (done.ok() && name.find('/') == name.npos)
-        done = redis::write_private_file(pki_file(name), text);
+        done = os::write_private_file(pki_file(name), text);
     if (done.ok() && !welcome.files.empty()) done = change_host({"tls"});
     if (done.ok())
       done = change_host({"agent", host, pool, url, member.address, member.migration_address},
@@ -168,10 +168,10 @@ Result<std::string> fetch(const AgentSettings& settings, const std::string& key)
 Result<Unit> install(const std::string& name, const std::string& text) {
   const auto old = reactor::read_file(pki_file(name));
   if (text.empty() || (old.ok() && old.value() == text)) return Unit{};
-  auto done = redis::write_private_file(pki_file(name), text);
+  auto done = os::write_private_file(pki_file(name), text);
   if (done.ok()) done = change_host({"tls"});
   if (!done.ok())
-    static_cast<void>(redis::write_private_file(pki_file(name), old.ok() ? old.value() : ""));
+    static_cast<void>(os::write_private_file(pki_file(name), old.ok() ? old.value() : ""));
   return done;
 }
 

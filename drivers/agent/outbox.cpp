@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/wire.h"
 
 namespace drivers::agent {

@@ -6,8 +6,8 @@
 #include "drivers/agent/agent.h"
 #include "drivers/agent/controllers.h"
 #include "drivers/agent/files.h"
-#include "drivers/log.h"
-#include "drivers/process/service.h"
+#include "drivers/os/log.h"
+#include "drivers/os/service.h"
 
 namespace drivers::agent {
 
@@ -38,7 +38,7 @@ int run_agent(const AgentSettings& settings) {
   for (const int signum : {SIGTERM, SIGINT})
     loop.on_signal(signum, [&] { agent.end([&] { loop.stop(); }); });
   log::info("agent of host {} in pool {}, boot {}", settings.host.text, settings.pool, boot.text);
-  process::report_ready(loop);
+  os::report_ready(loop);
   loop.run();
   // A thread that waits for libvirt or for the host to sleep cannot be stopped, and the destructors
   // would wait for it. So exit without them; end() has written what it could.

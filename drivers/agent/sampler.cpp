@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "drivers/agent/files.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "reactor/invariant.h"
 
 namespace drivers::agent {

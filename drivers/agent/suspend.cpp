@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "drivers/agent/sleeper.h"
-#include "drivers/log.h"
-#include "drivers/process/words.h"
+#include "drivers/os/log.h"
+#include "drivers/os/words.h"
 
 namespace drivers::agent {
 
@@ -67,7 +67,7 @@ int spawn(const std::vector<std::string>& argv, pid_t& pid) {
   posix_spawnattr_setsigdefault(&attributes, &pipe);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
   const int error = posix_spawnp(&pid, argv.front().c_str(), nullptr, &attributes,
-                                 process::c_words(argv).data(), environ);
+                                 os::c_words(argv).data(), environ);
   posix_spawnattr_destroy(&attributes);
   return error;
 }

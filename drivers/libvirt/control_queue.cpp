@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 namespace drivers::libvirt {
 

@@ -15,7 +15,7 @@
 #include <utility>
 
 #include "drivers/libvirt/reach.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "reactor/invariant.h"
 
 namespace drivers::libvirt {

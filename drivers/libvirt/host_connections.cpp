@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "drivers/libvirt/domain_calls.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 namespace drivers::libvirt {
 

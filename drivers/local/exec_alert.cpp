@@ -28,12 +28,12 @@ void ExecAlert::serve() {
   if (waiting_.empty() || children_.running() > 0) return;
   const Alert alert = std::move(waiting_.front());
   waiting_.pop_front();
-  children_.run(alert.command, [this, alert](const process::ChildResult& result) {
+  children_.run(alert.command, [this, alert](const os::ChildResult& result) {
     if (result.good())
       alert.done(Unit{});
     else
       alert.done(Error{result.timed_out ? Errc::outcome_unknown : Errc::refused,
-                       actors::in_quotes(process::describe(alert.command.argv, result))});
+                       actors::in_quotes(os::describe(alert.command.argv, result))});
     serve();
   });
 }

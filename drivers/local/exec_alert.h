@@ -7,7 +7,7 @@
 #include <deque>
 
 #include "actors/ports/done.h"
-#include "drivers/process/child.h"
+#include "drivers/os/child.h"
 #include "drivers/settings.h"
 
 namespace drivers::local {
@@ -30,7 +30,7 @@ class ExecAlert {
 
  private:
   struct Alert {
-    process::Command command;
+    os::Command command;
     actors::ports::Done<reactor::Unit> done;
   };
   void serve();
@@ -38,7 +38,7 @@ class ExecAlert {
   reactor::Loop& loop_;
   AlertCommand settings_;
   std::deque<Alert> waiting_;
-  process::Children children_;
+  os::Children children_;
 };
 
 }  // namespace drivers::local

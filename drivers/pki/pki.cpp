@@ -6,22 +6,12 @@
 #include <array>
 #include <memory>
 
+#include "drivers/pki/owned.h"
 #include "reactor/invariant.h"
 
 namespace drivers::pki {
 
 namespace {
-
-struct Free {
-  void operator()(BIO* bio) const { BIO_free(bio); }
-  void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
-  void operator()(X509* certificate) const { X509_free(certificate); }
-  void operator()(X509_CRL* list) const { X509_CRL_free(list); }
-  void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
-  void operator()(ASN1_STRING* value) const { ASN1_STRING_free(value); }
-};
-template <class T>
-using Owned = std::unique_ptr<T, Free>;
 
 // The empty password keeps OpenSSL from asking for one on the terminal.
 template <class T>

@@ -8,7 +8,7 @@ namespace drivers::power {
 
 namespace {
 
-using process::ChildResult;
+using os::ChildResult;
 using reactor::Errc;
 using reactor::Error;
 using reactor::Result;

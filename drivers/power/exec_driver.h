@@ -5,8 +5,8 @@
 // is `refused`. If a command had to be killed, the result is `outcome_unknown`.
 #pragma once
 
+#include "drivers/os/child.h"
 #include "drivers/power/power_driver.h"
-#include "drivers/process/child.h"
 
 namespace drivers::power {
 
@@ -28,7 +28,7 @@ class ExecDriver final : public PowerDriver {
  private:
   Commands commands_;
   reactor::Duration limit_;
-  process::Children children_;
+  os::Children children_;
 };
 
 }  // namespace drivers::power

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "actors/base/text.h"
+#include "drivers/os/child.h"
 #include "drivers/power/meter_source.h"
-#include "drivers/process/child.h"
 
 namespace drivers::power {
 
@@ -20,7 +20,7 @@ class ExecSource final : public MeterSource {
     children_.run({.argv = meters_[0].command,
                    .limit = limit_,
                    .on_lines = [this](std::string_view lines) { take(lines); }},
-                  [this](const process::ChildResult& result) { ended(result); });
+                  [this](const os::ChildResult& result) { ended(result); });
   }
 
  private:
@@ -29,7 +29,7 @@ class ExecSource final : public MeterSource {
       if (const auto reading = reading_in(lines, meter)) tell_(meter.target(), *reading);
   }
 
-  void ended(const process::ChildResult& result) {
+  void ended(const os::ChildResult& result) {
     if (result.good()) return take(result.out);
     for (const MeterSettings& meter : meters_)
       tell_(meter.target(), reactor::Error{reactor::Errc::unreachable,
@@ -39,7 +39,7 @@ class ExecSource final : public MeterSource {
   const std::vector<MeterSettings> meters_;
   const reactor::Duration limit_;
   const Tell tell_;
-  process::Children children_;
+  os::Children children_;
 };
 
 }  // namespace

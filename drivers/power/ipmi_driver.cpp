@@ -165,13 +165,12 @@ void IpmiDriver::request(std::initializer_list<int> bytes, Errc unanswered, Done
   for (const int byte : bytes)
     argv.push_back(std::to_string(byte));
   children_.run({argv, settings_.limit},
-                [this, unanswered, done = std::move(done)](const process::ChildResult& run) {
+                [this, unanswered, done = std::move(done)](const os::ChildResult& run) {
                   done(reply_of(run, unanswered));
                 });
 }
 
-Result<IpmiDriver::Reply> IpmiDriver::reply_of(const process::ChildResult& run,
-                                               Errc unanswered) const {
+Result<IpmiDriver::Reply> IpmiDriver::reply_of(const os::ChildResult& run, Errc unanswered) const {
   constexpr std::string_view kCode = "rsp=0x";
   const auto printed = [&](std::string_view text) { return run.err.find(text) != run.err.npos; };
   if (run.good()) return Reply{0, bytes_of(run.out)};
@@ -184,7 +183,7 @@ Result<IpmiDriver::Reply> IpmiDriver::reply_of(const process::ChildResult& run,
   if (printed("RAW REQ")) return error(unanswered, "no answer after the login");
   for (const LoginFailure& failure : kLoginFailures)
     if (printed(failure.printed)) return error(failure.code, failure.advice);
-  if (!run.timed_out) return error(Errc::unreachable, process::describe({"ipmitool"}, run));
+  if (!run.timed_out) return error(Errc::unreachable, os::describe({"ipmitool"}, run));
   return error(Errc::unreachable,
                fmt::format("no answer within {} ms; is that its address, and has it IPMI over LAN?",
                            settings_.limit.count()));

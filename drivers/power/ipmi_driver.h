@@ -12,8 +12,8 @@
 #include <optional>
 #include <span>
 
+#include "drivers/os/child.h"
 #include "drivers/power/power_driver.h"
-#include "drivers/process/child.h"
 #include "drivers/settings.h"
 #include "reactor/timer.h"
 
@@ -49,14 +49,14 @@ class IpmiDriver final : public PowerDriver {
   /// `bytes`: network function, command and data. `unanswered`: the error if the BMC accepts the
   /// login, but does not answer the request. Other errors: refused, unreachable.
   void request(std::initializer_list<int> bytes, reactor::Errc unanswered, Done<Reply> done);
-  reactor::Result<Reply> reply_of(const process::ChildResult& run, reactor::Errc unanswered) const;
+  reactor::Result<Reply> reply_of(const os::ChildResult& run, reactor::Errc unanswered) const;
   void read_chassis(const Done<Power>& done);
   reactor::Error error(reactor::Errc code, const std::string& what) const;
   reactor::Error refusal(const Reply& reply) const;
 
   reactor::Loop& loop_;
   IpmiSettings settings_;
-  process::Children children_;
+  os::Children children_;
   std::optional<reactor::Timer> refuse_;  ///< reports a bad password file from the loop
 };
 

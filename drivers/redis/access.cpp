@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/protocol.h"
 
 namespace drivers::redis {
@@ -16,7 +16,7 @@ Result<std::string> own_secret(const std::string& state_dir, const std::string& 
                                const std::string& certificate) {
   constexpr std::size_t kSecretBytes = 32;
   const std::string path = state_dir + kSecrets + "/" + name;
-  auto kept = read_password(path);
+  auto kept = os::read_password(path);
   const bool missing = !kept.ok() && kept.error().code == Errc::unreachable;
   if (!missing && (!kept.ok() || kept.value().ends_with(certificate))) return kept;
   if (!missing)
@@ -24,26 +24,27 @@ Result<std::string> own_secret(const std::string& state_dir, const std::string& 
         "new password for {}, as Redis has another certificate: join this host again "
         "(nemuri host add)",
         name);
-  const std::string secret = random_hex(kSecretBytes) + certificate;
-  auto written = make_private_folder(state_dir + kSecrets);
-  if (written.ok()) written = write_private_file(path, secret + "\n");
+  const std::string secret = pki::random_hex(kSecretBytes) + certificate;
+  auto written = os::make_private_folder(state_dir + kSecrets);
+  if (written.ok()) written = os::write_private_file(path, secret + "\n");
   if (!written.ok()) return written.error();
   return secret;
 }
 
 Result<Credentials> read_credentials(const std::string& state_dir, const std::vector<HostId>& hosts,
                                      Missing missing) {
-  if (const auto made = make_private_folder(state_dir + kSecrets); !made.ok()) return made.error();
-  const auto certificate = own_certificate(state_dir + kCertificate);
+  if (const auto made = os::make_private_folder(state_dir + kSecrets); !made.ok())
+    return made.error();
+  const auto certificate = pki::own_certificate(state_dir + kCertificate);
   if (!certificate.ok()) return certificate.error();
-  const auto tls = tls_of_server(state_dir + kCertificate);
+  const auto tls = pki::tls_of_server(state_dir + kCertificate);
   if (!tls.ok()) return tls.error();
   Credentials out{tls.value(), {}};
   for (const HostId& host : hosts) {
     const auto secret = missing == Missing::create
                             ? own_secret(state_dir, agent_user(host), certificate.value())
-                            : read_password(state_dir + kSecrets + "/" + agent_user(host));
-    if (secret.ok()) out.digests.emplace(host, digest_of(secret.value()));
+                            : os::read_password(state_dir + kSecrets + "/" + agent_user(host));
+    if (secret.ok()) out.digests.emplace(host, pki::digest_of(secret.value()));
     if (!secret.ok() && missing == Missing::create) return secret.error();
   }
   return out;

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "drivers/redis/certificate.h"
+#include "drivers/pki/certificate.h"
 #include "drivers/redis/keys.h"
 #include "drivers/redis/value.h"
 
@@ -27,7 +27,7 @@ reactor::Result<std::string> own_secret(const std::string& state_dir, const std:
 
 /// What the proxy needs to let hosts in.
 struct Credentials {
-  TlsContext tls;
+  pki::TlsContext tls;
   std::map<actors::HostId, std::string> digests;  ///< of each host's password
 };
 

@@ -10,7 +10,7 @@
 #include <cstring>
 #include <utility>
 
-#include "drivers/redis/certificate.h"
+#include "drivers/pki/certificate.h"
 #include "reactor/invariant.h"
 #include "reactor/resolver.h"
 
@@ -199,7 +199,7 @@ void Channel::heard(std::string_view bytes) {
 
 Channel::Tls::Tls(Trust trust, const std::string& host, std::string certificate)
     : certificate_(std::move(certificate)) {
-  const TlsContext context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
+  const pki::TlsContext context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   INVARIANT(context);
   SSL_CTX_set_min_proto_version(context.get(), TLS1_2_VERSION);
   if (trust == Trust::authority) SSL_CTX_set_default_verify_paths(context.get());
@@ -225,7 +225,7 @@ Channel::Tls::Tls(SSL_CTX& server) : ssl_(SSL_new(&server), SSL_free) {
 
 int Channel::Tls::judge(X509_STORE_CTX* shown, void* self) {
   const X509* certificate = X509_STORE_CTX_get0_cert(shown);
-  if (digest_of(*certificate) == static_cast<const Tls*>(self)->certificate_) return 1;
+  if (pki::digest_of(*certificate) == static_cast<const Tls*>(self)->certificate_) return 1;
   X509_STORE_CTX_set_error(shown, X509_V_ERR_CERT_REJECTED);
   return 0;
 }

@@ -8,9 +8,9 @@
 #include <utility>
 
 #include "actors/base/text.h"
-#include "drivers/log.h"
-#include "drivers/redis/certificate.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
+#include "drivers/pki/certificate.h"
 
 namespace drivers::redis {
 
@@ -108,7 +108,7 @@ void Connection::attempt() {
 void Connection::connect(const std::string& address) {
   std::string password = endpoint_.password;
   if (!endpoint_.password_file.empty()) {
-    auto read = read_password(endpoint_.password_file);
+    auto read = os::read_password(endpoint_.password_file);
     if (!read.ok()) return give_up(read.error().detail);
     password = read.value();
   }
@@ -116,7 +116,7 @@ void Connection::connect(const std::string& address) {
   channel_ = std::make_unique<Channel>(ChannelEvents{[this](auto bytes) { received(bytes); },
                                                      [this](const auto& why) { drop(why); }});
   const auto begun =
-      channel_->connect(loop_, endpoint_, server_, address, certificate_in(password));
+      channel_->connect(loop_, endpoint_, server_, address, pki::certificate_in(password));
   if (!begun.ok()) return give_up(begun.error().detail);
   state_ = State::greeting;
   endpoint_.master.empty() || redirected_ ? greet(password) : ask_sentinel(password);

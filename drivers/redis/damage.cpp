@@ -10,8 +10,8 @@
 #include <optional>
 #include <sstream>
 
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/text.h"
 
 namespace drivers::redis {
@@ -112,7 +112,7 @@ bool is_forbidden(const fs::path& file) {
 Damage set_data_aside(const std::string& state_dir) {
   const std::string data = state_dir + kData, copy = state_dir + kDamaged + "/appendonlydir";
   std::error_code error;
-  static_cast<void>(make_private_folder(state_dir + kDamaged));
+  static_cast<void>(os::make_private_folder(state_dir + kDamaged));
   fs::remove_all(copy, error);
   fs::rename(data, copy, error);
   log::warn("{} is damaged, and moves to {}", data, copy);
@@ -150,7 +150,7 @@ std::string keep_copy(const std::string& state_dir, const fs::path& file, const 
   if (name.ends_with(".aof")) name = "appendonly.aof";  // each has a new number, and may be large
   const std::string copy = state_dir + kDamaged + "/" + name;
   std::error_code error;
-  static_cast<void>(make_private_folder(state_dir + kDamaged));
+  static_cast<void>(os::make_private_folder(state_dir + kDamaged));
   fs::copy_file(file, copy, fs::copy_options::overwrite_existing, error);
   if (error) std::remove(copy.c_str());
   log::warn("{} is damaged", file.string());  // the tail says more, if the start gets that far

@@ -78,17 +78,17 @@ std::string host_name() {
 // The name is stored in a file, because it must stay the same after a restart. A copy of the
 // folder on another machine must not keep it.
 Result<std::string> own_name(const std::string& path) {
-  auto kept = read_small_file(path);
+  auto kept = os::read_small_file(path);
   if (!kept.ok() || (is_word(kept.value()) && kept.value().starts_with(host_name() + ":")))
     return kept;
-  const std::string name = host_name() + ":" + random_hex(4);
-  const auto written = write_private_file(path, name + "\n");
+  const std::string name = host_name() + ":" + pki::random_hex(4);
+  const auto written = os::write_private_file(path, name + "\n");
   if (!written.ok()) return written.error();
   return name;
 }
 
 Error in_use(const std::string& lock) {
-  const auto pid = read_small_file(lock);
+  const auto pid = os::read_small_file(lock);
   const std::string who = pid.ok() && !pid.value().empty() ? " (pid " + pid.value() + ")" : "";
   return {Errc::locked,
           lock + ": another nemuri run" + who +
@@ -98,7 +98,7 @@ Error in_use(const std::string& lock) {
 }  // namespace
 
 Result<Holder> Holder::take(const std::string& state_dir) {
-  const auto folder = make_private_folder(state_dir, kPassThrough);
+  const auto folder = os::make_private_folder(state_dir, os::kPassThrough);
   if (!folder.ok()) return folder.error();
   const std::string path = state_dir + "/lock";
   Fd lock{open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600)};

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "actors/base/ids.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/connection.h"
 #include "drivers/redis/keys.h"
-#include "drivers/redis/private_files.h"
 #include "drivers/redis/replication.h"
 #include "reactor/timer.h"
 

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "drivers/redis/certificate.h"
+#include "drivers/os/private_files.h"
+#include "drivers/pki/certificate.h"
 #include "drivers/redis/lease.h"
-#include "drivers/redis/private_files.h"
 
 namespace drivers::redis {
 
@@ -95,7 +95,7 @@ void Mirror::scan(const std::string& name, Folder& folder) {
     const auto changed = folder.files[path] = file->last_write_time(error);
     if (const auto known = gone.extract(path); known && known.mapped() == changed) continue;
     if (const auto text = reactor::read_file(file->path(), kLongestFile); text.ok())
-      here_[path] = digest_of(text.value());
+      here_[path] = pki::digest_of(text.value());
   }
   for (const auto& [path, changed] : gone)
     here_.erase(path);
@@ -139,14 +139,14 @@ void Mirror::write_some() {
   if (paths.empty() && !version_->empty()) return;
   paths.resize(std::min(paths.size(), kFilesAtOnce));
   const bool partial = differs_ && version_->empty();
-  const std::string next = partial ? "" : holder_of(lease_value_) + " " + random_hex(8);
+  const std::string next = partial ? "" : holder_of(lease_value_) + " " + pki::random_hex(8);
   Words words{"EVAL", std::string{kAllowOom} + kWriteFiles, std::to_string(keys_.size())};
   words.insert(words.end(), keys_.begin(), keys_.end());
   words.insert(words.end(), {lease_value_, *version_, next});
   for (const std::string& path : paths) {
     const auto text = reactor::read_file(state_dir_ + "/" + path, kLongestFile);
     for (Digests* side : {&here_, &there_})
-      text.ok() ? void((*side)[path] = digest_of(text.value())) : void(side->erase(path));
+      text.ok() ? void((*side)[path] = pki::digest_of(text.value())) : void(side->erase(path));
     words.insert(words.end(), {path, text.ok() ? here_[path] : "", text.ok() ? text.value() : ""});
   }
   busy_ = true;
@@ -196,13 +196,13 @@ void Mirror::save(const std::string& path, const std::optional<std::string>& tex
     std::remove(file.c_str());
     here_.erase(path);
   } else {
-    static_cast<void>(make_private_folder(state_dir_ + "/" + folder));  // the write tells
-    if (const auto written = write_private_file(file, *text); !written.ok()) {
+    static_cast<void>(os::make_private_folder(state_dir_ + "/" + folder));  // the write tells
+    if (const auto written = os::write_private_file(file, *text); !written.ok()) {
       fault_ = written.error().detail;
       unsaved_.insert(path);
       return;
     }
-    here_[path] = digest_of(*text);
+    here_[path] = pki::digest_of(*text);
     folders_[folder].files.try_emplace(path);
   }
   changed_hosts_ = changed_hosts_ || folder == "hosts" || folder == "secrets";

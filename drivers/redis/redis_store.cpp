@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/doorbell.h"
 #include "drivers/redis/long_entries.h"
 #include "drivers/redis/wire.h"

@@ -13,8 +13,8 @@
 #include <sstream>
 #include <utility>
 
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/text.h"
 
 namespace drivers::redis {
@@ -95,7 +95,7 @@ bool is_in_path(const std::string& program) {
 // reports that only in its log (redis/redis#14541).
 std::string users_file(const ServerSettings& settings, const std::string& secret) {
   return "user default off resetpass ~* &* +@all\nuser " + settings.user + " on #" +
-         digest_of(secret) + " ~" + Keys{settings.pool}.prefix() + "* +@all\n";
+         pki::digest_of(secret) + " ~" + Keys{settings.pool}.prefix() + "* +@all\n";
 }
 
 Error cannot_open(const std::string& path) {
@@ -161,14 +161,15 @@ void Server::start(Done<Endpoint> done) {
 // Creates the folders, the secrets and the ACL file.
 Result<Unit> Server::prepare() {
   for (const std::string& folder : {settings_.state_dir, folder_, settings_.state_dir + kSecrets}) {
-    auto made = make_private_folder(folder, folder == settings_.state_dir ? kPassThrough : 0);
+    auto made =
+        os::make_private_folder(folder, folder == settings_.state_dir ? os::kPassThrough : 0);
     if (!made.ok()) return made;
   }
   const auto path = parse_url("unix:" + endpoint_.unix_path);  // checks the length of the path
   if (!path.ok()) return path.error();
   const auto secret = own_secret(settings_.state_dir, "controller");
   if (!secret.ok()) return secret.error();
-  return write_private_file(folder_ + "/users.acl", users_file(settings_, secret.value()));
+  return os::write_private_file(folder_ + "/users.acl", users_file(settings_, secret.value()));
 }
 
 // The server inherits the lock as descriptor 3 and holds it while it lives. So if the lock is free,
@@ -204,7 +205,7 @@ Result<Unit> Server::spawn(int lock) {
 
 // The server may not have written its PID yet. Then the next try finds it.
 void Server::adopt() {
-  const auto text = read_small_file(folder_ + "/redis.pid");
+  const auto text = os::read_small_file(folder_ + "/redis.pid");
   const auto pid = text.ok() ? parse_amount(text.value()) : std::nullopt;
   if (!pid || *pid == 0 || *pid > INT32_MAX) return;
   const auto is_it = [this](pid_t it) { return is_server_of(it, folder_); };

@@ -16,7 +16,7 @@
 
 #include "actors/base/ids.h"
 #include "actors/ports/done.h"
-#include "drivers/process/process.h"
+#include "drivers/os/process.h"
 #include "drivers/redis/access.h"
 #include "drivers/redis/backoff.h"
 #include "drivers/redis/connection.h"
@@ -91,7 +91,7 @@ class Server {
   ServerSettings settings_;
   const std::string folder_;  ///< the server's working folder
   const Endpoint endpoint_;
-  process::Process process_;
+  os::Process process_;
   reactor::Timer step_;
   Backoff backoff_;
   std::unique_ptr<Connection> admin_;

@@ -7,7 +7,7 @@
 #include <unordered_map>
 #include <utility>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/text.h"
 
 namespace drivers::redis {

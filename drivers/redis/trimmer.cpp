@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 namespace drivers::redis {
 

@@ -1,9 +1,9 @@
 // Who gets into Redis or its proxy, and what they can do there.
 #include "drivers/redis/access.h"
 
-#include "drivers/process/child.h"
-#include "drivers/redis/certificate.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/child.h"
+#include "drivers/os/private_files.h"
+#include "drivers/pki/certificate.h"
 #include "tests/redis/server_bench.h"
 
 using namespace redis_tests;
@@ -12,7 +12,7 @@ namespace {
 
 /// A small file's first line.
 std::string text_of(const std::string& path) {
-  return read_small_file(path).value();
+  return drivers::os::read_small_file(path).value();
 }
 
 }  // namespace
@@ -135,9 +135,9 @@ TEST_CASE_FIXTURE(
     Served, "access: an agent tells its secret only to the server with the right certificate") {
   Endpoint h1 = host("h1");
   const TempFolder folder;
-  REQUIRE(own_certificate(folder.file("own.pem")).ok());
+  REQUIRE(drivers::pki::own_certificate(folder.file("own.pem")).ok());
   h1.servers[0].port = free_port();
-  drivers::process::Children children{loop};
+  drivers::os::Children children{loop};
   children.run({{"sh", "-c",
                  "exec socat -v openssl-listen:" + std::to_string(h1.servers[0].port) +
                      ",fork,reuseaddr,verify=0,cert=" + folder.file("own.pem") + " openssl:" +
@@ -154,7 +154,8 @@ TEST_CASE_FIXTURE(Served,
                   "access: a newcomer reads what was written for it, once, and nothing else") {
   Endpoint newcomer = host("h1");
   newcomer.user = kNewcomer;
-  newcomer.password = "0123" + certificate_in(text_of(std::exchange(newcomer.password_file, {})));
+  newcomer.password =
+      "0123" + drivers::pki::certificate_in(text_of(std::exchange(newcomer.password_file, {})));
   const std::string invitation = keys.join(newcomer.password);
   CHECK(ask_once(newcomer, {"PING"}).error().detail.find("WRONGPASS") != std::string::npos);
   ask_redis({"SET", invitation, "for h1"});

@@ -147,7 +147,8 @@ TEST_CASE("holder: one process a state folder; the name lasts") {
     CHECK(second.error().detail.find("pid " + std::to_string(getpid())) != std::string::npos);
   }
   CHECK(Holder::take(state).value().name() == name);
-  REQUIRE(write_private_file(state + "/controller-name", "of-another-machine:1234").ok());
+  REQUIRE(
+      drivers::os::write_private_file(state + "/controller-name", "of-another-machine:1234").ok());
   CHECK(Holder::take(state).value().name() != "of-another-machine:1234");
   chmod(state.c_str(), 0755);
   CHECK(Holder::take(state).error().detail.find("chmod 700") != std::string::npos);

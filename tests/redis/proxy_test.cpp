@@ -7,7 +7,7 @@
 #include <future>
 #include <list>
 
-#include "drivers/redis/private_files.h"
+#include "drivers/os/private_files.h"
 #include "tests/redis/server_bench.h"
 
 using namespace redis_tests;
@@ -52,7 +52,7 @@ class Caller {
 
  private:
   reactor::Fd fd_{socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)};
-  TlsContext context_{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
+  drivers::pki::TlsContext context_{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
   std::unique_ptr<SSL, void (*)(SSL*)> ssl_{SSL_new(context_.get()), SSL_free};
 };
 
@@ -60,7 +60,8 @@ struct ProxyBench : Served {
   const int port = proxy->address().port;
 
   Words login(const std::string& host) const {
-    return {"AUTH", "agent-" + host, read_password(Served::host(host).password_file).value()};
+    return {"AUTH", "agent-" + host,
+            drivers::os::read_password(Served::host(host).password_file).value()};
   }
   Caller agent(const std::string& host) const {
     Caller caller{port};
@@ -206,7 +207,7 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: a client without a password can cause only 
   SUBCASE("passwords") {
     CHECK(stranger.ask({"AUTH", "agent-h1", "guess"}).starts_with("-WRONGPASS"));
     CHECK(stranger.ask({"AUTH", "agent-h2", login("h1")[2]}).starts_with("-WRONGPASS"));
-    const std::string own = read_password(state.controller().password_file).value();
+    const std::string own = drivers::os::read_password(state.controller().password_file).value();
     CHECK(stranger.ask({"AUTH", "nemuri-controller", own}).starts_with("-WRONGPASS"));
     for (int i = 0; i < 20; ++i)
       stranger.ask({"AUTH", "agent-h1", "guess"});

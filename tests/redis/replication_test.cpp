@@ -20,13 +20,14 @@ struct Copies {
   std::string version() { return ask(loop, connection, {"GET", kKeys.files()}).value().text; }
   static void write(const TempFolder& folder, const std::string& path, const std::string& text) {
     std::filesystem::create_directories(std::filesystem::path{folder.file(path)}.parent_path());
-    REQUIRE(write_private_file(folder.file(path), text).ok());
+    REQUIRE(drivers::os::write_private_file(folder.file(path), text).ok());
   }
   bool arrives(const std::string& path, const std::string& text) {
     return run_until(loop, [&] {
       leader.push(version());
       standby.pull(version());
-      return read_small_file(second.file(path)).value() == text && standby.has(version());
+      return drivers::os::read_small_file(second.file(path)).value() == text &&
+             standby.has(version());
     });
   }
 };
@@ -66,8 +67,8 @@ TEST_CASE_FIXTURE(Copies, "mirror: new, changed and deleted files arrive, and no
     std::ofstream{first.file("secrets/agent-h" + std::to_string(i))} << i;
   write(first, "definitions/vm", "one");
   REQUIRE(arrives("definitions/vm", "one"));
-  CHECK(read_small_file(second.file("secrets/agent-h99")).value() == "99");
-  CHECK(read_small_file(second.file("secrets/controller")).value() == "theirs");
+  CHECK(drivers::os::read_small_file(second.file("secrets/agent-h99")).value() == "99");
+  CHECK(drivers::os::read_small_file(second.file("secrets/controller")).value() == "theirs");
   CHECK_FALSE(std::filesystem::exists(second.file("hosts/removed.json")));
   CHECK(standby.take_changed_hosts());
   write(first, "definitions/vm", "two");
@@ -86,11 +87,11 @@ TEST_CASE_FIXTURE(
     standby.pull(version());
   }
   CHECK(version().empty());
-  CHECK(read_small_file(second.file("hosts/h1.json")).value() == "one");
+  CHECK(drivers::os::read_small_file(second.file("hosts/h1.json")).value() == "one");
   REQUIRE(ask(loop, connection, {"SET", kKeys.lease(), "a 1"}).ok());
   write(first, "hosts/h2.json", "two");
   CHECK(arrives("hosts/h2.json", "two"));
-  CHECK(read_small_file(second.file("hosts/h1.json")).value() == "one");
+  CHECK(drivers::os::read_small_file(second.file("hosts/h1.json")).value() == "one");
 }
 
 TEST_CASE_FIXTURE(Copies, "mirror: no path in Redis leads out of the shared folders") {

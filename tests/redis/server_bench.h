@@ -3,7 +3,7 @@
 
 #include <fstream>
 
-#include "drivers/redis/proxy.h"
+#include "drivers/redis/proxy/proxy.h"
 #include "drivers/redis/server.h"
 #include "tests/redis/store_bench.h"
 

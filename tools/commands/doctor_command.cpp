@@ -6,8 +6,8 @@
 
 #include "actors/host/power_profile.h"
 #include "drivers/config/members.h"
-#include "drivers/log.h"
 #include "drivers/openstack/cloud.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/sentinels.h"
 #include "drivers/redis/server.h"
 #include "drivers/xml/domain_resources.h"

@@ -10,7 +10,7 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "tools/commands/wall_clock.h"
 #include "tools/sim/result_folder.h"
 

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "drivers/redis/private_files.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/text.h"
 
 namespace commands {
@@ -12,7 +12,7 @@ using drivers::redis::Value;
 EnergyLog::EnergyLog(drivers::redis::Connection& redis, const drivers::redis::Keys& keys,
                      const std::string& state_dir, std::string name)
     : redis_(redis), key_(keys.energy()), folder_(state_dir + "/energy"), name_(std::move(name)) {
-  const auto saved = drivers::redis::read_small_file(folder_ + "/position");
+  const auto saved = drivers::os::read_small_file(folder_ + "/position");
   position_ = saved.ok() && drivers::redis::is_stream_id(saved.value()) ? saved.value() : "0-0";
 }
 
@@ -61,7 +61,7 @@ void EnergyLog::pull() {
 
 void EnergyLog::reached(const std::string& id) {
   position_ = id;
-  static_cast<void>(drivers::redis::write_private_file(folder_ + "/position", id));
+  static_cast<void>(drivers::os::write_private_file(folder_ + "/position", id));
 }
 
 }  // namespace commands

@@ -3,7 +3,7 @@
 #include <ctime>
 #include <utility>
 
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {

@@ -4,9 +4,9 @@
 
 #include "actors/base/json.h"
 #include "actors/host/power_profile.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/redis/access.h"
-#include "drivers/redis/private_files.h"
 
 namespace commands {
 
@@ -72,14 +72,14 @@ Result<Unit> create_authority(const std::string& state_dir, const std::string& p
   const Authority for_qemu{of_qemu, pki::self_signed(of_qemu, "nemuri migrations")};
   const pki::Subject peer{
       "nemuri QEMU", {drivers::kMigrationPeer}, pki::public_key_in(qemu).value()};
-  auto done = drivers::redis::make_private_folder(state_dir + kPki);
+  auto done = drivers::os::make_private_folder(state_dir + kPki);
   for (const auto& [name, text] :
        {std::pair{"/qemu-key.pem", qemu}, std::pair{"/qemu-ca.pem", for_qemu.certificate},
         std::pair{"/qemu-cert.pem", for_qemu.issue(peer, pki::kForEverDays).value()},
         std::pair{"/clientkey.pem", client},
         std::pair{"/clientcert.pem", authority.issue(controller, pki::kForEverDays).value()},
         std::pair{"/cakey.pem", key}, std::pair{"/cacert.pem", authority.certificate}})
-    if (done.ok()) done = drivers::redis::write_private_file(state_dir + kPki + name, text);
+    if (done.ok()) done = drivers::os::write_private_file(state_dir + kPki + name, text);
   return done;
 }
 
@@ -90,8 +90,8 @@ Result<Unit> lock_out(const std::string& state_dir, const std::string& host) {
   if (!members.value().contains(host) || !authority_of(state_dir)) return Unit{};
   std::vector<std::string> keys = revoked_keys(state_dir);
   keys.push_back(members.value().at(host).public_key);
-  return drivers::redis::write_private_file(state_dir + kPki + "/revoked.json",
-                                            actors::json_text(keys));
+  return drivers::os::write_private_file(state_dir + kPki + "/revoked.json",
+                                         actors::json_text(keys));
 }
 
 Enrolment::Enrolment(reactor::Loop& loop, const drivers::redis::Endpoint& redis,
@@ -183,12 +183,12 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
   }
   const auto known = members_.find(host);
   if (known != members_.end() && known->second == member) return Unit{};
-  auto done = drivers::redis::make_private_folder(state_dir() + kMembers);
+  auto done = drivers::os::make_private_folder(state_dir() + kMembers);
   if (done.ok() && known != members_.end() && known->second.public_key != member.public_key)
     done = lock_out(state_dir(), host);
   if (done.ok())
-    done = drivers::redis::write_private_file(drivers::config::member_file(state_dir(), host),
-                                              actors::json_text(member) + "\n");
+    done = drivers::os::write_private_file(drivers::config::member_file(state_dir(), host),
+                                           actors::json_text(member) + "\n");
   members_changed_ = {};
   follow_members();
   return done;
@@ -197,7 +197,7 @@ Result<Unit> Enrolment::admit(const std::string& host, Member member) {
 // None: Redis has no user for the host yet.
 std::optional<drivers::Welcome> Enrolment::welcome(const actors::HostConfig& host,
                                                    const Member& member) const {
-  const auto secret = drivers::redis::read_password(secret_file(state_dir(), host.name.text));
+  const auto secret = drivers::os::read_password(secret_file(state_dir(), host.name.text));
   if (!secret.ok()) return std::nullopt;
   drivers::Welcome out{
       secret.value(),

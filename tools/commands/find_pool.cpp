@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
-#include "drivers/redis/private_files.h"
+#include "drivers/os/private_files.h"
 #include "reactor/fd.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/load_config.h"
@@ -115,7 +115,7 @@ Result<reactor::Unit> leave_pool_note(const drivers::config::Loaded& config,
       config_file.empty()
           ? std::string{kNoteOfSimulation} + config.settings.pool
           : std::string{kNoteOfConfig} + std::filesystem::absolute(config_file, ignored).string();
-  return drivers::redis::write_private_file(config.drivers.tail_socket() + kNoteEnd, text);
+  return drivers::os::write_private_file(config.drivers.tail_socket() + kNoteEnd, text);
 }
 
 std::optional<std::string> simulated_pool(const std::string& state_dir) {

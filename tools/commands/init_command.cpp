@@ -12,7 +12,7 @@
 #include "actors/base/json_text.h"
 #include "drivers/config/edit.h"
 #include "drivers/config/wake_method_rules.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/private_files.h"
 #include "tools/commands/enrolment.h"
 #include "tools/commands/installation.h"
 #include "tools/commands/load_config.h"
@@ -101,9 +101,9 @@ bool has_other_certificates() {
 
 Result<Unit> fill_state_folder(const drivers::config::Loaded& config, const std::string& password) {
   const std::string& folder = config.drivers.state_dir;
-  auto done = drivers::redis::make_private_folder(folder, drivers::redis::kPassThrough);
+  auto done = drivers::os::make_private_folder(folder, drivers::os::kPassThrough);
   if (done.ok() && !password.empty())
-    done = drivers::redis::write_private_file(config.drivers.wake.bmc.password_file, password);
+    done = drivers::os::write_private_file(config.drivers.wake.bmc.password_file, password);
   if (!done.ok() || authority_of(folder)) return done;
   if (has_other_certificates()) {
     std::puts(

@@ -9,9 +9,9 @@
 
 #include "drivers/config/config.h"
 #include "drivers/config/text_rules.h"
-#include "drivers/process/child.h"
-#include "drivers/process/service.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/child.h"
+#include "drivers/os/private_files.h"
+#include "drivers/os/service.h"
 #include "tools/commands/commands.h"
 
 namespace commands {
@@ -30,7 +30,7 @@ Result<Unit> write_settings(const std::string& path, const std::string& text) {
   struct stat old{};
   if (stat(real.c_str(), &old) != 0)
     old.st_mode = 0644, old.st_uid = geteuid(), old.st_gid = getegid();
-  if (auto written = drivers::redis::write_private_file(next, text); !written.ok()) return written;
+  if (auto written = drivers::os::write_private_file(next, text); !written.ok()) return written;
   const auto read = drivers::config::load(next);
   const auto* faults = std::get_if<drivers::config::Faults>(&read);
   if (!faults && chown(next.c_str(), old.st_uid, old.st_gid) == 0 &&
@@ -56,7 +56,7 @@ std::string unit_of(const std::string& config) {
 
 Result<Unit> control_unit(const std::string& verb, const std::string& unit) {
   reactor::Loop loop;
-  drivers::process::Children children{loop};
+  drivers::os::Children children{loop};
   bool good = false;
   children.run({{"systemctl", verb, unit}, reactor::Duration{360'000}}, [&](const auto& result) {
     good = result.good();
@@ -84,7 +84,7 @@ bool as_service_user(const char* command, const std::string& state_dir,
   std::fflush(stdout);
   const pid_t child = fork();
   if (child == 0) {
-    auto done = drivers::process::become_service_user(state_dir);
+    auto done = drivers::os::become_service_user(state_dir);
     if (done.ok()) done = work();
     std::fflush(stdout);
     _exit(done.ok() ? 0 : fail(command, done.error().detail));

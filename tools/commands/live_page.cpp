@@ -5,7 +5,7 @@
 #include "actors/base/json.h"
 #include "actors/views/explanation.h"
 #include "actors/views/live_view.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/web/embedded.h"
 #include "tools/commands/line_text.h"
 

@@ -8,8 +8,8 @@
 #include "drivers/config/members.h"
 #include "drivers/openstack/clouds_yaml.h"
 #include "drivers/openstack/failure.h"
+#include "drivers/os/service.h"
 #include "drivers/power/secret.h"
-#include "drivers/process/service.h"
 #include "tools/commands/find_pool.h"
 
 namespace commands {
@@ -43,7 +43,7 @@ reactor::Result<Loaded> load_for_any_user(const std::string& path) {
 std::optional<Loaded> load_config_as_service(const std::string& path) {
   auto config = load_config(path);
   if (!config) return config;
-  const auto changed = drivers::process::become_service_user(config->drivers.state_dir);
+  const auto changed = drivers::os::become_service_user(config->drivers.state_dir);
   if (changed.ok()) return config;
   std::fprintf(stderr, "%s\n", changed.error().detail.c_str());
   return std::nullopt;

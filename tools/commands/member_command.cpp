@@ -6,8 +6,8 @@
 
 #include "actors/base/json.h"
 #include "drivers/config/text_rules.h"
+#include "drivers/pki/certificate.h"
 #include "drivers/redis/access.h"
-#include "drivers/redis/certificate.h"
 #include "drivers/redis/server.h"
 #include "tools/commands/enrolment.h"
 #include "tools/commands/load_config.h"
@@ -54,9 +54,9 @@ Result<std::string> invite(const Loaded& config, const drivers::Invitation& invi
   constexpr const char* kSeconds = "3600";
   const std::string& state_dir = config.drivers.state_dir;
   if (const auto leads = ask_controller(config, "meters"); !leads.ok()) return leads.error();
-  auto digest = drivers::redis::own_certificate(state_dir + drivers::redis::kCertificate);
+  auto digest = drivers::pki::own_certificate(state_dir + drivers::redis::kCertificate);
   if (!digest.ok()) return digest;
-  const std::string token = drivers::redis::random_hex(16) + digest.value();
+  const std::string token = drivers::pki::random_hex(16) + digest.value();
   const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
   const auto saved = ask_redis(config, {"SET", key, actors::json_text(invitation), "EX", kSeconds});
   if (!saved.ok()) return saved.error();

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "actors/controller/journal.h"
-#include "drivers/log.h"
-#include "drivers/process/service.h"
+#include "drivers/os/log.h"
+#include "drivers/os/service.h"
 #include "tools/commands/start_alerts.h"
 #include "tools/commands/wall_clock.h"
 
@@ -79,7 +79,7 @@ reactor::Result<reactor::Unit> Node::open() {
   auto opened = commands_.open();
   if (opened.ok()) opened = tail_.open();
   if (!opened.ok()) return opened;
-  drivers::process::report_ready(loop_);
+  drivers::os::report_ready(loop_);
   clear_down(alert_, config_);
   report(parts_.damage);
   if (parts_.own_redis != nullptr)

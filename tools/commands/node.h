@@ -7,7 +7,7 @@
 #include "actors/ports/host_wake.h"
 #include "drivers/local/exec_alert.h"
 #include "drivers/local/line_server.h"
-#include "drivers/redis/proxy.h"
+#include "drivers/redis/proxy/proxy.h"
 #include "drivers/redis/server.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/peers.h"

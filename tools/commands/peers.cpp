@@ -9,14 +9,14 @@
 #include <utility>
 
 #include "actors/base/json.h"
+#include "drivers/os/private_files.h"
+#include "drivers/pki/certificate.h"
 #include "drivers/power/secret.h"
-#include "drivers/redis/certificate.h"
-#include "drivers/redis/private_files.h"
 
 namespace commands {
 
 using actors::Json;
-using drivers::redis::digest_of;
+using drivers::pki::digest_of;
 using drivers::redis::Peer;
 using drivers::redis::Roster;
 
@@ -109,8 +109,8 @@ void Peers::look_at_self() {
 // After a power cut, this controller may start long before Redis does.
 void Peers::note_keep_off(const Hosts& hosts) {
   if (std::exchange(last_keep_off_, hosts) != hosts && shares())
-    static_cast<void>(drivers::redis::write_private_file(config_.drivers.state_dir + kKeepOff,
-                                                         actors::json_text(hosts)));
+    static_cast<void>(drivers::os::write_private_file(config_.drivers.state_dir + kKeepOff,
+                                                      actors::json_text(hosts)));
 }
 
 std::vector<drivers::redis::HostPort> Peers::proxies() const {

@@ -118,13 +118,14 @@ Result<std::string> sentinel_script(const Loaded& config,
                                     const std::vector<std::string>& machines) {
   using namespace drivers::redis;
   const std::string pem = secret_path(config, "sentinel.pem");
-  if (const auto made = make_private_folder(config.drivers.state_dir + kSecrets); !made.ok())
+  if (const auto made = drivers::os::make_private_folder(config.drivers.state_dir + kSecrets);
+      !made.ok())
     return made.error();
-  auto digest = own_certificate(pem);
+  auto digest = drivers::pki::own_certificate(pem);
   if (!digest.ok()) return digest;
   auto password = own_secret(config.drivers.state_dir, kSentinelSecret, digest.value());
   if (!password.ok()) return password;
-  const std::string certificate = read_small_file(pem).value();
+  const std::string certificate = drivers::os::read_small_file(pem).value();
   if (!consists_of(password.value(), "") || !consists_of(certificate, "+/=- \n"))
     return Error{Errc::malformed, secret_path(config, kSentinelSecret) + " or its .pem is damaged"};
   std::string list;
@@ -145,7 +146,7 @@ Result<Unit> check_target(const Loaded& config, const drivers::redis::Endpoint& 
   if (const auto failing = failing_sentinels(target); !failing.empty())
     return Error{Errc::refused, "no Sentinel of this Redis answers at " + to_string(failing) +
                                     "; nothing was changed"};
-  const auto own = drivers::redis::read_small_file(config.drivers.state_dir + "/controller-name");
+  const auto own = drivers::os::read_small_file(config.drivers.state_dir + "/controller-name");
   if (leader.value().text.empty() || (own.ok() && own.value() == leader.value().text))
     return Unit{};
   return Error{Errc::refused, "that Redis has a pool " + config.settings.pool +

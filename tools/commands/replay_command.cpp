@@ -12,7 +12,7 @@
 #include "actors/base/json.h"
 #include "actors/base/text.h"
 #include "actors/controller/replay.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/redis/long_entries.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/journal_source.h"

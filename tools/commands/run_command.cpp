@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "drivers/log.h"
-#include "drivers/process/service.h"
+#include "drivers/os/log.h"
+#include "drivers/os/service.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/find_pool.h"
 #include "tools/commands/load_config.h"
@@ -145,7 +145,7 @@ int run(const Job& job) {
 void raise_down_for_faults(const std::string& path) {
   const auto config = drivers::config::load_leniently(path);
   if (!config || config->drivers.alert.argv.empty()) return;
-  if (!drivers::process::become_service_user(config->drivers.state_dir).ok()) return;
+  if (!drivers::os::become_service_user(config->drivers.state_dir).ok()) return;
   const auto holder = Holder::take(config->drivers.state_dir);
   if (holder.ok() || holder.error().code != reactor::Errc::locked)
     raise_down(*config, path + " has faults; type `nemuri run --check`");
@@ -200,7 +200,7 @@ int run_simulated(const RunOptions& options) {
 
 int run_controller(const RunOptions& options) {
   drivers::log::to_stderr("nemuri");
-  drivers::process::allow_many_files();
+  drivers::os::allow_many_files();
   return options.simulate.empty() ? run_real(options) : run_simulated(options);
 }
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "actors/base/text.h"
-#include "drivers/log.h"
-#include "drivers/process/service.h"
+#include "drivers/os/log.h"
+#include "drivers/os/service.h"
 #include "tools/commands/load_config.h"
 #include "tools/commands/wall_clock.h"
 
@@ -154,7 +154,7 @@ void Running::watch_standby() {
 void Running::step_down() {
   if (leaving_at_) return leave();
   drivers::log::warn("another controller has taken the pool over; this one starts again");
-  drivers::process::start_again();
+  drivers::os::start_again();
 }
 
 void Running::reload() {

@@ -11,8 +11,8 @@
 #include <thread>
 
 #include "drivers/config/edit.h"
+#include "drivers/os/private_files.h"
 #include "drivers/power/secret.h"
-#include "drivers/redis/private_files.h"
 #include "drivers/redis/server.h"
 #include "reactor/resolver.h"
 #include "tools/commands/installation.h"
@@ -85,7 +85,7 @@ bool has_newest_files(const Loaded& config) {
   const auto leader = redis.ok()
                           ? ask_once(redis.value(), {"GET", Keys{config.settings.pool}.leader()})
                           : redis.error();
-  const auto own = read_small_file(config.drivers.state_dir + "/controller-name");
+  const auto own = drivers::os::read_small_file(config.drivers.state_dir + "/controller-name");
   return leader.ok() && own.ok() && leader.value().text == own.value();
 }
 
@@ -160,7 +160,7 @@ int add_standby(const StandbyOptions& options) {
              fmt::arg("state", actors::shell_word(config->drivers.state_dir)),
              fmt::arg("config", actors::shell_word(file)), fmt::arg("unit", unit_of(file)),
              fmt::arg("owner", actors::shell_word(owner_of(config->drivers.state_dir))),
-             fmt::arg("digest", drivers::redis::digest_of(pem.value())));
+             fmt::arg("digest", drivers::pki::digest_of(pem.value())));
   const bool settings = print_archive(in_folder("/", files_of_settings(file, *config)));
   std::puts("END\n}\nstate() { cat <<END");
   if (!settings ||

@@ -7,8 +7,8 @@
 
 #include "actors/base/json.h"
 #include "actors/pool/alerts.h"
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "tools/commands/wall_clock.h"
 
 namespace commands {
@@ -72,7 +72,7 @@ void raise_down(const Loaded& config, const std::string& why) {
   send_alert(command, config, alert, sent, [&](bool done) {
     if (done)
       static_cast<void>(
-          drivers::redis::write_private_file(down_file(config), actors::json_text(sent)));
+          drivers::os::write_private_file(down_file(config), actors::json_text(sent)));
     loop.stop();
   });
   loop.run();

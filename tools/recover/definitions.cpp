@@ -8,8 +8,8 @@
 
 #include "actors/base/json.h"
 #include "actors/base/text.h"
-#include "drivers/log.h"
-#include "drivers/redis/private_files.h"
+#include "drivers/os/log.h"
+#include "drivers/os/private_files.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/fd.h"
 
@@ -114,9 +114,9 @@ reactor::Result<reactor::Unit> Definitions::put(const VmId& vm, Definition defin
   if (!make_room(vm, definition))
     return reactor::Error{reactor::Errc::refused,
                           "the definitions of " + definition.host.text + " exceed 32 MiB"};
-  const auto made = drivers::redis::make_private_folder(folder_);
+  const auto made = drivers::os::make_private_folder(folder_);
   if (!made.ok()) return made.error();
-  auto written = drivers::redis::write_private_file(
+  auto written = drivers::os::write_private_file(
       folder_ + "/" + vm.text(), actors::json_text(definition) + "\n" + definition.xml);
   if (written.ok()) all_[vm] = std::move(definition);
   return written;

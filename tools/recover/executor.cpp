@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "actors/base/text.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 #include "drivers/xml/domain_xml.h"
 
 namespace recover {

@@ -1,7 +1,7 @@
 #include "tools/recover/keeper.h"
 
 #include "actors/base/text.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 namespace recover {
 

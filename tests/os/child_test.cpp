@@ -1,4 +1,4 @@
-#include "drivers/process/child.h"
+#include "drivers/os/child.h"
 
 #include <sys/resource.h>
 #include <sys/wait.h>
@@ -10,7 +10,7 @@
 
 #include "tests/running_loop.h"
 
-using namespace drivers::process;
+using namespace drivers::os;
 using namespace std::chrono_literals;
 
 namespace {

@@ -1,4 +1,4 @@
-#include "drivers/redis/certificate.h"
+#include "drivers/pki/certificate.h"
 
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -9,11 +9,12 @@
 #include <array>
 #include <memory>
 
+#include "drivers/os/private_files.h"
+#include "drivers/pki/owned.h"
 #include "drivers/pki/pki.h"
-#include "drivers/redis/private_files.h"
 #include "reactor/invariant.h"
 
-namespace drivers::redis {
+namespace drivers::pki {
 
 namespace {
 
@@ -22,13 +23,6 @@ using reactor::Error;
 using reactor::Result;
 
 constexpr std::size_t kDigestLength = 64;
-
-struct Free {
-  void operator()(BIO* bio) const { BIO_free(bio); }
-  void operator()(X509* certificate) const { X509_free(certificate); }
-};
-template <class T>
-using Owned = std::unique_ptr<T, Free>;
 
 using Digest = std::array<unsigned char, EVP_MAX_MD_SIZE>;
 
@@ -61,12 +55,12 @@ Error no_certificate(const std::string& path) {
 }  // namespace
 
 Result<std::string> own_certificate(const std::string& path) {
-  auto text = read_small_file(path);
+  auto text = os::read_small_file(path);
   if (!text.ok()) return text;
   if (text.value().empty()) {
-    const std::string key = pki::new_key();
-    text = key + pki::self_signed(key, "nemuri");
-    const auto written = write_private_file(path, text.value());
+    const std::string key = new_key();
+    text = key + self_signed(key, "nemuri");
+    const auto written = os::write_private_file(path, text.value());
     if (!written.ok()) return written.error();
   }
   const Owned<BIO> file{
@@ -124,4 +118,4 @@ std::string random_hex(std::size_t bytes) {
   return to_hex(random.data(), bytes);
 }
 
-}  // namespace drivers::redis
+}  // namespace drivers::pki

@@ -6,7 +6,7 @@
 #include "reactor/loop.h"
 #include "reactor/result.h"
 
-namespace drivers::process {
+namespace drivers::os {
 
 /// Tells systemd that this service is ready, and every ten seconds that its loop still runs. If the
 /// loop hangs, systemd restarts the service (WatchdogSec=).
@@ -24,4 +24,4 @@ void allow_many_files();
 /// not exist yet, its parent counts.
 reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir);
 
-}  // namespace drivers::process
+}  // namespace drivers::os

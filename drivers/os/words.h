@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-namespace drivers::process {
+namespace drivers::os {
 
 /// Returns pointers into `argv`, and a null at the end. Do not change `argv` while you use them.
 inline std::vector<char*> c_words(const std::vector<std::string>& argv) {
@@ -17,4 +17,4 @@ inline std::vector<char*> c_words(const std::vector<std::string>& argv) {
   return out;
 }
 
-}  // namespace drivers::process
+}  // namespace drivers::os

@@ -7,7 +7,7 @@
 #include "reactor/fd.h"
 #include "reactor/result.h"
 
-namespace drivers::redis {
+namespace drivers::os {
 
 /// Mode bits that let other users enter the state folder, so that they can reach its sockets.
 inline constexpr unsigned kPassThrough = 0011;
@@ -26,4 +26,4 @@ reactor::Result<std::string> read_small_file(const std::string& path);
 /// (others may read it, too), malformed (empty or longer than 512 bytes).
 reactor::Result<std::string> read_password(const std::string& path);
 
-}  // namespace drivers::redis
+}  // namespace drivers::os

@@ -1,4 +1,4 @@
-#include "drivers/redis/proxy.h"
+#include "drivers/redis/proxy/proxy.h"
 
 #include <netdb.h>
 #include <sys/socket.h>
@@ -10,7 +10,7 @@
 #include <set>
 #include <utility>
 
-#include "drivers/redis/proxy_client.h"
+#include "drivers/redis/proxy/proxy_client.h"
 
 namespace drivers::redis {
 

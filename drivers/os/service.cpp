@@ -1,4 +1,4 @@
-#include "drivers/process/service.h"
+#include "drivers/os/service.h"
 
 #include <grp.h>
 #include <pwd.h>
@@ -17,7 +17,7 @@
 #include <fstream>
 #include <vector>
 
-namespace drivers::process {
+namespace drivers::os {
 
 void report_ready(reactor::Loop& loop) {
   const bool told = sd_notify(0, "READY=1\nWATCHDOG=1") > 0;
@@ -64,4 +64,4 @@ reactor::Result<reactor::Unit> become_service_user(const std::string& state_dir)
                         std::string{"cannot change to the user nemuri: "} + std::strerror(errno)};
 }
 
-}  // namespace drivers::process
+}  // namespace drivers::os

@@ -3,7 +3,7 @@
 
 #include "drivers/redis/channel.h"
 #include "drivers/redis/protocol.h"
-#include "drivers/redis/proxy.h"
+#include "drivers/redis/proxy/proxy.h"
 
 namespace drivers::redis {
 

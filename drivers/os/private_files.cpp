@@ -1,4 +1,4 @@
-#include "drivers/redis/private_files.h"
+#include "drivers/os/private_files.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -8,7 +8,7 @@
 #include <cstring>
 #include <filesystem>
 
-namespace drivers::redis {
+namespace drivers::os {
 
 namespace {
 
@@ -89,4 +89,4 @@ Result<std::string> read_password(const std::string& path) {
   return line;
 }
 
-}  // namespace drivers::redis
+}  // namespace drivers::os

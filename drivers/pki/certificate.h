@@ -13,7 +13,7 @@
 
 #include "reactor/result.h"
 
-namespace drivers::redis {
+namespace drivers::pki {
 
 /// Returns the digest of the certificate in this file. If the file is missing, makes a certificate
 /// and writes it there, with its key. Errors: refused, malformed.
@@ -34,4 +34,4 @@ std::string digest_of(std::string_view text);
 /// Random bytes from the kernel, as hex digits.
 std::string random_hex(std::size_t bytes);
 
-}  // namespace drivers::redis
+}  // namespace drivers::pki

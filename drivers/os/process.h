@@ -15,7 +15,7 @@
 #include "reactor/loop.h"
 #include "reactor/result.h"
 
-namespace drivers::process {
+namespace drivers::os {
 
 class Process {
  public:
@@ -50,4 +50,4 @@ class Process {
   Held* held_ = nullptr;  ///< lives until libuv has closed its handle
 };
 
-}  // namespace drivers::process
+}  // namespace drivers::os

@@ -1,4 +1,4 @@
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 #include <spdlog/sinks/stdout_color_sinks.h>
 #include <spdlog/spdlog.h>

@@ -1,4 +1,4 @@
-#include "drivers/process/process.h"
+#include "drivers/os/process.h"
 
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -9,9 +9,9 @@
 #include <cstring>
 #include <utility>
 
-#include "drivers/process/words.h"
+#include "drivers/os/words.h"
 
-namespace drivers::process {
+namespace drivers::os {
 
 using reactor::Errc;
 using reactor::Error;
@@ -135,4 +135,4 @@ void Process::signal(int signum) const {
   }
 }
 
-}  // namespace drivers::process
+}  // namespace drivers::os

@@ -1,4 +1,4 @@
-#include "drivers/process/child.h"
+#include "drivers/os/child.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -10,12 +10,12 @@
 #include <memory>
 #include <utility>
 
-#include "drivers/process/words.h"
+#include "drivers/os/words.h"
 #include "reactor/fd.h"
 #include "reactor/invariant.h"
 #include "reactor/uv_handle.h"
 
-namespace drivers::process {
+namespace drivers::os {
 
 namespace {
 
@@ -238,4 +238,4 @@ std::string describe(const std::vector<std::string>& argv, const ChildResult& re
   return said.empty() ? out : out + ": " + std::string{said.substr(0, 1'000)};
 }
 
-}  // namespace drivers::process
+}  // namespace drivers::os

@@ -15,7 +15,7 @@
 
 #include "reactor/loop.h"
 
-namespace drivers::process {
+namespace drivers::os {
 
 inline constexpr std::size_t kMostOutput = 64UL * 1024;  ///< bytes of stdout, and of stderr
 
@@ -63,4 +63,4 @@ class Children {
   std::set<Run*> runs_;  ///< each owns itself, since libuv calls it until its handles are closed
 };
 
-}  // namespace drivers::process
+}  // namespace drivers::os

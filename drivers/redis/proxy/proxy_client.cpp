@@ -1,10 +1,10 @@
-#include "drivers/redis/proxy_client.h"
+#include "drivers/redis/proxy/proxy_client.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "actors/base/text.h"
-#include "drivers/log.h"
+#include "drivers/os/log.h"
 
 namespace drivers::redis {
 
@@ -163,7 +163,7 @@ void Proxy::Client::check_login(const std::string& user, const std::string& pass
   const std::string prefix = agent_user({});
   const actors::HostId host{user.starts_with(prefix) ? user.substr(prefix.size()) : ""};
   const auto known = proxy_.credentials_.digests.find(host);
-  if (known == proxy_.credentials_.digests.end() || known->second != digest_of(password))
+  if (known == proxy_.credentials_.digests.end() || known->second != pki::digest_of(password))
     return answer(kWrongPassword);
   if (proxy_.settings_.proxies.size() > 1)
     proxy_.redis_.command({"SADD", keys.visitors(to_string(proxy_.address_)), host.text});

@@ -1,0 +1,21 @@
+// Frees the objects of OpenSSL.
+#pragma once
+
+#include <openssl/x509.h>
+
+#include <memory>
+
+namespace drivers::pki {
+
+struct Free {
+  void operator()(BIO* bio) const { BIO_free(bio); }
+  void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
+  void operator()(X509* certificate) const { X509_free(certificate); }
+  void operator()(X509_CRL* list) const { X509_CRL_free(list); }
+  void operator()(X509_EXTENSION* extension) const { X509_EXTENSION_free(extension); }
+  void operator()(ASN1_STRING* value) const { ASN1_STRING_free(value); }
+};
+template <class T>
+using Owned = std::unique_ptr<T, Free>;
+
+}  // namespace drivers::pki
