@@ -185,6 +185,6 @@ compile_quickly(nemuri-agent)
 target_compile_definitions(nemuri-agent PRIVATE NEMURI_VERSION="${PROJECT_VERSION}")
 
 add_subdirectory(tools/report)
-add_subdirectory(tools/benchmarks EXCLUDE_FROM_ALL)
+add_subdirectory(tools/dev/benchmarks EXCLUDE_FROM_ALL)
 enable_testing()
 add_subdirectory(tests)

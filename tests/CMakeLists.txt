@@ -56,8 +56,8 @@ target_sources(actors_tests PRIVATE actors/fixture.cpp)
 target_compile_options(actors_tests PRIVATE -Wno-missing-field-initializers)
 nemuri_tests(config drivers_config)
 nemuri_tests(workload)
-target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/workload/workload.cpp
-               ${CMAKE_SOURCE_DIR}/tools/workload/devices.cpp)
+target_sources(workload_tests PRIVATE ${CMAKE_SOURCE_DIR}/tools/dev/workload/workload.cpp
+               ${CMAKE_SOURCE_DIR}/tools/dev/workload/devices.cpp)
 nemuri_tests(redis drivers_redis)
 nemuri_tests(libvirt drivers_libvirt)
 nemuri_tests(os drivers_os)

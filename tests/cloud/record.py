@@ -7,7 +7,7 @@ import sys
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path.insert(0, str(TESTS.parent / "tools/lab.d"))
+sys.path.insert(0, str(TESTS.parent / "tools/dev/lab"))
 from cloud import Admin, Refusal, wait  # noqa: E402
 
 admin = Admin()

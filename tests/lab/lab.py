@@ -11,7 +11,7 @@ import tempfile
 import time
 
 REPO = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(REPO, "tools", "lab.d"))
+sys.path.insert(0, os.path.join(REPO, "tools", "dev", "lab"))
 from fault import LAB_TOOL, REDIS, RunningLab, fault, run  # noqa: E402, F401
 
 NEMURI = os.environ.get("NEMURI", os.path.join(REPO, "build", "nemuri"))

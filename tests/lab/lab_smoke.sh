@@ -159,7 +159,7 @@ test_half_a_lab() {
 nothing_in_cgroups() { [ -z "$(find /sys/fs/cgroup -maxdepth 3 -name 'nemuri-lab.*' -type d)" ]; }
 no_network() { [ -z "$(ip -o link | grep -E ' (lab-|labbr)'; ip netns list | grep '^lab')" ]; }
 no_mount() { ! grep -q "$NEMURI_LAB" /proc/*/mountinfo 2>/dev/null; }
-no_process() { ! grep -aqs -e "$NEMURI_LAB" -e lab.d/hostinit.sh /proc/[0-9]*/cmdline; }
+no_process() { ! grep -aqs -e "$NEMURI_LAB" -e dev/lab/hostinit.sh /proc/[0-9]*/cmdline; }
 test_nothing_is_left() {
   check "no process is left" soon no_process
   check "no cgroup is left" nothing_in_cgroups

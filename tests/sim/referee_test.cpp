@@ -1,6 +1,6 @@
 #include <doctest/doctest.h>
 
-#include "tools/benchmarks/fleet.h"
+#include "tools/dev/benchmarks/fleet.h"
 #include "tools/experiments/simulation.h"
 
 TEST_CASE("referee: notices a host that gives more tickets than its limit") {

@@ -1,7 +1,7 @@
 // run_fleet POLICY HOSTS: simulates the first 20 seconds of a pool, for growth_test.py. Fails if no
 // VM has migrated. `nemuri sim` could do this too, but valgrind needs seconds to load its
 // libraries.
-#include "tools/benchmarks/fleet.h"
+#include "tools/dev/benchmarks/fleet.h"
 #include "tools/experiments/experiment.h"
 
 int main(int argc, char** argv) {

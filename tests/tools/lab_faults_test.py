@@ -7,7 +7,7 @@ import sys
 import unittest
 
 REPO = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..")
-sys.path += [os.path.join(REPO, "tools", "lab.d"), os.path.join(REPO, "tests", "lab", "soak")]
+sys.path += [os.path.join(REPO, "tools", "dev", "lab"), os.path.join(REPO, "tests", "lab", "soak")]
 
 import fault  # noqa: E402
 import losses  # noqa: E402

@@ -4,7 +4,7 @@ import os
 import subprocess
 import unittest
 
-TOTALS = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "totals.awk")
+TOTALS = os.path.join(os.path.dirname(__file__), "..", "..", "tools", "dev", "totals.awk")
 
 
 def totals(*lines):

@@ -1,5 +1,5 @@
 // A lab guest must notice a damaged disk and a broken connection.
-#include "tools/workload/devices.h"
+#include "tools/dev/workload/devices.h"
 
 #include <doctest/doctest.h>
 #include <sys/mman.h>

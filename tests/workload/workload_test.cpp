@@ -1,5 +1,5 @@
-// The load program of the lab's guests (tools/workload), as far as it needs no guest.
-#include "tools/workload/workload.h"
+// The load program of the lab's guests (tools/dev/workload), as far as it needs no guest.
+#include "tools/dev/workload/workload.h"
 
 #include <doctest/doctest.h>
 

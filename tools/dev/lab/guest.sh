@@ -1,4 +1,4 @@
-# Guests: tiny, and their only program is tools/workload. In a lab with storage, they have a disk and a network card.
+# Guests: tiny, and their only program is tools/dev/workload. In a lab with storage, they have a disk and a network card.
 # shellcheck shell=bash
 
 readonly CONSOLE_LIMIT=180 # s; a guest boots in 5 s, in 15 s on a busy machine
@@ -81,7 +81,7 @@ guest_number() {
   echo $((100 + $(grep -nxFm1 "$1" "$LAB/guests" | cut -d: -f1)))
 }
 
-# io_settings NAME RATE: words for the kernel's command line, which tools/workload reads.
+# io_settings NAME RATE: words for the kernel's command line, which tools/dev/workload reads.
 io_settings() {
   has_storage || return 0
   local number

@@ -8,7 +8,7 @@
 #include <algorithm>
 
 #include "actors/controller/replay.h"
-#include "tools/benchmarks/fleet.h"
+#include "tools/dev/benchmarks/fleet.h"
 #include "tools/experiments/simulation.h"
 
 namespace {

@@ -1,4 +1,4 @@
-"""peer.py ADDRESS: the other end of the guests' TCP connections (tools/workload/devices.h).
+"""peer.py ADDRESS: the other end of the guests' TCP connections (tools/dev/workload/devices.h).
 
 It answers each byte with the milliseconds since the byte before it.
 """

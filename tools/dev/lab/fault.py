@@ -16,7 +16,7 @@ import subprocess
 import sys
 import time
 
-LAB_TOOL = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lab")
+LAB_TOOL = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../lab"))
 REDIS = "valkey" if shutil.which("valkey-server") and not shutil.which("redis-server") else "redis"
 SLOW_MBIT = "24"
 LIMIT_S = 60  # of one command of the lab: its host may fall asleep meanwhile, and freeze it

@@ -24,8 +24,8 @@
 #include <string>
 #include <thread>
 
-#include "tools/workload/devices.h"
-#include "tools/workload/workload.h"
+#include "tools/dev/workload/devices.h"
+#include "tools/dev/workload/workload.h"
 
 namespace {
 

@@ -48,7 +48,7 @@ class Disk {
   std::atomic<std::uint64_t> errors_ = 0;
 };
 
-/// A TCP connection to tools/lab.d/peer.py. The peer measures the gaps, because the clock of a
+/// A TCP connection to tools/dev/lab/peer.py. The peer measures the gaps, because the clock of a
 /// guest stops while the guest is paused.
 class Connection {
  public:

@@ -1,4 +1,4 @@
-#include "tools/workload/devices.h"
+#include "tools/dev/workload/devices.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "tools/workload/workload.h"
+#include "tools/dev/workload/workload.h"
 
 namespace workload {
 namespace {

@@ -1,4 +1,4 @@
-#include "tools/workload/workload.h"
+#include "tools/dev/workload/workload.h"
 
 #include <poll.h>
 #include <time.h>

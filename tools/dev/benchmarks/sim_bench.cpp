@@ -9,7 +9,7 @@
 
 #include "actors/controller/replay.h"
 #include "drivers/redis/long_entries.h"
-#include "tools/benchmarks/fleet.h"
+#include "tools/dev/benchmarks/fleet.h"
 #include "tools/experiments/experiment.h"
 
 namespace {

@@ -10,7 +10,7 @@
 #include "actors/base/json.h"
 #include "actors/policy/policy.h"
 #include "actors/views/explanation.h"
-#include "tools/benchmarks/fleet.h"
+#include "tools/dev/benchmarks/fleet.h"
 #include "tools/experiments/simulation.h"
 
 namespace {

@@ -76,7 +76,7 @@ decompress_kernel() {
 # The initrd's name has a hash of all that goes into it.
 initrd_path() {
   local hash
-  hash=$(cat "$REPO"/tools/workload/* "$KERNEL"/modules/*/*.ko | sha256sum)
+  hash=$(cat "$REPO"/tools/dev/workload/* "$KERNEL"/modules/*/*.ko | sha256sum)
   echo "$CACHE/initrd-${hash:0:16}.img"
 }
 
@@ -89,7 +89,7 @@ prepare_initrd() {
   find "$CACHE" -maxdepth 1 -name "*.img" -mtime +0 -delete
   rm -rf "$root" && mkdir -p "$root"/{dev,proc} || return 1
   # Static, because a guest has no libraries.
-  g++ -std=c++20 -O2 -static -s -I "$REPO" "$REPO"/tools/workload/*.cpp -o "$root/init" && cp -r "$KERNEL/modules" "$root/" || return 1
+  g++ -std=c++20 -O2 -static -s -I "$REPO" "$REPO"/tools/dev/workload/*.cpp -o "$root/init" && cp -r "$KERNEL/modules" "$root/" || return 1
   (cd "$root" && find . | cpio --quiet -o -H newc) >"$initrd.new" && mv "$initrd.new" "$initrd"
 }
 
