@@ -78,10 +78,8 @@ if(MISSING)
   message(FATAL_ERROR "Install these libraries, with their headers: ${MISSING}")
 endif()
 
-# These files are compiled alone (see compile_together()): two libraries contain the first, and the system
-# headers of the second clash with others.
-set_source_files_properties(drivers/agent/suspend_machine.cpp drivers/agent/incoming.cpp
-                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# This file is compiled alone (see compile_together()), because its system headers clash with others.
+set_source_files_properties(tools/agent/incoming.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 set(CMAKE_UNITY_BUILD ON CACHE BOOL "compile files together")
 set(GROUP_SIZE 28 CACHE STRING "most files that are compiled together; fewer make a change quicker to build")
 
@@ -90,6 +88,7 @@ set(GROUP_SIZE 28 CACHE STRING "most files that are compiled together; fewer mak
 function(compile_together target folders)
   list(TRANSFORM folders APPEND /*.cpp)
   file(GLOB sources CONFIGURE_DEPENDS ${folders})
+  list(FILTER sources EXCLUDE REGEX /main\\.cpp$)
   target_sources(${target} PRIVATE ${sources})
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   list(LENGTH sources count)
@@ -102,7 +101,7 @@ endfunction()
 
 # Common headers are compiled once. Even then, the JSON library costs each file half a second.
 # So only the targets that use it get it.
-set(WITH_JSON views recover commands journal report sim_tool drivers_local drivers_power drivers_openstack actors_tests openstack_tests)
+set(WITH_JSON views recover daemon cli report sim_tool drivers_local drivers_power drivers_openstack actors_tests openstack_tests)
 add_compile_options(-pthread -D_FILE_OFFSET_BITS=64 -DFMT_SHARED)  # some libraries set these, and they change the headers
 file(CONFIGURE OUTPUT empty.cpp CONTENT "")
 foreach(headers headers headers_json)
@@ -137,6 +136,7 @@ nemuri_library(reactor reactor PkgConfig::UV Threads::Threads)
 set(ROOMS base ports history inventory messages vm host migration pool energy policy reconciler controller)
 list(TRANSFORM ROOMS PREPEND actors/)
 nemuri_library(actors "actors;${ROOMS}" reactor nlohmann_json::nlohmann_json fmt::fmt)
+nemuri_library(actors_agent actors/agent actors)
 nemuri_library(views actors/views actors)
 nemuri_library(drivers_os drivers/os actors spdlog::spdlog PkgConfig::SYSTEMD)
 nemuri_library(drivers_config drivers/config actors yaml-cpp)
@@ -152,39 +152,37 @@ embed_page(drivers_web drivers::web ${CMAKE_SOURCE_DIR}/drivers/web/page/page.ht
 nemuri_library(drivers_http drivers/http reactor PkgConfig::CURL)
 nemuri_library(drivers_openstack drivers/openstack actors drivers_http yaml-cpp)
 nemuri_library(drivers_power drivers/power actors drivers_os drivers_http PkgConfig::PUGIXML)
-nemuri_library(drivers_agent drivers/agent drivers_redis drivers_xml
+nemuri_library(agent tools/agent actors_agent drivers_redis drivers_xml
                PkgConfig::LIBVIRT PkgConfig::SYSTEMD)
 # With -O2, g++ takes the copy of a Result that holds an Error for a read of its unset value.
-foreach(library drivers_agent drivers_openstack)
+foreach(library agent drivers_openstack)
   target_compile_options(${library} PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 endforeach()
 nemuri_library(drivers_scenario drivers/sim/scenario drivers_config PkgConfig::ZLIB)
-nemuri_library(drivers_sim drivers/sim drivers_scenario)
-# The model of an agent answers orders by the real agent's own rules, which need no library.
-target_sources(drivers_sim PRIVATE drivers/agent/suspend_machine.cpp)
-nemuri_library(drivers_sim_live drivers/sim_live drivers_sim drivers_agent)
-nemuri_library(journal tools/journal drivers_redis)
-nemuri_library(experiments tools/experiments drivers_sim)
-nemuri_library(planners tools/planners actors)
-nemuri_library(sim_tool tools/sim experiments planners journal report Threads::Threads)
-nemuri_library(doctor tools/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
-nemuri_library(recover tools/recover drivers_redis drivers_xml)
-nemuri_library(commands tools/commands views doctor recover drivers_config drivers_redis drivers_libvirt drivers_local
-               drivers_power drivers_openstack drivers_energy drivers_web drivers_agent drivers_sim_live journal sim_tool)
-nemuri_library(command_line tools/command_line commands CLI11::CLI11)
+nemuri_library(drivers_sim drivers/sim drivers_scenario actors_agent)
+nemuri_library(experiments tools/sim/experiments drivers_sim)
+nemuri_library(planners tools/sim/planners actors)
+nemuri_library(sim_tool tools/sim experiments planners report drivers_redis)
+nemuri_library(sim_live tools/sim/live drivers_sim agent)
+nemuri_library(doctor tools/cli/doctor drivers_config drivers_redis drivers_libvirt fmt::fmt)
+nemuri_library(recover tools/daemon/recover drivers_redis drivers_xml)
+nemuri_library(daemon "tools/base;tools/daemon" views recover drivers_libvirt drivers_local drivers_power
+               drivers_openstack drivers_energy drivers_web sim_live sim_tool)
+nemuri_library(cli "tools/cli;tools/cli/setup;tools/cli/replay" daemon doctor)
+nemuri_library(agent_command_line tools/agent/command_line agent CLI11::CLI11)
+nemuri_library(command_line tools/cli/command_line cli agent_command_line)
 
 add_executable(nemuri main.cpp)
 target_link_libraries(nemuri PRIVATE command_line)
 compile_quickly(nemuri)
 target_compile_definitions(sim_tool PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
-add_executable(nemuri-agent tools/agent/main.cpp tools/command_line/agent_command.cpp
-               tools/command_line/options.cpp)
-target_link_libraries(nemuri-agent PRIVATE drivers_agent CLI11::CLI11)
+add_executable(nemuri-agent tools/agent/main.cpp)
+target_link_libraries(nemuri-agent PRIVATE agent_command_line)
 compile_quickly(nemuri-agent)
-target_compile_definitions(nemuri-agent PRIVATE NEMURI_VERSION="${PROJECT_VERSION}")
+target_compile_definitions(agent_command_line PUBLIC NEMURI_VERSION="${PROJECT_VERSION}")
 
-add_subdirectory(tools/report)
+add_subdirectory(tools/sim/report)
 add_subdirectory(tools/dev/benchmarks EXCLUDE_FROM_ALL)
 enable_testing()
 add_subdirectory(tests)

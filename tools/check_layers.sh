@@ -20,7 +20,7 @@ forbid actors '#include "reactor/' 'actors run on any scheduler, and read no fil
   '"reactor/(cached_map|fingerprint|invariant|overloaded|result|scheduler|time)\.h"'
 
 # Each room of the actors, from the ground up, and those it may look into besides itself, the ports
-# and what lies in actors/ (settings, reasons).
+# and the settings.
 room() {  # room NAME [ROOM...]
   name=$1
   shift
@@ -29,7 +29,8 @@ room() {  # room NAME [ROOM...]
 }
 forbid actors/base '#include "actors/' 'the base knows no port and no actor' '"actors/base/'
 forbid actors/ports '#include "actors/' 'ports know no actor' '"actors/(base|ports)/'
-forbid actors '#include "actors/[a-z0-9_]+/' 'settings and reasons know no room' '^actors/[a-z]+/|"actors/(base|ports)/'
+forbid actors '#include "actors/[a-z0-9_]+/' 'the settings know no room' '^actors/[a-z]+/|"actors/(base|ports)/'
+room agent
 room history
 room inventory
 room messages history inventory
@@ -49,13 +50,19 @@ forbid actors/reconciler '(actor|vm|admission|migration)\.on\(context_' 'use Vms
 forbid drivers '#include "actors/' 'drivers see actors/ports and settings only' \
   '"actors/(base|ports|agent)/|drivers/(config|settings\.h|sim/scenario).*"actors/'
 forbid drivers '#include "tools/' 'tools use drivers, not the other way round'
-forbid tools/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
-  '"(drivers/sim|tools/experiments)/'
-forbid tools/planners '#include "(drivers|tools)/' 'planners see what a policy sees, and no models' '"tools/planners/'
-forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/command_line or drivers/os/log.h' \
-  '^./(tools/command_line/|drivers/os/log.cpp|tests/|build)'
-forbid drivers/agent '#include "drivers/' 'an agent loads no more than it needs' \
-  '"drivers/(agent/|redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h)'
+# Each program may use those before it.
+before=
+for program in base agent sim daemon cli dev; do
+  before="$before${before:+|}$program"
+  forbid tools/$program '#include "tools/' "this program may use only: $before" "\"tools/($before)/"
+done
+forbid tools/sim/experiments '#include "(drivers|tools)/' 'experiments know models, and nobody who asks for them' \
+  '"(drivers/sim|tools/sim/experiments)/'
+forbid tools/sim/planners '#include "(drivers|tools)/' 'planners see what a policy sees, and no models' '"tools/sim/planners/'
+forbid . '#include <(CLI|spdlog)/' 'slow to compile: use tools/cli/command_line or drivers/os/log.h' \
+  '^./(tools/(agent|cli)/command_line/|drivers/os/log.cpp|tests/|build)'
+forbid tools/agent '#include "drivers/' 'an agent loads no more than it needs' \
+  '"drivers/(redis/|xml/|pki/|os/|member\.h|libvirt_objects\.h)'
 for driver in redis libvirt local power energy web os config xml pki http openstack; do
   forbid drivers/$driver '#include "drivers/' \
     'drivers do not know one another (xml and pki are pure, os runs commands, http sends requests)' \

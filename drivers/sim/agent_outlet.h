@@ -1,5 +1,5 @@
 // Simulated agents write samples, replies and host info here. The implementation is a model of
-// Redis (SimStore) or a real Redis (drivers/sim_live/).
+// Redis (SimStore) or a real Redis (tools/sim/live/).
 #pragma once
 
 #include "actors/ports/agent_commands.h"

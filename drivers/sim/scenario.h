@@ -210,7 +210,7 @@ constexpr auto names(RunKind) {
       "postcopy"sv};
 }
 
-/// What the runs `none` and `ideal` mean: see tools/experiments/baselines.h.
+/// What the runs `none` and `ideal` mean: see tools/sim/experiments/baselines.h.
 enum class Baseline { same_hosts, paper };
 constexpr auto names(Baseline) {
   using namespace std::string_view_literals;

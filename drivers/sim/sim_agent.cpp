@@ -10,7 +10,7 @@ using actors::ports::HostInfo;
 
 namespace {
 
-constexpr Duration kAckLimit{10'000};  // drivers/agent/agent_settings.h
+constexpr Duration kAckLimit{10'000};  // tools/agent/agent_settings.h
 constexpr Duration kLooks{30};         // until the host's libvirt answers its agent
 constexpr Duration kKernelRefuses{500};
 constexpr Duration kUpBefore{1'000'000};
@@ -66,7 +66,7 @@ void SimAgent::follow_name() {
 
 void SimAgent::end() {
   ++samples_;
-  keeper_ = agent::SuspendMachine{kAckLimit};
+  keeper_ = actors::agent::SuspendMachine{kAckLimit};
   told_to_sleep_.reset();
 }
 
@@ -75,7 +75,7 @@ void SimAgent::booted() {
   boot_.text = "boot-" + std::to_string(++boots_) + "-of-" + model().plan.name.text;
   up_before_ = kBoots - shared_.loop.now().time_since_epoch();
   const std::int64_t epoch = gate_.epoch();
-  gate_ = agent::CommandValidator{boot_};
+  gate_ = actors::agent::CommandValidator{boot_};
   gate_.heard(epoch);
   revision_ = seq_ = 0;
   hold_autostart();
@@ -160,18 +160,19 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
   const auto wrong = gate_.check(command, Duration{0});
   if (gate_.epoch() != epoch) put_info();
   if (wrong)
-    return act(agent::Say{{.host = {},
-                           .command = id,
-                           .kind = actors::ports::ReplyKind::refused,
-                           .refusal = actors::ports::RefusalKind::stale_order,
-                           .detail = *wrong,
-                           .vm = command.vm}});
+    return act(actors::agent::Say{{.host = {},
+                                   .command = id,
+                                   .kind = actors::ports::ReplyKind::refused,
+                                   .refusal = actors::ports::RefusalKind::stale_order,
+                                   .detail = *wrong,
+                                   .vm = command.vm}});
   switch (command.kind) {
     case actors::ports::CommandKind::suspend:
-      return feed(agent::SuspendAsked{id, agent::plan_of(command)});
-    case actors::ports::CommandKind::cancel: return feed(agent::CancelAsked{id, command.of});
+      return feed(actors::agent::SuspendAsked{id, actors::agent::plan_of(command)});
+    case actors::ports::CommandKind::cancel:
+      return feed(actors::agent::CancelAsked{id, command.of});
     case actors::ports::CommandKind::ack:
-      if (command.of) feed(agent::AckHeard{*command.of});
+      if (command.of) feed(actors::agent::AckHeard{*command.of});
       return;
     case actors::ports::CommandKind::end_incoming: return end_incoming(id, *command.vm);
     case actors::ports::CommandKind::probe: return probe(id, *command.probe);
@@ -194,13 +195,13 @@ void SimAgent::probe(const actors::CommandId& id, const actors::ports::Probe& pr
   const auto condition = meets(FaultKind::storage_lost) ? Condition::unavailable : Condition::ok;
   for (const actors::ports::Resource& resource : probe.resources)
     result.resources.push_back({.resource = resource, .condition = condition, .backend = kShare});
-  act(agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});
+  act(actors::agent::Say{{.host = {}, .command = id, .detail = {}, .probe = std::move(result)}});
 }
 
 void SimAgent::end_incoming(const actors::CommandId& id, const actors::VmId& vm) {
   using actors::ports::RefusalKind;
   const auto refuse = [&](RefusalKind refusal, std::string detail) {
-    act(agent::Say{
+    act(actors::agent::Say{
         {{}, id, actors::ports::ReplyKind::refused, refusal, std::move(detail), {}, vm}});
   };
   if (meets(FaultKind::libvirtd_killed))
@@ -209,12 +210,13 @@ void SimAgent::end_incoming(const actors::CommandId& id, const actors::VmId& vm)
   if (!place) return refuse(RefusalKind::unable, "it is not here");
   const auto ended = shared_.migrator.end_incoming(*place, host_);
   if (!ended.ok()) return refuse(RefusalKind::unable, ended.error().detail);
-  act(agent::Say{{{}, id, actors::ports::ReplyKind::accepted, RefusalKind::none, {}, {}, vm}});
+  act(actors::agent::Say{
+      {{}, id, actors::ports::ReplyKind::accepted, RefusalKind::none, {}, {}, vm}});
 }
 
-void SimAgent::feed(const agent::PowerEvent& event) {
+void SimAgent::feed(const actors::agent::PowerEvent& event) {
   if (dead_ || off_) return;
-  for (const agent::PowerAction& action : keeper_.on(shared_.loop.now(), event))
+  for (const actors::agent::PowerAction& action : keeper_.on(shared_.loop.now(), event))
     std::visit([this](const auto& known) { act(known); }, action);
   watch_deadline();
 }
@@ -223,39 +225,39 @@ void SimAgent::watch_deadline() {
   const auto deadline = keeper_.deadline();
   if (!deadline || *deadline < shared_.loop.now()) return;
   shared_.loop.after(*deadline - shared_.loop.now(), [this, deadline] {
-    if (keeper_.deadline() == deadline) feed(agent::TimePassed{});
+    if (keeper_.deadline() == deadline) feed(actors::agent::TimePassed{});
   });
 }
 
-void SimAgent::act(const agent::CheckSleep& look) {
+void SimAgent::act(const actors::agent::CheckSleep& look) {
   shared_.loop.after(kLooks, [this, number = look.look] { feed(this->look(number)); });
 }
 
-agent::SleepChecked SimAgent::look(int number) const {
+actors::agent::SleepChecked SimAgent::look(int number) const {
   if (meets(FaultKind::libvirtd_killed))
-    return {number, agent::Presence::unknown, "libvirt does not answer"};
+    return {number, actors::agent::Presence::unknown, "libvirt does not answer"};
   const auto& domains = shared_.world.hosts()[host_].domains;
   if (!domains.empty())
-    return {number, agent::Presence::in_use,
+    return {number, actors::agent::Presence::in_use,
             "domain " + shared_.world.vms()[domains.front().vm].model.name + " is here"};
   if (shared_.migrator.involves(host_))
-    return {number, agent::Presence::in_use, "a migration comes or goes"};
-  return {number, agent::Presence::quiet, {}};
+    return {number, actors::agent::Presence::in_use, "a migration comes or goes"};
+  return {number, actors::agent::Presence::quiet, {}};
 }
 
-void SimAgent::act(const agent::Say& say) {
+void SimAgent::act(const actors::agent::Say& say) {
   actors::ports::Reply reply = say.reply;
   reply.host = name();
   if (!silent()) shared_.outlet.reply(std::move(reply));
 }
 
-void SimAgent::act(const agent::GoDown&) {
+void SimAgent::act(const actors::agent::GoDown&) {
   ++samples_;
   state_ = AgentState::down;
   send_info(false);
 }
 
-void SimAgent::act(const agent::Sleep& sleep) {
+void SimAgent::act(const actors::agent::Sleep& sleep) {
   const bool able = model().s3 == (sleep.plan.mode == actors::ports::SleepMode::suspend);
   if (able && !meets(FaultKind::suspend_refused)) {
     if (!model().s3) return power_off(sleep.plan.wake_after);
@@ -263,7 +265,7 @@ void SimAgent::act(const agent::Sleep& sleep) {
     return shared_.world.suspend(host_);
   }
   shared_.loop.after(kKernelRefuses, [this] {
-    feed(agent::SleepEnded{"writing mem to /sys/power/state: Device or resource busy", {}});
+    feed(actors::agent::SleepEnded{"writing mem to /sys/power/state: Device or resource busy", {}});
   });
 }
 
@@ -278,7 +280,7 @@ void SimAgent::power_off(std::optional<Duration> alarm) {
   });
 }
 
-void SimAgent::act(const agent::ComeUp&) {
+void SimAgent::act(const actors::agent::ComeUp&) {
   state_ = AgentState::up;
   send_info(true);
   begin_samples();
@@ -296,8 +298,8 @@ void SimAgent::power_changed() {
   if (std::exchange(off_, false)) return booted();
   if (dead_) return;
   const auto slept_from = std::exchange(told_to_sleep_, std::nullopt);
-  if (!slept_from) return act(agent::ComeUp{true});
-  feed(agent::SleepEnded{std::nullopt, shared_.loop.now() - *slept_from});
+  if (!slept_from) return act(actors::agent::ComeUp{true});
+  feed(actors::agent::SleepEnded{std::nullopt, shared_.loop.now() - *slept_from});
 }
 
 }  // namespace drivers::sim

@@ -7,7 +7,7 @@
 
 #include <optional>
 
-#include "drivers/agent/suspend_machine.h"
+#include "actors/agent/suspend_machine.h"
 #include "drivers/sim/agent_outlet.h"
 #include "drivers/sim/faults.h"
 #include "drivers/sim/migrator.h"
@@ -67,13 +67,13 @@ class SimAgent {
 
   void end_incoming(const actors::CommandId& id, const actors::VmId& vm);
   void probe(const actors::CommandId& id, const actors::ports::Probe& probe);
-  void feed(const agent::PowerEvent& event);
-  void act(const agent::CheckSleep& look);
-  void act(const agent::Say& say);
-  void act(const agent::GoDown&);
-  void act(const agent::Sleep& sleep);
-  void act(const agent::ComeUp&);
-  agent::SleepChecked look(int number) const;
+  void feed(const actors::agent::PowerEvent& event);
+  void act(const actors::agent::CheckSleep& look);
+  void act(const actors::agent::Say& say);
+  void act(const actors::agent::GoDown&);
+  void act(const actors::agent::Sleep& sleep);
+  void act(const actors::agent::ComeUp&);
+  actors::agent::SleepChecked look(int number) const;
   void watch_deadline();
 
   /// What the agent knows of a domain.
@@ -95,8 +95,8 @@ class SimAgent {
   actors::ports::AgentState state_ = actors::ports::AgentState::up;  ///< as in its last host info
   bool dead_ = false, off_ = false, was_silent_ = false;
   Duration up_before_;  ///< BOOTTIME at the loop's time zero
-  agent::CommandValidator gate_;
-  agent::SuspendMachine keeper_;
+  actors::agent::CommandValidator gate_;
+  actors::agent::SuspendMachine keeper_;
   Duration up_since_{};  ///< BOOTTIME of the last start or resume
   std::int64_t revision_ = 0, seq_ = 0;
   int samples_ = 0;  ///< increased to cancel the running timer for samples

@@ -4,7 +4,7 @@
 #include "reactor/virtual_loop.h"
 #include "tests/actors/witness.h"
 #include "tests/sim/replays.h"
-#include "tools/experiments/ports_of_one_start.h"
+#include "tools/sim/experiments/ports_of_one_start.h"
 
 using namespace actors;
 using namespace actors::ports;

@@ -12,14 +12,15 @@
 #include <string>
 #include <vector>
 
-#include "drivers/agent/agent.h"
 #include "drivers/redis/wire.h"
 #include "tests/redis/redis_fixture.h"
 #include "tests/vm_id.h"
+#include "tools/agent/agent.h"
 
 namespace agent_tests {
 
 using namespace drivers;
+namespace agent = tools::agent;
 using agent::AgentSettings;
 using reactor::Duration;
 using redis_tests::RedisServer;

@@ -1,11 +1,11 @@
 // The agent as a process of its own, for agent_process_test: on a node of libvirt's test driver and
 // a /proc of the test's.   Usage: agent_child FOLDER REDIS_URL
-#include "drivers/agent/agent.h"
+#include "tools/agent/agent.h"
 
 int main(int argc, char** argv) {
   if (argc != 3) return 2;
   const std::string folder = argv[1];
-  drivers::agent::AgentSettings settings;
+  tools::agent::AgentSettings settings;
   settings.host = {"h1"};
   settings.pool = "test";
   settings.redis = argv[2];
@@ -13,5 +13,5 @@ int main(int argc, char** argv) {
   settings.address = "localhost";
   settings.proc = folder + "/proc";
   settings.pid_folder = folder;
-  return drivers::agent::run_agent(settings);
+  return tools::agent::run_agent(settings);
 }

@@ -1,5 +1,5 @@
-#include "drivers/agent/files.h"
 #include "tests/agent/agent_bench.h"
+#include "tools/agent/files.h"
 
 using namespace agent_tests;
 using actors::ports::AgentCommand;

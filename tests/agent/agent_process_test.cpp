@@ -5,9 +5,9 @@
 #include <cstdlib>
 
 #include "actors/base/text.h"
-#include "drivers/agent/files.h"
 #include "tests/agent/agent_bench.h"
 #include "tests/stopwatch.h"
+#include "tools/agent/files.h"
 
 using namespace agent_tests;
 

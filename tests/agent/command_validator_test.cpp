@@ -1,10 +1,10 @@
 #include <doctest/doctest.h>
 
-#include "drivers/agent/suspend_machine.h"
+#include "actors/agent/suspend_machine.h"
 
+using actors::agent::CommandValidator;
 using actors::ports::AgentCommand;
 using actors::ports::CommandKind;
-using drivers::agent::CommandValidator;
 using reactor::Duration;
 
 namespace {

@@ -6,9 +6,9 @@
 #include <fstream>
 #include <string>
 
-#include "drivers/agent/files.h"
-#include "drivers/agent/sleeper.h"
 #include "tests/running_loop.h"
+#include "tools/agent/files.h"
+#include "tools/agent/sleeper.h"
 
 /// Empty if `part` is in it, else all of it, for a CHECK that shows it.
 inline std::string without(const std::string& text, const std::string& part) {
@@ -33,12 +33,12 @@ struct FakeKernel {
     std::ofstream{path} << text;
   }
   std::string read(const std::string& name) const {
-    return drivers::agent::read_file(folder.path / name).value_or("(missing)");
+    return tools::agent::read_file(folder.path / name).value_or("(missing)");
   }
   void remove(const std::string& name) const { std::filesystem::remove_all(folder.path / name); }
 
   /// Both go on by a second each time that somebody looks. The look after "mem" is after the sleep.
-  drivers::agent::Clocks clocks() {
+  tools::agent::Clocks clocks() {
     return {[this] {
               if (!woke && read("power/state") == "mem") wake_up();
               return reactor::Duration{looks += 1'000} + slept;

@@ -1,11 +1,11 @@
-#include "drivers/agent/host_facts.h"
+#include "tools/agent/host_facts.h"
 
 #include <doctest/doctest.h>
 
 #include "tests/agent/fake_kernel.h"
 #include "tests/temp_folder.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using actors::ports::HostFacts;
 using actors::ports::Userfaultfd;
 

@@ -1,4 +1,4 @@
-#include "drivers/agent/incoming.h"
+#include "tools/agent/incoming.h"
 
 #include <arpa/inet.h>
 #include <doctest/doctest.h>
@@ -15,7 +15,7 @@
 #include "tests/redis/redis_fixture.h"
 #include "tests/vm_id.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using reactor::Duration;
 
 namespace {

@@ -1,4 +1,4 @@
-#include "drivers/agent/io_counters.h"
+#include "tools/agent/io_counters.h"
 
 #include <doctest/doctest.h>
 
@@ -6,7 +6,7 @@
 
 #include "tests/agent/fake_kernel.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using namespace std::chrono_literals;
 using actors::ports::Io;
 

@@ -1,9 +1,9 @@
 #include <doctest/doctest.h>
 
-#include "drivers/agent/inspection.h"
-#include "drivers/agent/inventory.h"
+#include "tools/agent/inspection.h"
+#include "tools/agent/inventory.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 
 namespace {
 

@@ -5,12 +5,12 @@
 #include <filesystem>
 #include <fstream>
 
-#include "drivers/agent/host_facts.h"
-#include "drivers/agent/host_reader.h"
 #include "tests/redis/redis_fixture.h"
 #include "tests/vm_id.h"
+#include "tools/agent/host_facts.h"
+#include "tools/agent/host_reader.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 
 namespace {
 

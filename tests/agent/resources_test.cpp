@@ -9,15 +9,15 @@
 #include <fstream>
 
 #include "actors/migration/preflight.h"
-#include "drivers/agent/files.h"
-#include "drivers/agent/inspection.h"
 #include "drivers/libvirt_objects.h"
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/fd.h"
 #include "tests/temp_folder.h"
+#include "tools/agent/files.h"
+#include "tools/agent/inspection.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 
 namespace {
 

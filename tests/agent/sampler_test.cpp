@@ -1,10 +1,10 @@
-#include "drivers/agent/sampler.h"
+#include "tools/agent/sampler.h"
 
 #include <doctest/doctest.h>
 
 #include "tests/vm_id.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using actors::ports::HostSample;
 using reactor::Duration;
 

@@ -1,8 +1,8 @@
-#include "drivers/agent/sleeper.h"
+#include "tools/agent/sleeper.h"
 
 #include "tests/agent/fake_kernel.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using reactor::Duration;
 
 namespace {

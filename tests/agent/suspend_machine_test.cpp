@@ -1,8 +1,8 @@
-#include "drivers/agent/suspend_machine.h"
+#include "actors/agent/suspend_machine.h"
 
 #include <doctest/doctest.h>
 
-using namespace drivers::agent;
+using namespace actors::agent;
 using actors::CommandId;
 using actors::ports::RefusalKind;
 using actors::ports::Reply;

@@ -1,5 +1,5 @@
 // Seeds of chaos: no rule of design.md §8 broken, and all settled once the faults have stopped.
-#include "tools/experiments/chaos.h"
+#include "tools/sim/experiments/chaos.h"
 
 #include <doctest/doctest.h>
 
@@ -8,8 +8,8 @@
 
 #include "reactor/fingerprint.h"
 #include "tests/sim/replays.h"
-#include "tools/experiments/experiment.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/experiment.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace experiments;
 

@@ -27,9 +27,9 @@
 #include "drivers/xml/domain_resources.h"
 #include "drivers/xml/domain_xml.h"
 #include "reactor/invariant.h"
-#include "tools/commands/journal_source.h"
-#include "tools/commands/requests.h"
-#include "tools/experiments/simulation.h"
+#include "tools/cli/replay/journal_source.h"
+#include "tools/daemon/requests.h"
+#include "tools/sim/experiments/simulation.h"
 
 namespace {
 
@@ -98,7 +98,7 @@ void redis(Text text) {
 void journal(Text text) {
   const int file = memfd_create("journal", MFD_CLOEXEC);
   INVARIANT(write(file, text.data(), text.size()) == std::ssize(text));
-  const auto source = commands::open_file("/proc/self/fd/" + std::to_string(file));
+  const auto source = tools::cli::open_file("/proc/self/fd/" + std::to_string(file));
   close(file);
   if (!source.ok()) return;
   for (const auto& fields : source.value()->entries().value()) {
@@ -153,8 +153,8 @@ vms:
   - {name: b, on: h1, memory: 1GiB, load: [{at: 0s, cpu: 90%}]})"));
   experiments::Simulation run{scenario, {.journal = false}};
   const actors::EnergyBooks books{{}};
-  commands::Requests requests{run.loop(), run.controller(), books, [](actors::Json&) {},
-                              "/proc/no-file-for-pauses"};
+  tools::daemon::Requests requests{run.loop(), run.controller(), books, [](actors::Json&) {},
+                                   "/proc/no-file-for-pauses"};
   std::istringstream lines{std::string{text}};
   std::string line;
   for (int i = 0; i < 10 && std::getline(lines, line); ++i) {

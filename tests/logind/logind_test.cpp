@@ -11,10 +11,10 @@
 #include <thread>
 #include <vector>
 
-#include "drivers/agent/sleeper.h"
 #include "tests/agent/fake_kernel.h"
+#include "tools/agent/sleeper.h"
 
-using namespace drivers::agent;
+using namespace tools::agent;
 using reactor::Duration;
 
 namespace {
@@ -174,7 +174,7 @@ struct Bench {
   FakeKernel kernel;
   LogindBus bus;
   TempFolder state;
-  SleepPlan plan;
+  actors::agent::SleepPlan plan;
   AgentSettings settings;
   RunningLoop running;
   std::optional<Sleeper> sleeper;

@@ -1,4 +1,4 @@
-#include "tools/recover/definitions.h"
+#include "tools/daemon/recover/definitions.h"
 
 #include <doctest/doctest.h>
 

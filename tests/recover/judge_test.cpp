@@ -1,5 +1,5 @@
 // Each row is a situation, the operator's options, and what `nemuri recover` does.
-#include "tools/recover/judge.h"
+#include "tools/daemon/recover/judge.h"
 
 #include <doctest/doctest.h>
 

@@ -1,12 +1,12 @@
-#include "tools/report/page.h"
+#include "tools/sim/report/page.h"
 
 #include <doctest/doctest.h>
 
 #include <nlohmann/json.hpp>
 
 #include "tests/report/sample.h"
-#include "tools/report/naming.h"
-#include "tools/report/page_data.h"
+#include "tools/sim/report/naming.h"
+#include "tools/sim/report/page_data.h"
 
 using namespace tests;
 namespace {

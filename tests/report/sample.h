@@ -1,7 +1,7 @@
 // Hand-made reports, as a run of the simulation would give them.
 #pragma once
 
-#include "tools/report/recorder.h"
+#include "tools/sim/report/recorder.h"
 
 namespace tests {
 

@@ -5,7 +5,7 @@
 #include <numbers>
 
 #include "tests/report/sample.h"
-#include "tools/report/page.h"
+#include "tools/sim/report/page.h"
 
 namespace tests {
 namespace {

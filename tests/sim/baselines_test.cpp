@@ -1,11 +1,11 @@
 // What runs are held against, and how a run is summed up.
-#include "tools/experiments/baselines.h"
+#include "tools/sim/experiments/baselines.h"
 
 #include <doctest/doctest.h>
 
 #include "reactor/random.h"
-#include "tools/experiments/experiment.h"
-#include "tools/experiments/power_floor.h"
+#include "tools/sim/experiments/experiment.h"
+#include "tools/sim/experiments/power_floor.h"
 
 using namespace experiments;
 

@@ -2,7 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "tests/sim/plain_text.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace experiments;
 

@@ -2,9 +2,9 @@
 #include <doctest/doctest.h>
 
 #include "actors/energy/books.h"
-#include "tools/commands/power_fit.h"
-#include "tools/experiments/experiment.h"
-#include "tools/experiments/simulation.h"
+#include "tools/daemon/power_fit.h"
+#include "tools/sim/experiments/experiment.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace drivers::sim;
 namespace {
@@ -206,7 +206,7 @@ TEST_CASE("power fit: finds the power of a host again from what its meter said")
   Simulation run{std::get<Scenario>(read_scenario(kSteps))};
   EnergyBooks books{actors::ports::PowerModel{}};
   run.models().meter().watch(books);
-  std::map<std::string, commands::PowerFit> fits;
+  std::map<std::string, tools::daemon::PowerFit> fits;
   for (std::int64_t second = 1; second <= 1'800; ++second) {
     const Instant now{Duration{second * 1'000}};
     run.run_until(now);

@@ -1,7 +1,7 @@
 // The paper's simple scenario (§IV-B) against its figures. goals_test.py checks Table IV.
 #include <doctest/doctest.h>
 
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace tests;
 namespace {

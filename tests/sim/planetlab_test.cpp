@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "tests/sim/trace_folder.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace tests;
 namespace {

@@ -1,7 +1,7 @@
 #include <doctest/doctest.h>
 
 #include "tools/dev/benchmarks/fleet.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 TEST_CASE("referee: notices a host that gives more tickets than its limit") {
   const auto scenario = fleet::scenario("pack", 10, fleet::Duration{40'000}, 10);

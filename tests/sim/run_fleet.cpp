@@ -2,7 +2,7 @@
 // VM has migrated. `nemuri sim` could do this too, but valgrind needs seconds to load its
 // libraries.
 #include "tools/dev/benchmarks/fleet.h"
-#include "tools/experiments/experiment.h"
+#include "tools/sim/experiments/experiment.h"
 
 int main(int argc, char** argv) {
   if (argc != 3) return 2;

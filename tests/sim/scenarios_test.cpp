@@ -12,7 +12,7 @@
 
 #include "tests/sim/plain_text.h"
 #include "tests/sim/replays.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace tests;
 namespace {

@@ -1,10 +1,10 @@
 // The forecast of a dry run, against a run of the same scenario in which nemuri acts.
-#include "tools/experiments/shadow.h"
+#include "tools/sim/experiments/shadow.h"
 
 #include <doctest/doctest.h>
 
 #include "actors/base/json.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace drivers::sim;
 using namespace std::chrono_literals;

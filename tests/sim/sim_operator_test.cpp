@@ -2,8 +2,8 @@
 #include <doctest/doctest.h>
 
 #include "tests/sim/plain_text.h"
-#include "tools/experiments/settled.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/settled.h"
+#include "tools/sim/experiments/simulation.h"
 
 namespace experiments {
 

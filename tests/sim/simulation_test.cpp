@@ -1,5 +1,5 @@
 // What a run tells those who listen, and that listening changes nothing.
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 #include <doctest/doctest.h>
 

@@ -4,9 +4,9 @@
 #include <doctest/doctest.h>
 
 #include "reactor/virtual_loop.h"
-#include "tools/experiments/baselines.h"
-#include "tools/experiments/bookkeeper.h"
-#include "tools/experiments/recorder.h"
+#include "tools/sim/experiments/baselines.h"
+#include "tools/sim/experiments/bookkeeper.h"
+#include "tools/sim/experiments/recorder.h"
 
 using namespace experiments;
 

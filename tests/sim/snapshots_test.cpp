@@ -1,7 +1,7 @@
 // A VM keeps its snapshots, however its migration ends and whenever the controller is killed.
 #include <doctest/doctest.h>
 
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 using namespace experiments;
 using namespace drivers::sim;

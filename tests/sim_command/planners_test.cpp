@@ -1,11 +1,11 @@
 // What is special to each published planner, in small simulated pools.
-#include "tools/planners/planners.h"
+#include "tools/sim/planners/planners.h"
 
 #include <doctest/doctest.h>
 
 #include <algorithm>
 
-#include "tools/experiments/experiment.h"
+#include "tools/sim/experiments/experiment.h"
 #include "tools/sim/table.h"
 
 namespace {
@@ -155,7 +155,7 @@ experiments::RunSummary row(const char* policy, std::int64_t energy, std::int64_
 }
 
 TEST_CASE("comparison: only a policy that is better in all three figures gets the mark") {
-  const std::string table = sim_tool::table_of_policies(
+  const std::string table = tools::sim::table_of_policies(
       {row("pack", 5, 5, 5), row("hungry", 6, 4, 4), row("slow", 4, 6, 4), row("restless", 4, 4, 6),
        row("better", 4, 4, 4)});
   CHECK(table.find("\nbetter *") != table.npos);

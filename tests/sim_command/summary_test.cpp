@@ -6,7 +6,7 @@
 #include "tools/sim/in_order.h"
 #include "tools/sim/table.h"
 
-using namespace sim_tool;
+using namespace tools::sim;
 namespace {
 
 using drivers::sim::PaperFigure;

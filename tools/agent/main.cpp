@@ -2,12 +2,12 @@
 #include <cstdio>
 #include <exception>
 
-#include "tools/command_line/options.h"
+#include "tools/agent/command_line/options.h"
 
 int main(int argc, char** argv) try {
   CLI::App app;
   int exit_code = 0;
-  command_line::add_agent(app, exit_code);
+  tools::agent::add_agent(app, exit_code);
   CLI::App& agent = *app.get_subcommand("agent")->name("nemuri-agent");
   agent.set_version_flag("--version", "nemuri-agent " NEMURI_VERSION, "Print the version");
   try {

@@ -11,12 +11,12 @@
 #include <fstream>
 #include <utility>
 
-#include "tools/journal/lines.h"
-#include "tools/planners/planners.h"
 #include "tools/sim/in_order.h"
+#include "tools/sim/journal_lines.h"
 #include "tools/sim/pictures.h"
+#include "tools/sim/planners/planners.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 namespace fs = std::filesystem;
 using drivers::sim::Scenario;
@@ -126,7 +126,7 @@ class Run {
 
   // Writes the lines that `nemuri replay --file` reads.
   void add_to_journal(const SimStore& stream, const SimStore::Entry& entry) {
-    const auto lines = journal::lines_of(
+    const auto lines = lines_of(
         entry.second, [&](const auto& range) -> Result<std::vector<actors::ports::HostSample>> {
           return stream.samples(range.host, range.first, range.last);
         });
@@ -171,4 +171,4 @@ std::vector<RunResult> carry_out(const Plan& plan) {
   });
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

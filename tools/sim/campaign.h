@@ -4,11 +4,11 @@
 #include <functional>
 #include <optional>
 
-#include "tools/experiments/experiment.h"
-#include "tools/report/report.h"
+#include "tools/sim/experiments/experiment.h"
+#include "tools/sim/report/report.h"
 #include "tools/sim/result_folder.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 struct PlannedRun {
   std::int64_t seed = 0;
@@ -42,4 +42,4 @@ struct RunResult {
 /// Returns one result for each run.
 std::vector<RunResult> carry_out(const Plan& plan);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

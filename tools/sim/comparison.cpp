@@ -6,10 +6,10 @@
 #include <array>
 #include <cmath>
 
-#include "tools/planners/planners.h"
+#include "tools/sim/planners/planners.h"
 #include "tools/sim/summary.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 using experiments::RunSummary;
 
@@ -140,4 +140,4 @@ std::string chart_of(const std::string& title, std::vector<Score> scores) {
          body + "</svg>\n";
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

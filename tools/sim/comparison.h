@@ -1,9 +1,9 @@
 // Compares the policies of `nemuri sim --policy all`.
 #pragma once
 
-#include "tools/experiments/books.h"
+#include "tools/sim/experiments/books.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 /// The figures of a policy; with several seeds, their medians.
 struct Score {
@@ -18,4 +18,4 @@ std::vector<Score> scores_of(const std::vector<experiments::RunSummary>& rows);
 /// An SVG that shows energy against lost CPU. `scores` must not be empty.
 std::string chart_of(const std::string& title, std::vector<Score> scores);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

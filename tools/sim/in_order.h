@@ -6,7 +6,7 @@
 #include <thread>
 #include <vector>
 
-namespace sim_tool {
+namespace tools::sim {
 
 /// Calls `work(i)` for each i below `count`, at most `at_once` at a time, and waits for all.
 template <class Result>
@@ -26,4 +26,4 @@ std::vector<Result> in_order(std::size_t count, int at_once,
   return results;
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

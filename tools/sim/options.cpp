@@ -9,10 +9,10 @@
 
 #include "actors/base/text.h"
 #include "actors/policy/policy.h"
-#include "tools/experiments/chaos.h"
-#include "tools/planners/planners.h"
+#include "tools/sim/experiments/chaos.h"
+#include "tools/sim/planners/planners.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 namespace fs = std::filesystem;
 using drivers::sim::RunKind;
@@ -285,4 +285,4 @@ std::variant<Plan, BadUsage> make_plan(const SimOptions& options) {
   return plan;
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

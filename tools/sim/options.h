@@ -3,7 +3,7 @@
 
 #include "tools/sim/campaign.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 struct SimOptions {
   std::string scenario;               ///< scenario.yaml or its folder; empty: a random one
@@ -33,4 +33,4 @@ std::string scenario_file(const std::string& path);
 /// The name of a scenario: its folder if the file is scenario.yaml, otherwise the file's stem.
 std::string scenario_name(const std::string& path);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -1,6 +1,6 @@
 #include "tools/sim/pictures.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 using drivers::sim::MigrationRecord;
 using drivers::sim::RunKind;
@@ -80,4 +80,4 @@ void Pictures::migration_over(const MigrationRecord& migration) {
                              .to_s = migration.ended.count() / 1'000});
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -1,10 +1,10 @@
 // Records during a run what the report shows.
 #pragma once
 
-#include "tools/experiments/books.h"
-#include "tools/report/recorder.h"
+#include "tools/sim/experiments/books.h"
+#include "tools/sim/report/recorder.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 report::Pool pool_of(const drivers::sim::Scenario& scenario);
 
@@ -27,4 +27,4 @@ class Pictures final : public experiments::Audience {
   std::vector<std::int32_t> switches_;
 };
 
-}  // namespace sim_tool
+}  // namespace tools::sim

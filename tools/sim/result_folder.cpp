@@ -11,7 +11,7 @@
 #include "actors/base/fields.h"
 #include "actors/base/text.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 namespace fs = std::filesystem;
 using reactor::Errc;
@@ -88,4 +88,4 @@ Result<Unit> write_file(const fs::path& file, const std::string& text) {
   return Unit{};
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -4,9 +4,9 @@
 #include <filesystem>
 
 #include "reactor/result.h"
-#include "tools/experiments/books.h"
+#include "tools/sim/experiments/books.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 class ResultFolder {
  public:
@@ -30,4 +30,4 @@ class ResultFolder {
 reactor::Result<reactor::Unit> write_file(const std::filesystem::path& file,
                                           const std::string& text);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -7,14 +7,14 @@
 #include <iterator>
 #include <utility>
 
-#include "tools/report/page.h"
 #include "tools/sim/campaign.h"
 #include "tools/sim/comparison.h"
 #include "tools/sim/pictures.h"
+#include "tools/sim/report/page.h"
 #include "tools/sim/summary.h"
 #include "tools/sim/table.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 using drivers::sim::RunKind;
 using experiments::RunSummary;
@@ -171,4 +171,4 @@ int simulate(const SimOptions& options) {
   return write_results(plan, results, rows) && good ? 0 : kFailed;
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

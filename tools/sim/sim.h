@@ -3,10 +3,10 @@
 
 #include "tools/sim/options.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 /// Returns the exit code: 0 all is well, 1 a rule was broken or a file could not be written, 2
 /// wrong options or scenario.
 int simulate(const SimOptions& options);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

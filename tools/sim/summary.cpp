@@ -7,7 +7,7 @@
 
 #include "actors/base/json.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 using actors::Json;
 using drivers::sim::PaperFigure;
@@ -109,4 +109,4 @@ std::optional<report::Spread> spread_of(std::vector<double> values) {
   return report::Spread{at(0.1), at(0.5), at(0.9)};
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
-#include "tools/experiments/books.h"
-#include "tools/report/report.h"
+#include "tools/sim/experiments/books.h"
+#include "tools/sim/report/report.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 inline constexpr double kMilli = 1'000.0;
 inline constexpr double kJoulesPerKwh = 3.6e6;
@@ -28,4 +28,4 @@ std::vector<experiments::RunSummary> paper_rows(
 /// The 10th, 50th and 90th percentile. None: there are no values.
 std::optional<report::Spread> spread_of(std::vector<double> values);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -10,7 +10,7 @@
 #include "tools/sim/comparison.h"
 #include "tools/sim/summary.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 using drivers::sim::PaperFigure;
 using drivers::sim::RunKind;
@@ -157,4 +157,4 @@ std::string table_of_policies(const std::vector<RunSummary>& rows) {
          " beats pack in energy, lost CPU and migrations at once\n";
 }
 
-}  // namespace sim_tool
+}  // namespace tools::sim

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
-#include "tools/experiments/books.h"
+#include "tools/sim/experiments/books.h"
 
-namespace sim_tool {
+namespace tools::sim {
 
 /// A row for each kind of run. With several seeds: the median, and below it the range from 10 % to
 /// 90 %. If the paper has figures, they are in another row.
@@ -16,4 +16,4 @@ std::string table_of(const std::vector<experiments::RunSummary>& rows,
 /// A row for each baseline and each policy. Marks the policies that beat `pack`.
 std::string table_of_policies(const std::vector<experiments::RunSummary>& rows);
 
-}  // namespace sim_tool
+}  // namespace tools::sim

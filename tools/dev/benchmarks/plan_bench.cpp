@@ -11,7 +11,7 @@
 #include "actors/policy/policy.h"
 #include "actors/views/explanation.h"
 #include "tools/dev/benchmarks/fleet.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 namespace {
 

@@ -9,7 +9,7 @@
 
 #include "actors/controller/replay.h"
 #include "tools/dev/benchmarks/fleet.h"
-#include "tools/experiments/simulation.h"
+#include "tools/sim/experiments/simulation.h"
 
 namespace {
 

@@ -10,7 +10,7 @@
 #include "actors/controller/replay.h"
 #include "drivers/redis/long_entries.h"
 #include "tools/dev/benchmarks/fleet.h"
-#include "tools/experiments/experiment.h"
+#include "tools/sim/experiments/experiment.h"
 
 namespace {
 

@@ -1,0 +1,354 @@
+#include "tools/agent/agent.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/base/text.h"
+#include "drivers/os/log.h"
+#include "drivers/redis/wire.h"
+#include "tools/agent/autostart.h"
+#include "tools/agent/host_facts.h"
+#include "tools/agent/incoming.h"
+
+namespace tools::agent {
+
+namespace {
+
+using actors::ports::AgentState;
+using actors::ports::CommandKind;
+using actors::ports::HostSample;
+using actors::ports::InventoryVm;
+using actors::ports::RefusalKind;
+using actors::ports::Reply;
+using actors::ports::ReplyKind;
+using reactor::Duration;
+using reactor::Result;
+
+constexpr Duration kInventoryLimit{5'000}, kInventoryAgain{1'000};
+constexpr Duration kForeignSleep{1'000};  ///< a larger jump of BOOTTIME means a sleep
+constexpr Duration kStartLimit{120'000};
+constexpr int kStartEvery = 30, kStartTries = 10;  ///< every 30 sampling intervals
+constexpr Duration kLookAtEnd{20};
+constexpr Duration kLookUntilAsleep{100};
+
+}  // namespace
+
+Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::Endpoint& endpoint,
+             actors::BootId boot)
+    : loop_(loop),
+      settings_(std::move(settings)),
+      keys_(settings_.pool),
+      slept_so_far_(boottime() - steady_time()),
+      gate_(boot),
+      keeper_(settings_.ack_limit),
+      libvirt_(loop, settings_),
+      sleeper_(loop, settings_),
+      outbox_([this](const Words& words, drivers::redis::ReplyDone done) {
+        redis_.command(words, std::move(done));
+      }),
+      sampling_(loop, settings_, libvirt_,
+                {[this](HostSample sample) { have_sample(std::move(sample)); },
+                 [this](const DomainList& domains) { have_domains(domains); },
+                 [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
+      redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
+      orders_(loop, redis_, keys_.orders(settings_.host),
+              {[this](std::int64_t epoch) {
+                 gate_.heard(epoch);
+                 orders_heard_ = true;
+                 open_outbox();
+               },
+               [this](const ReceivedCommand& command) { heard(command); }}) {
+  const HostSize size = read_size(settings_);
+  info_.host = settings_.host;
+  info_.boot = std::move(boot);
+  info_.capacity = size.capacity;
+  if (size.cores > 0) info_.cores = size.cores;
+  info_.memory = size.memory;
+  info_.address = settings_.address;
+  info_.migration_address = settings_.migration_address;
+  info_.version = settings_.version;
+  look_at_inventory();
+}
+
+// ---- Redis is connected
+
+void Agent::connected() {
+  controllers_.learn(redis_);
+  open_outbox();
+}
+
+// The agent writes its hash after each connect, because Redis may have lost it.
+void Agent::open_outbox() {
+  if (!orders_heard_ || !redis_.up()) return;
+  if (watch_.known()) put_info();
+  outbox_.up();
+}
+
+// ---- libvirt
+
+void Agent::look_at_inventory() {
+  libvirt_.inventory(kInventoryLimit, [this](const auto& inventory) { have_inventory(inventory); });
+}
+
+void Agent::have_inventory(const Result<Inventory>& inventory) {
+  const bool first = !watch_.known();
+  if (!inventory.ok()) {
+    if (!first) return;  // have_domains() asks again in a second
+    if (!std::exchange(awaits_libvirt_, true))
+      drivers::log::warn("waiting for libvirt, which may need a minute to probe QEMU: {}",
+                         inventory.error().detail);
+    return loop_.after(kInventoryAgain, [this] { look_at_inventory(); });
+  }
+  auto vms = inventory.value().vms;
+  actors::clean_texts(vms);  // readers refuse control characters
+  const bool other_vms = watch_.put(std::move(vms));
+  machine_ = inventory.value().machine;
+  const auto& pending = inventory.value().autostart;
+  const bool other_starts = std::exchange(info_.autostart, pending) != pending;
+  if (!other_vms && !other_starts && info_.facts == facts()) return;
+  if (first) info_.up_since = boottime();
+  renew_info();
+  if (!first) return;
+  sampling_.start();
+  if (!pending.empty()) start_unmanaged_later(kStartTries);
+}
+
+// The controller comes first, because it knows whether a VM runs elsewhere. Storage may come late,
+// but a start after many minutes could be a second copy that nobody expects.
+void Agent::start_unmanaged_later(int tries_left) {
+  loop_.after(settings_.interval * kStartEvery, [this, tries_left] {
+    libvirt_.start_unmanaged(tries_left == 1, kStartLimit, [this, tries_left](const auto& all) {
+      if (tries_left > 1 && !(all.ok() && all.value())) start_unmanaged_later(tries_left - 1);
+    });
+  });
+}
+
+// The host's facts can change while the agent runs. For example, a VPN interface may get the
+// migration address after the agent has started.
+actors::ports::HostFacts Agent::facts() const {
+  auto facts = read_host_facts(settings_);
+  facts.machine = machine_;
+  facts.can_suspend = can_suspend(settings_);
+  return facts;
+}
+
+void Agent::have_domains(const DomainList& domains) {
+  if (watch_.due(loop_.now(), domains)) look_at_inventory();
+}
+
+void Agent::have_sample(HostSample sample) {
+  sample.host = info_.host;
+  sample.boot = info_.boot;
+  sample.revision = info_.revision;
+  if (sample.seq % actors::ports::kInfoEvery == 0) outbox_.put_info(write_info(keys_, info_));
+  outbox_.put_sample(write_sample(keys_, sample));
+  notice_foreign_sleep();
+}
+
+// ---- the host's hash
+
+// The controller rereads the info only at a higher revision, so only this changes the
+// facts.
+void Agent::renew_info() {
+  info_.facts = facts();
+  info_.revision = std::max<std::int64_t>(boottime().count(), info_.revision + 1);
+  put_info();
+}
+
+void Agent::put_info() {
+  info_.epoch = gate_.epoch();
+  info_.vms = watch_.inventory();
+  outbox_.put_info(write_info(keys_, info_));
+}
+
+// ---- commands
+
+void Agent::heard(const ReceivedCommand& heard) {
+  const auto epoch = gate_.epoch();
+  const auto why_not = gate_.check(heard.command, heard.age);
+  drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
+  if (gate_.epoch() != epoch && watch_.known()) put_info();
+  if (why_not)
+    refuse(heard, RefusalKind::stale_order, *why_not);
+  else
+    follow(heard);
+}
+
+void Agent::follow(const ReceivedCommand& heard) {
+  switch (heard.command.kind) {
+    case CommandKind::suspend:
+      manual_grace_ = heard.command.manual_grace;
+      return power(actors::agent::SuspendAsked{heard.id, actors::agent::plan_of(heard.command)});
+    case CommandKind::cancel: return power(actors::agent::CancelAsked{heard.id, heard.command.of});
+    case CommandKind::ack:
+      return power(actors::agent::AckHeard{heard.command.of.value_or(actors::CommandId{})});
+    case CommandKind::end_incoming: return end_incoming(heard);
+    case CommandKind::probe: return probe(heard);
+    case CommandKind::end_autostart:
+      end_autostart(settings_.state_dir, *heard.command.vm);
+      return look_at_inventory();
+    case CommandKind::identify: break;
+  }
+  if (watch_.known()) renew_info();
+  accept(heard);
+}
+
+// libvirt must answer before the command expires. Later, the controller may already have resumed
+// the migration over a new connection, which must not be closed.
+void Agent::end_incoming(const ReceivedCommand& heard) {
+  const Duration limit = std::min(settings_.look_limit, heard.command.ttl - heard.age);
+  const actors::VmId vm = *heard.command.vm;
+  libvirt_.waiting(vm, limit, [this, heard, vm](const Result<std::string>& name) {
+    const bool no = !name.ok() && name.error().code == reactor::Errc::refused;
+    if (!name.ok())
+      return refuse(heard, no ? RefusalKind::unable : RefusalKind::not_now, name.error().detail);
+    const auto facts = info_.facts.value_or(actors::ports::HostFacts{});
+    const PortRange ports{facts.first_port, facts.last_port};
+    if (auto failure = agent::end_incoming(settings_, name.value(), vm, ports))
+      return refuse(heard, RefusalKind::unable, std::move(*failure));
+    accept(heard);
+  });
+}
+
+void Agent::probe(const ReceivedCommand& heard) {
+  libvirt_.probe(*heard.command.probe, [this, heard](const auto& result) {
+    if (!result.ok()) return refuse(heard, RefusalKind::not_now, result.error().detail);
+    if (result.value().console_open) look_at_inventory();  // so that the info reports its end
+    Reply answer{.host = {}, .command = heard.id, .detail = {}, .probe = result.value()};
+    answer.probe->id = heard.command.probe->id;
+    reply(std::move(answer));
+  });
+}
+
+void Agent::accept(const ReceivedCommand& heard) {
+  reply({{}, heard.id, ReplyKind::accepted, {}, {}, {}, heard.command.vm});
+}
+
+void Agent::refuse(const ReceivedCommand& heard, RefusalKind refusal, std::string detail) {
+  drivers::log::info("command {}: refused: {}", heard.id.text, detail);
+  reply({{}, heard.id, ReplyKind::refused, refusal, std::move(detail), {}, heard.command.vm});
+}
+
+void Agent::reply(Reply reply) {
+  reply.host = settings_.host;
+  actors::clean_texts(reply);
+  outbox_.put_reply(write_reply(keys_, reply));
+}
+
+// ---- sleep and resume
+
+void Agent::power(const actors::agent::PowerEvent& event) {
+  const auto deadline = keeper_.deadline();
+  for (const actors::agent::PowerAction& action : keeper_.on(loop_.now(), event))
+    std::visit([this](const auto& held) { act(held); }, action);
+  if (keeper_.deadline() && keeper_.deadline() != deadline)
+    loop_.after(*keeper_.deadline() - loop_.now(), [this] { power(actors::agent::TimePassed{}); });
+}
+
+void Agent::act(const actors::agent::CheckSleep& action) {
+  sleeper_.check(action.plan, [this, look = action.look](Failure failure) {
+    if (failure)
+      return power(
+          actors::agent::SleepChecked{look, actors::agent::Presence::unfit, std::move(*failure)});
+    look_for_residents(look);
+  });
+}
+
+void Agent::look_for_residents(int look) {
+  libvirt_.residents(settings_.look_limit, [this, look](const auto& residents) {
+    if (!residents.ok())
+      return power(actors::agent::SleepChecked{look, actors::agent::Presence::unknown,
+                                               residents.error().detail});
+    if (!residents.value().empty())
+      return power(actors::agent::SleepChecked{look, actors::agent::Presence::in_use,
+                                               residents.value().front()});
+    if (!info_.facts || info_.facts->duties != other_duties(settings_))
+      return power(actors::agent::SleepChecked{look, actors::agent::Presence::unknown,
+                                               "its services for other machines have changed"});
+    const auto person =
+        manual_grace_ ? person_at_work(settings_.terminals, *manual_grace_) : Failure{};
+    power(actors::agent::SleepChecked{
+        look, person ? actors::agent::Presence::person : actors::agent::Presence::quiet,
+        person.value_or("")});
+  });
+}
+
+void Agent::act(const actors::agent::Say& action) {
+  drivers::log::info("command {}: {} {}", action.reply.command.text,
+                     actors::name_of(action.reply.kind), action.reply.detail);
+  reply(action.reply);
+}
+
+void Agent::act(const actors::agent::GoDown& /*action*/) {
+  sampling_.stop();
+  info_.state = AgentState::down;
+  renew_info();
+}
+
+void Agent::act(const actors::agent::Sleep& action) {
+  sleeper_.sleep(action.plan, [this](SleepOutcome outcome) {
+    power(actors::agent::SleepEnded{std::move(outcome.failure), outcome.slept});
+  });
+  look_until_asleep();
+}
+
+// Keeps looking for domains, because somebody can start a VM until the kernel freezes all
+// processes. If one appears, the agent tells the controller, which must wake this host.
+void Agent::look_until_asleep() {
+  libvirt_.residents(settings_.look_limit, [this](const auto& residents) {
+    if (!keeper_.falls_asleep()) return;
+    if (residents.ok() && !residents.value().empty())
+      return power(actors::agent::CameLate{residents.value().front()});
+    loop_.after(kLookUntilAsleep, [this] { look_until_asleep(); });
+  });
+}
+
+void Agent::act(const actors::agent::ComeUp& action) {
+  if (action.slept) begin_after_sleep();
+  info_.state = AgentState::up;
+  info_.up_since = boottime();
+  renew_info();
+  if (!ending_) sampling_.start();
+}
+
+// The connections may be dead without notice, and commands from before the sleep are stale. The
+// outbox opens again when the new end of the commands is known.
+void Agent::begin_after_sleep() {
+  slept_so_far_ = boottime() - steady_time();
+  orders_heard_ = false;
+  outbox_.down();
+  redis_.drop("the host slept");
+  orders_.begin_anew();
+}
+
+// Notices that somebody else put the host to sleep. The agent must then do the same as after a
+// sleep of its own.
+void Agent::notice_foreign_sleep() {
+  const Duration slept = boottime() - steady_time() - slept_so_far_;
+  if (slept < kForeignSleep) return;
+  drivers::log::warn("this host slept for {} ms without a command", slept.count());
+  sampling_.stop();
+  act(actors::agent::ComeUp{true});
+  reply({{}, {}, ReplyKind::resumed, {}, {}, slept});
+}
+
+// ---- shutdown
+
+// The last info tells the controller that it must not wake this host if it goes off now.
+void Agent::end(std::function<void()> ended) {
+  ending_ = true;
+  sampling_.stop();
+  power(actors::agent::Terminating{});
+  if (watch_.known() && info_.state == AgentState::up) {
+    info_.state = AgentState::stopped;
+    renew_info();
+  }
+  const auto limit = loop_.now() + settings_.exit_limit;
+  const auto look = [this, limit, ended = std::move(ended)](const auto& again) -> void {
+    if (outbox_.empty() || loop_.now() >= limit) return ended();
+    loop_.after(kLookAtEnd, [again] { again(again); });
+  };
+  look(look);
+}
+
+}  // namespace tools::agent

@@ -1,0 +1,36 @@
+// The counters of a host and its domains at one moment. CPU times are totals, not rates.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/ports/facts.h"
+
+namespace tools::agent {
+
+struct HostCounters {
+  std::int64_t cpu_us = 0;
+  actors::Kib memory;  ///< in use
+};
+
+/// The counters of one active domain in libvirt's bulk statistics. Missing figures are 0 or none.
+struct DomainCounters {
+  actors::VmId vm;
+  std::string name;
+  std::int32_t vcpus = 0;
+  actors::Kib max_memory, memory;
+  std::optional<std::int64_t> cpu_us;
+  std::optional<std::int64_t> cpu_wait_us;  ///< how long its vCPUs were ready, but had no core
+};
+
+using DomainList = std::vector<DomainCounters>;
+
+/// CPU time of a domain's process. If `started` differs, it is another process with the same PID.
+struct ProcessCpu {
+  std::int64_t started = 0;  ///< clock ticks after boot
+  std::int64_t cpu_us = 0;
+};
+
+}  // namespace tools::agent

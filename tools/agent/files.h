@@ -1,0 +1,42 @@
+// Reads and writes small files of /proc, /sys and cgroups, and reads the clocks of this host.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "reactor/time.h"
+
+namespace tools::agent {
+
+/// Returns the whole file. None: it cannot be read, or has more than 1 MiB.
+std::optional<std::string> read_file(const std::string& path);
+
+/// Returns the first word of a file. Empty: it cannot be read, or has none.
+std::string first_word(const std::string& path);
+
+/// Reads a file that contains one number. None: it cannot be read, or contains something else, such
+/// as "max".
+std::optional<std::int64_t> read_number(const std::string& path);
+
+/// The names in a folder, sorted. Empty: it cannot be read.
+std::vector<std::string> names_in(const std::string& folder);
+
+using Failure = std::optional<std::string>;  ///< an error message; none: success
+
+/// Writes the text with one write(), because files of /sys need that.
+Failure write_file(const std::string& path, std::string_view text);
+
+/// Removes the first line from `text` and returns it. Empty if there is none left.
+std::string_view next_line(std::string_view& text);
+/// Removes the first word from `text` and returns it. Empty if there is none left.
+std::string_view next_word(std::string_view& text);
+
+/// During a sleep, BOOTTIME continues, and the steady clock of the loop stops.
+reactor::Duration boottime();
+reactor::Duration steady_time();
+reactor::Duration wall_time();  ///< since 1970
+
+}  // namespace tools::agent

@@ -1,0 +1,211 @@
+#include "tools/agent/host_facts.h"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <netinet/in.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/timex.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "actors/base/text.h"
+#include "tools/agent/files.h"
+
+namespace tools::agent {
+
+namespace {
+
+using namespace std::string_view_literals;
+
+// Process names of storage and cluster servers. Hosts that are only storage clients run others.
+constexpr std::array kServices{"ceph-mds"sv,        "ceph-mon"sv,        "ceph-osd"sv,
+                               "corosync"sv,        "glusterfsd"sv,      "iscsi-scstd"sv,
+                               "linstor-satelli"sv, "pacemaker-remot"sv, "tgtd"sv};
+
+constexpr std::array kRedisServers{"redis-server"sv, "redis-sentinel"sv, "valkey-server"sv,
+                                   "valkey-sentinel"sv};
+
+// Redis shows its address in its title. Debian's default server listens only on loopback.
+bool serves_others(const std::filesystem::path& process) {
+  const std::string title = read_file(process / "cmdline").value_or("");
+  const auto has = [&](const char* part) { return title.find(part) != std::string::npos; };
+  return has(":") && !has(" 127.") && !has(" ::1:") && !has("unixsocket");
+}
+
+void add_services(const std::string& proc, std::set<std::string>& found) {
+  for (const std::string& pid : names_in(proc)) {
+    if (!actors::to_number(pid)) continue;
+    const auto process = std::filesystem::path{proc} / pid;
+    const auto text = read_file(process / "comm");
+    std::string_view rest = text ? std::string_view{*text} : std::string_view{};
+    const std::string_view name = next_line(rest);
+    if (std::ranges::count(kServices, name) > 0 ||
+        (std::ranges::count(kRedisServers, name) > 0 && serves_others(process)))
+      found.emplace(name);
+  }
+}
+
+// These services run in the kernel and have no process.
+void add_kernel_services(const AgentSettings& settings, std::set<std::string>& found) {
+  for (const std::string& name : names_in(settings.sys + "/block")) {
+    if (name.starts_with("drbd")) found.emplace("drbd");
+  }
+  for (const std::string& name : names_in(settings.sys + "/kernel/config/target/iscsi")) {
+    if (name.starts_with("iqn.") || name.starts_with("eui.")) found.emplace("iscsi target");
+  }
+  const bool serves = read_number(settings.proc + "/fs/nfsd/threads").value_or(0) > 0;
+  if (serves && !read_file(settings.nfs_exports).value_or("").empty()) found.emplace("nfs exports");
+}
+
+// Does not use getpwuid(), because that may ask a directory server and block the loop.
+std::string user_name(uid_t user) {
+  const std::unique_ptr<FILE, int (*)(FILE*)> users{std::fopen("/etc/passwd", "re"), std::fclose};
+  while (const passwd* one = users ? fgetpwent(users.get()) : nullptr)
+    if (one->pw_uid == user) return one->pw_name;
+  return "user " + std::to_string(user);
+}
+
+using actors::ports::ClockState;
+using actors::ports::HostFacts;
+using actors::ports::Userfaultfd;
+
+// Tries the system call, because no file tells whether the kernel has it. The agent runs as root,
+// so the sysctl must tell whether other users may use it, too.
+Userfaultfd userfaultfd(const AgentSettings& settings) {
+  const auto fd = syscall(SYS_userfaultfd, O_CLOEXEC);
+  if (fd < 0 && errno == ENOSYS) return Userfaultfd::none;
+  if (fd >= 0) close(static_cast<int>(fd));
+  const auto allowed = read_number(settings.proc + "/sys/vm/unprivileged_userfaultfd");
+  return allowed.value_or(0) == 1 ? Userfaultfd::everybody : Userfaultfd::root;
+}
+
+ClockState clock_state() {
+  timex state{};
+  const int found = adjtimex(&state);
+  if (found < 0) return ClockState::unknown;
+  const bool free = found == TIME_ERROR || (state.status & STA_UNSYNC) != 0;
+  return free ? ClockState::free_running : ClockState::synchronized;
+}
+
+const void* bytes_of(const sockaddr* address) {
+  if (address->sa_family == AF_INET)
+    return &reinterpret_cast<const sockaddr_in*>(address)->sin_addr;
+  return &reinterpret_cast<const sockaddr_in6*>(address)->sin6_addr;
+}
+
+std::string_view without(std::string_view text, std::string_view around) {
+  const auto first = text.find_first_not_of(around);
+  if (first == text.npos) return {};
+  return text.substr(first, text.find_last_not_of(around) - first + 1);
+}
+
+// Calls `take(key, value)` for lines of the form `key = value` or `key = "value"`. Does not parse
+// lists, which can span several lines: none of our keys is a list.
+void read_pairs(std::string_view text, const auto& take) {
+  while (!text.empty()) {
+    const std::string_view whole = next_line(text);
+    const std::string_view line = without(whole.substr(0, whole.find('#')), " \t\r");
+    if (const auto equals = line.find('='); equals != line.npos)
+      take(without(line.substr(0, equals), " \t"), without(line.substr(equals + 1), " \t\""));
+  }
+}
+
+}  // namespace
+
+std::optional<bool> is_here(const std::string& address) {
+  in6_addr bytes{};
+  const int family = address.find(':') == address.npos ? AF_INET : AF_INET6;
+  const std::size_t size = family == AF_INET ? sizeof(in_addr) : sizeof(in6_addr);
+  ifaddrs* list = nullptr;
+  if (inet_pton(family, address.c_str(), &bytes) != 1 || getifaddrs(&list) != 0)
+    return std::nullopt;
+  const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned{list, freeifaddrs};
+  for (const ifaddrs* one = list; one != nullptr; one = one->ifa_next)
+    if (one->ifa_addr != nullptr && one->ifa_addr->sa_family == family &&
+        std::memcmp(bytes_of(one->ifa_addr), &bytes, size) == 0)
+      return true;
+  return false;
+}
+
+std::vector<std::string> other_duties(const AgentSettings& settings) {
+  std::set<std::string> found;
+  add_services(settings.proc, found);
+  add_kernel_services(settings, found);
+  // If the controller's machine slept, nobody would wake it.
+  for (const char* root : {"/fs/cgroup", "/fs/cgroup/systemd"})  // cgroup v2 and v1
+    for (const char* unit : {"nemuri.service", "system-nemuri.slice"})
+      if (read_file(settings.sys + root + "/system.slice/" + unit + "/cgroup.procs"))
+        found.emplace("nemuri controller");
+  return {found.begin(), found.end()};
+}
+
+// The kernel sets a terminal's access time when something is typed there; `w` shows it as IDLE.
+std::optional<std::string> person_at_work(const std::string& folder, reactor::Duration within) {
+  std::error_code none;
+  for (const auto& entry : std::filesystem::directory_iterator{folder, none}) {
+    struct stat terminal{};
+    const bool found = actors::to_number(entry.path().filename().string()) &&  // skips ptmx
+                       stat(entry.path().c_str(), &terminal) == 0;
+    // time() is too coarse here: it can be behind the time of a file.
+    const auto ago = std::chrono::system_clock::now() -
+                     std::chrono::system_clock::from_time_t(terminal.st_atime);
+    if (found && ago >= reactor::Duration{} && ago < within)
+      return user_name(terminal.st_uid) + " works in " + entry.path().string();
+  }
+  return std::nullopt;
+}
+
+void read_qemu_conf(std::string_view text, HostFacts& facts) {
+  read_pairs(text, [&](std::string_view key, std::string_view value) {
+    const auto port = actors::to_number(value);
+    if (key == "user") facts.qemu_user = value;
+    if (key == "migration_port_min" && port) facts.first_port = *port;
+    if (key == "migration_port_max" && port) facts.last_port = *port;
+  });
+}
+
+// The last file wins, as in oslo.config.
+std::optional<bool> nova_permits_postcopy(const std::string& folder) {
+  std::vector<std::string> files{folder + "/nova.conf", folder + "/nova-compute.conf"};
+  if (!read_file(files.front())) return std::nullopt;
+  for (const char* more : {"/nova.conf.d/", "/nova-compute.conf.d/"}) {
+    const auto names = names_in(folder + more);
+    for (const std::string& name : std::set(names.begin(), names.end()))
+      if (name.ends_with(".conf")) files.push_back(std::string{folder}.append(more).append(name));
+  }
+  constexpr std::array kTrue{"true"sv, "True"sv, "TRUE"sv, "yes"sv, "on"sv, "1"sv};
+  bool permits = false;
+  for (const std::string& file : files)
+    read_pairs(read_file(file).value_or(""), [&](std::string_view key, std::string_view value) {
+      if (key == "live_migration_permit_post_copy") permits = std::ranges::count(kTrue, value) > 0;
+    });
+  return permits;
+}
+
+HostFacts read_host_facts(const AgentSettings& settings) {
+  HostFacts facts;
+  facts.userfaultfd = userfaultfd(settings);
+  facts.address_here = is_here(settings.migration_address);
+  facts.clock = clock_state();
+  facts.duties = other_duties(settings);
+  if (const auto conf = read_file(settings.qemu_conf)) read_qemu_conf(*conf, facts);
+  facts.cloud_postcopy = nova_permits_postcopy(settings.nova_folder);
+  return facts;
+}
+
+}  // namespace tools::agent

@@ -1,0 +1,177 @@
+#include "tools/agent/inspection.h"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <functional>
+
+#include "drivers/xml/domain_resources.h"
+#include "drivers/xml/domain_xml.h"
+#include "tools/agent/incoming.h"
+
+namespace tools::agent {
+
+namespace {
+
+using actors::ports::Attachments;
+
+// Only the controller knows whether it may ask the VM's manager for a migration.
+std::optional<std::string> first_blocker(const std::string& definition) {
+  if (const auto facts = drivers::xml::read_domain(definition))
+    for (const actors::ports::Blocker& blocker : facts->requirements.blockers)
+      if (!allows_precopy(blocker.kind) &&
+          blocker.kind != actors::ports::BlockerKind::other_manager)
+        return blocker.what;
+  return std::nullopt;
+}
+
+std::optional<std::string> why_unmovable(const Definitions& vm) {
+  if (auto now = first_blocker(vm.running)) return now;
+  const auto later = first_blocker(vm.next_start);
+  return later ? "after its next start: " + *later : later;
+}
+
+// The columns are Num, RefCount, Protocol, Flags, Type, St, Inode and Path.
+std::set<std::string> connected_unix_sockets(std::string_view table) {
+  std::set<std::string> out;
+  while (!table.empty()) {
+    std::string_view line = next_line(table);
+    std::array<std::string_view, 8> words;
+    std::ranges::generate(words, [&] { return next_word(line); });
+    if (words[5] == "03") out.emplace(words[7]);
+  }
+  return out;
+}
+
+// Storage servers are left out, because they would log a connection every 30 s.
+bool may_block(const Resource& resource) {
+  return is_network(resource.kind) || (is_storage(resource.kind) && !is_backend(resource.kind));
+}
+
+bool blocks(const ResourceStatus& status) {
+  return is_local(status.condition) || status.condition == Condition::deleted ||
+         (is_storage(status.resource.kind) && status.condition == Condition::missing);
+}
+
+// libvirt writes this into the VM's status file. Its API reports it only as a translated text.
+constexpr std::string_view kTainted = "<taint flag='custom-monitor'/>";
+
+/// The VM's QEMU. It keeps the files that it has opened, even if others take their place.
+struct QemuProcess {
+  // libvirt writes the pid file when it starts QEMU, also for an incoming migration. These files of
+  // /proc answer even if a mount hangs.
+  QemuProcess(const AgentSettings& settings, const std::string& name) {
+    const std::string pid_file = settings.pid_folder + '/' + name + ".pid";
+    const auto status = read_file(settings.pid_folder + '/' + name + ".xml");
+    is_tainted = status && status->find(kTainted) != std::string::npos;
+    struct stat state{};
+    if (stat(pid_file.c_str(), &state) != 0) return;
+    began = std::chrono::seconds{state.st_mtime};
+    if (wall_time() - began < std::chrono::seconds{5}) return;  // it may still be opening its disks
+    const auto folder = std::filesystem::path{settings.proc} / first_word(pid_file);
+    std::error_code closed;
+    for (const std::string& fd : names_in(folder / "fd"))
+      if (const auto path = read_symlink(folder / "fd" / fd, closed); path.is_absolute())
+        open_files.emplace(path, read_file(folder / "fdinfo" / fd).value_or(""));
+  }
+
+  // After a reconnect, a network file system may show a file as deleted that is still there.
+  bool has_lost(const Probed& image) const {
+    if (open_files.empty()) return false;
+    if (!image.file) return image.status.condition == Condition::missing;
+    const std::string inode = "\nino:\t" + std::to_string(image.file->inode) + '\n';
+    return std::ranges::none_of(open_files, [&](const auto& one) {
+      return one.first == image.file->path || one.second.find(inode) != std::string::npos;
+    });
+  }
+
+  bool is_tainted = false;  ///< somebody has used `virsh qemu-monitor-command`
+  reactor::Duration began = reactor::Duration::max();  ///< since 1970
+  std::multimap<std::string, std::string> open_files;  ///< path and fdinfo; empty: not known
+};
+
+}  // namespace
+
+Inspection::Inspection(Prober& prober, virConnectPtr libvirt)
+    : prober_(prober),
+      libvirt_(libvirt),
+      connected_sockets_(
+          connected_unix_sockets(read_file(prober.settings().proc + "/net/unix").value_or(""))) {
+  if (const auto connections = established_connections(); connections.ok())
+    for (const TcpConnection& one : connections.value())
+      connected_ports_.insert(one.local_port);
+}
+
+std::optional<actors::ports::InventoryVm> Inspection::summary(const Definitions& vm) {
+  const auto facts = drivers::xml::read_domain(vm.running);
+  if (!facts) return std::nullopt;
+  Attachments attachments{.console_open = has_open_console(vm.running)};
+  std::set<std::string> backends;
+  for (const Resource& resource : drivers::xml::read_resources(vm.running))
+    if (is_backend(resource.kind)) backends.insert(resource.id);
+  for (ResourceStatus& status : probe(vm, facts->requirements.name, may_block, Content::unread)) {
+    if (!status.backend.empty()) backends.insert(status.backend);
+    if (blocks(status) && attachments.blockers.size() < Attachments::kMost)
+      attachments.blockers.push_back(std::move(status));
+  }
+  attachments.backends.assign(backends.begin(), backends.end());
+  attachments.backends.resize(std::min(backends.size(), Attachments::kMost));
+  const actors::ports::VmRequirements& requirements = facts->requirements;
+  return {{requirements.vm, requirements.name, facts->vcpus, requirements.memory, why_unmovable(vm),
+           std::move(attachments)}};
+}
+
+actors::ports::ProbeResult Inspection::all_of(const Definitions& vm) {
+  const auto facts = drivers::xml::read_domain(vm.running);
+  if (!facts) return {.unmovable = "its definition cannot be read"};
+  return {
+      .resources = probe(
+          vm, facts->requirements.name, [](const Resource&) { return true; }, Content::checksum),
+      .unmovable = why_unmovable(vm),
+      .console_open = has_open_console(vm.running)};
+}
+
+// Ignores a resource of the next start if this host lacks it, too.
+std::vector<ResourceStatus> Inspection::probe(const Definitions& vm, const std::string& name,
+                                              bool (*wanted)(const Resource&), Content content) {
+  std::vector<Resource> in_use = drivers::xml::read_resources(vm.running);
+  // A running VM also shows the address from qemu.conf, for which the target uses its own.
+  std::erase_if(
+      in_use, [](const Resource& one) { return one.kind == actors::ports::ResourceKind::address; });
+  std::vector<Resource> all;
+  std::ranges::set_union(in_use, drivers::xml::read_resources(vm.next_start),
+                         std::back_inserter(all));
+  for (const std::string& snapshot : vm.snapshots)
+    std::ranges::move(drivers::xml::read_snapshot_resources(snapshot), std::back_inserter(all));
+  // libvirt saves the definition there after the switch. If that fails, the VM is lost.
+  all.push_back({actors::ports::ResourceKind::path, "/etc/libvirt", true});
+  std::erase_if(all, std::not_fn(wanted));
+  std::vector<Probed> probed = prober_.probe(libvirt_, all, content);
+  const QemuProcess qemu{prober_.settings(), name};  // now the kernel knows which files are gone
+  const std::vector<Resource> images = drivers::xml::read_images(vm.running);
+  std::vector<ResourceStatus> out;
+  for (Probed& one : probed) {
+    const Resource& resource = one.status.resource;
+    Condition& condition = one.status.condition;
+    if (condition == Condition::missing && !std::ranges::binary_search(in_use, resource)) continue;
+    if (qemu.is_tainted && resource.kind == actors::ports::ResourceKind::emulator &&
+        condition == Condition::ok)
+      condition = Condition::tainted;
+    if (one.installed > qemu.began) condition = Condition::replaced;
+    if (std::ranges::binary_search(images, resource) && qemu.has_lost(one))
+      condition = Condition::deleted;
+    out.push_back(std::move(one.status));
+  }
+  return out;
+}
+
+bool Inspection::has_open_console(const std::string& xml) const {
+  const drivers::xml::Consoles consoles = drivers::xml::read_consoles(xml);
+  return std::ranges::any_of(consoles.ports,
+                             [&](auto port) { return connected_ports_.contains(port); }) ||
+         std::ranges::any_of(consoles.sockets,
+                             [&](const auto& path) { return connected_sockets_.contains(path); });
+}
+
+}  // namespace tools::agent

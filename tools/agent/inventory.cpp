@@ -1,0 +1,87 @@
+#include "tools/agent/inventory.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+namespace tools::agent {
+
+namespace {
+
+constexpr unsigned kGroups =
+    VIR_DOMAIN_STATS_CPU_TOTAL | VIR_DOMAIN_STATS_BALLOON | VIR_DOMAIN_STATS_VCPU;
+// NOWAIT: if a domain is busy with a job, libvirt leaves out the figures of its monitor instead of
+// waiting for the job.
+constexpr unsigned kFlags =
+    VIR_CONNECT_GET_ALL_DOMAINS_STATS_ACTIVE | VIR_CONNECT_GET_ALL_DOMAINS_STATS_NOWAIT;
+
+std::optional<std::int64_t> number(const virDomainStatsRecord& record, const std::string& name) {
+  unsigned long long big = 0;
+  if (virTypedParamsGetULLong(record.params, record.nparams, name.c_str(), &big) == 1)
+    return static_cast<std::int64_t>(std::min<unsigned long long>(big, INT64_MAX));
+  unsigned int small = 0;
+  if (virTypedParamsGetUInt(record.params, record.nparams, name.c_str(), &small) == 1) return small;
+  return std::nullopt;
+}
+
+/// The sum of "vcpu.0.delay", "vcpu.1.delay", ... None: this libvirt does not report them.
+std::optional<std::int64_t> cpu_wait_us(const virDomainStatsRecord& record) {
+  std::optional<std::int64_t> sum;
+  for (int i = 0; i < record.nparams; ++i) {
+    const virTypedParameter& one = record.params[i];
+    const std::string_view name{one.field};
+    if (one.type == VIR_TYPED_PARAM_ULLONG && name.starts_with("vcpu.") && name.ends_with(".delay"))
+      sum = sum.value_or(0) + static_cast<std::int64_t>(one.value.ul / 1'000);
+  }
+  return sum;
+}
+
+DomainCounters counters_of(const virDomainStatsRecord& record) {
+  DomainCounters counters;
+  std::array<char, VIR_UUID_STRING_BUFLEN> uuid{};
+  virDomainGetUUIDString(record.dom, uuid.data());
+  counters.vm = actors::VmId::parse(uuid.data()).value_or(actors::VmId{});
+  counters.name = virDomainGetName(record.dom);
+  counters.vcpus = static_cast<std::int32_t>(number(record, "vcpu.current").value_or(0));
+  counters.max_memory = {number(record, "balloon.maximum").value_or(0)};
+  counters.memory = {number(record, "balloon.rss").value_or(0)};  // missing while the VM is busy
+  if (const auto nanoseconds = number(record, "cpu.time")) counters.cpu_us = *nanoseconds / 1'000;
+  counters.cpu_wait_us = cpu_wait_us(record);
+  return counters;
+}
+
+}  // namespace
+
+reactor::Result<DomainList> read_counters(virConnectPtr connection) {
+  virDomainStatsRecordPtr* records = nullptr;
+  const int count = virConnectGetAllDomainStats(connection, kGroups, &records, kFlags);
+  if (count < 0)
+    return reactor::Error{reactor::Errc::unreachable, "reading the domains' statistics"};
+  DomainList list;
+  for (int i = 0; i < count; ++i)
+    list.push_back(counters_of(*records[i]));
+  virDomainStatsRecordListFree(records);
+  std::ranges::sort(list, {}, &DomainCounters::vm);
+  return list;
+}
+
+bool InventoryWatch::due(reactor::Instant now, const DomainList& domains) {
+  now_ = now;
+  std::vector<Mark> seen;
+  for (const DomainCounters& domain : domains)
+    seen.emplace_back(domain.vm, domain.name, domain.vcpus, domain.max_memory);
+  const bool is_due = seen != put_ || now >= put_at_ + every_;
+  if (is_due && !asked_) asked_ = std::move(seen);
+  return is_due;
+}
+
+bool InventoryWatch::put(std::vector<actors::ports::InventoryVm> inventory) {
+  if (asked_) put_ = *std::exchange(asked_, std::nullopt);
+  put_at_ = now_;
+  const bool changed = !known_ || inventory != inventory_;
+  known_ = true;
+  inventory_ = std::move(inventory);
+  return changed;
+}
+
+}  // namespace tools::agent

@@ -1,0 +1,279 @@
+#include "tools/agent/local_libvirt.h"
+
+#include <libvirt/virterror.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "drivers/libvirt_objects.h"
+#include "drivers/xml/capabilities_xml.h"
+#include "tools/agent/autostart.h"
+#include "tools/agent/inspection.h"
+#include "tools/agent/inventory.h"
+
+namespace tools::agent {
+
+namespace {
+
+using namespace std::chrono_literals;
+using actors::ports::InventoryVm;
+using actors::ports::Probe;
+using actors::ports::ProbeResult;
+using reactor::Duration;
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+
+constexpr auto kFirstPause = 500ms, kLongestPause = 10'000ms;
+constexpr std::size_t kProbesAtOnce = 4, kProbesWaiting = 16;
+
+std::string last_error() {
+  const virError* error = virGetLastError();
+  return error != nullptr && error->message != nullptr ? error->message : "no error was given";
+}
+
+/// Owns the array of virConnectListAllDomains() and its domains.
+class Domains {
+ public:
+  explicit Domains(virConnectPtr connection)
+      : count_(virConnectListAllDomains(connection, &list_, VIR_CONNECT_LIST_DOMAINS_ACTIVE)) {}
+  ~Domains() {
+    for (virDomainPtr domain : *this)
+      virDomainFree(domain);
+    std::free(list_);
+  }
+  Domains(const Domains&) = delete;
+  Domains& operator=(const Domains&) = delete;
+
+  bool good() const { return count_ >= 0; }
+  virDomainPtr* begin() const { return list_; }
+  virDomainPtr* end() const { return count_ > 0 ? list_ + count_ : list_; }
+
+ private:
+  virDomainPtr* list_ = nullptr;
+  int count_;
+};
+
+// On the target, an incoming precopy looks like a postcopy that has not switched yet. Only the
+// source shows the difference, and the controller has checked the source. A postcopy that libvirt
+// reports as failed also counts, because its QEMU may not have noticed the failure.
+bool waits_for_source(virDomainPtr domain) {
+  int state = 0, reason = 0;
+  if (virDomainGetState(domain, &state, &reason, 0) < 0) return false;
+  const bool runs =
+      reason == VIR_DOMAIN_RUNNING_POSTCOPY || reason == VIR_DOMAIN_RUNNING_POSTCOPY_FAILED;
+  return (state == VIR_DOMAIN_RUNNING && runs) ||
+         (state == VIR_DOMAIN_PAUSED && reason == VIR_DOMAIN_PAUSED_MIGRATION);
+}
+
+std::string resident(virDomainPtr domain) {
+  const std::string name = virDomainGetName(domain);
+  int state = 0, reason = 0;
+  if (virDomainGetState(domain, &state, &reason, 0) < 0) return name + " is here";
+  if (state == VIR_DOMAIN_RUNNING) return name + " runs here";
+  if (state != VIR_DOMAIN_PAUSED) return name + " is here";
+  if (reason == VIR_DOMAIN_PAUSED_MIGRATION) return name + " is arriving or leaving";
+  if (reason == VIR_DOMAIN_PAUSED_POSTCOPY || reason == VIR_DOMAIN_PAUSED_POSTCOPY_FAILED)
+    return name + " still has pages here (postcopy)";
+  return name + " is paused here";
+}
+
+// Returns the host's UUID. If neither the firmware nor libvirtd.conf sets one, libvirt makes a new
+// one at each start.
+std::string read_machine(virConnectPtr connection) {
+  const auto capabilities = drivers::xml::read_capabilities(
+      drivers::take_text(virConnectGetCapabilities(connection)).value_or(""));
+  return capabilities ? capabilities->uuid : std::string{};
+}
+
+Definitions definitions_of(virDomainPtr domain) {
+  const auto read = [&](unsigned flags) {
+    return drivers::take_text(virDomainGetXMLDesc(domain, flags)).value_or("");
+  };
+  return {read(0), read(VIR_DOMAIN_XML_INACTIVE)};
+}
+
+std::vector<std::string> external_snapshots_of(virDomainPtr domain) {
+  virDomainSnapshotPtr* array = nullptr;
+  const int count = virDomainListAllSnapshots(domain, &array, VIR_DOMAIN_SNAPSHOT_LIST_EXTERNAL);
+  std::vector<std::string> out;
+  for (int i = 0; i < count; ++i) {
+    const drivers::Owned<virDomainSnapshot> one{array[i], virDomainSnapshotFree};
+    out.push_back(drivers::take_text(virDomainSnapshotGetXMLDesc(one.get(), 0)).value_or(""));
+  }
+  std::free(array);  // NOLINT(cppcoreguidelines-no-malloc): libvirt's malloc
+  return out;
+}
+
+Result<ProbeResult> answer_probe(virConnectPtr connection, Prober& prober, const Probe& probe) {
+  // After a restart of libvirtd, only a call shows that the connection is dead.
+  if (virConnectNumOfDomains(connection) < 0)
+    return Error{Errc::unreachable, "counting the domains"};
+  if (!probe.vm) return ProbeResult{.resources = prober.answer(connection, probe)};
+  const drivers::Owned<virDomain> domain{
+      virDomainLookupByUUIDString(connection, probe.vm->text().c_str()), virDomainFree};
+  if (!domain) return ProbeResult{.unmovable = last_error()};
+  Definitions definitions = definitions_of(domain.get());
+  definitions.snapshots = external_snapshots_of(domain.get());
+  return Inspection{prober, connection}.all_of(definitions);
+}
+
+Result<Inventory> read_inventories(virConnectPtr connection, Prober& prober) {
+  auto autostart = pending_autostart(connection, prober.settings().state_dir);
+  std::string machine = read_machine(connection);
+  const Domains domains{connection};
+  if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
+  std::vector<InventoryVm> inventory;
+  Inspection inspection{prober, connection};
+  for (virDomainPtr domain : domains)  // a domain may have ended meanwhile
+    if (auto vm = inspection.summary(definitions_of(domain))) inventory.push_back(*std::move(vm));
+  std::ranges::sort(inventory, {}, &InventoryVm::vm);
+  return Inventory{std::move(machine), std::move(inventory), std::move(autostart)};
+}
+
+Result<std::vector<std::string>> read_residents(virConnectPtr connection) {
+  const Domains domains{connection};
+  if (!domains.good()) return Error{Errc::unreachable, "listing the domains"};
+  std::vector<std::string> residents;
+  for (virDomainPtr domain : domains)
+    residents.push_back(resident(domain));
+  return residents;
+}
+
+Result<std::string> read_waiting(virConnectPtr connection, const actors::VmId& vm) {
+  const drivers::Owned<virDomain> domain{virDomainLookupByUUIDString(connection, vm.text().c_str()),
+                                         virDomainFree};
+  if (!domain && virGetLastErrorCode() == VIR_ERR_NO_DOMAIN)
+    return Error{Errc::refused, "it is not here"};
+  if (!domain) return Error{Errc::unreachable, "looking for a domain"};
+  if (waits_for_source(domain.get())) return std::string{virDomainGetName(domain.get())};
+  return Error{Errc::refused, resident(domain.get()) + ", and waits for no source"};
+}
+
+}  // namespace
+
+// Without an error function, libvirt prints errors on stderr. We return them as results.
+LocalLibvirt::LocalLibvirt(reactor::Loop& loop, const AgentSettings& settings)
+    : loop_(loop),
+      uri_(settings.libvirt),
+      prober_(settings),
+      pause_(kFirstPause),
+      counters_(loop),
+      io_(loop),
+      inventory_(loop),
+      residents_(loop),
+      waiting_(loop),
+      starts_(loop),
+      probes_(loop, kProbesAtOnce, kProbesWaiting) {
+  virInitialize();
+  virSetErrorFunc(nullptr, [](void*, virErrorPtr) {});
+}
+
+void LocalLibvirt::counters(Duration limit, Done<DomainList> done) {
+  ask<DomainList>(counters_, limit, read_counters, std::move(done));
+}
+
+void LocalLibvirt::io(Duration limit, Done<VmIoCounters> done) {
+  ask<VmIoCounters>(io_, limit, read_vm_io, std::move(done));
+}
+
+void LocalLibvirt::inventory(Duration limit, Done<Inventory> done) {
+  const auto call = [this](virConnectPtr connection) {
+    return read_inventories(connection, prober_);
+  };
+  ask<Inventory>(inventory_, limit, call, std::move(done));
+}
+
+void LocalLibvirt::start_unmanaged(bool last_try, Duration limit, Done<bool> done) {
+  const auto call = [this, last_try](virConnectPtr connection) -> Result<bool> {
+    return agent::start_unmanaged(connection, prober_.settings().state_dir, last_try);
+  };
+  ask<bool>(starts_, limit, call, std::move(done));
+}
+
+void LocalLibvirt::probe(const Probe& probe, const Done<ProbeResult>& done) {
+  const Call<ProbeResult> call = [this, probe](virConnectPtr connection) {
+    return answer_probe(connection, prober_, probe);
+  };
+  if (probes_.submit([this, call] { return answer(call); }, done)) return;
+  loop_.post([done] { done(Error{Errc::busy, "too many probes are waiting"}); });
+}
+
+void LocalLibvirt::residents(Duration limit, Done<std::vector<std::string>> done) {
+  ask<std::vector<std::string>>(residents_, limit, read_residents, std::move(done));
+}
+
+void LocalLibvirt::waiting(const actors::VmId& vm, Duration limit, Done<std::string> done) {
+  const auto call = [vm](virConnectPtr connection) { return read_waiting(connection, vm); };
+  ask<std::string>(waiting_, limit, call, std::move(done));
+}
+
+// `done` runs for whichever comes first, the result or the time limit. The second one is ignored.
+template <class T>
+void LocalLibvirt::ask(Lane& lane, Duration limit, Call<T> call, Done<T> done) {
+  if (lane.busy) {
+    loop_.post([done = std::move(done)] {
+      done(Error{Errc::busy, "libvirt has not answered an earlier question yet"});
+    });
+    return;
+  }
+  const int number = ++lane.asked;
+  const auto tell = [&lane, number, done](const Result<T>& result) {
+    if (std::exchange(lane.answered, number) != number) done(result);
+  };
+  lane.busy = lane.pool.submit([this, call = std::move(call)] { return answer(call); },
+                               [&lane, tell](const Result<T>& result) {
+                                 lane.busy = false;
+                                 tell(result);
+                               });
+  INVARIANT(lane.busy);
+  loop_.after(limit, [&lane, number, tell, limit] {
+    if (lane.asked != number) return;
+    tell(Error{Errc::busy, "libvirt did not answer in " + std::to_string(limit.count()) + " ms"});
+  });
+}
+
+template <class T>
+Result<T> LocalLibvirt::answer(const Call<T>& call) {
+  const auto connection = this->connection();
+  if (!connection.ok()) return connection.error();
+  auto result = call(connection.value().get());
+  if (result.ok() || result.error().code != Errc::unreachable) return result;
+  return failed(result.error().detail);
+}
+
+// Returns a new reference to the connection, and opens it if needed. So a call that hangs keeps its
+// connection when another call drops it.
+Result<LocalLibvirt::Connection> LocalLibvirt::connection() {
+  const std::lock_guard lock{mutex_};
+  if (!connection_) {
+    auto opened = open();
+    if (!opened.ok()) return opened;
+    connection_ = std::move(opened).value();
+  }
+  virConnectRef(connection_.get());
+  return Connection{connection_.get()};
+}
+
+Result<LocalLibvirt::Connection> LocalLibvirt::open() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_try_) return Error{Errc::unreachable, "libvirt at " + uri_ + " is down"};
+  Connection connection{virConnectOpen(uri_.c_str())};
+  if (!connection) {
+    next_try_ = now + pause_;
+    pause_ = std::min<std::chrono::milliseconds>(pause_ * 2, kLongestPause);
+    return Error{Errc::unreachable, "connecting to libvirt at " + uri_ + ": " + last_error()};
+  }
+  pause_ = kFirstPause;
+  return connection;
+}
+
+Error LocalLibvirt::failed(const std::string& tried) {
+  Error error{Errc::unreachable, tried + " of libvirt at " + uri_ + ": " + last_error()};
+  const std::lock_guard lock{mutex_};
+  if (connection_ && virConnectIsAlive(connection_.get()) != 1) connection_.reset();
+  return error;
+}
+
+}  // namespace tools::agent

@@ -1,0 +1,116 @@
+#include "tools/agent/mounts.h"
+
+#include <algorithm>
+#include <array>
+#include <deque>
+#include <filesystem>
+#include <sstream>
+
+#include "tools/agent/files.h"
+
+namespace tools::agent {
+
+namespace {
+
+constexpr auto kSharedTypes = std::to_array<std::string_view>(
+    {"acfs", "afs", "beegfs", "ceph", "cifs", "fuse.glusterfs", "fuse.quobyte", "gfs2", "gpfs",
+     "lustre", "nfs", "nfs4", "ocfs2", "smb3"});
+
+bool is_below(const std::string& path, const std::string& folder) {
+  return (path + '/').starts_with(folder.ends_with('/') ? folder : folder + '/');
+}
+
+// The kernel writes a space as \040.
+std::string unescaped(std::string_view word) {
+  std::string out;
+  while (!word.empty()) {
+    const bool octal = word[0] == '\\' && word.size() > 3;
+    out += octal ? static_cast<char>((word[1] & 3) << 6 | (word[2] & 7) << 3 | (word[3] & 7))
+                 : word[0];
+    word.remove_prefix(octal ? 4 : 1);
+  }
+  return out;
+}
+
+// ID PARENT DEVICE ROOT POINT OPTIONS [TAG...] - TYPE SOURCE OPTIONS
+Mount parse_mount(std::string_view line) {
+  std::vector<std::string> words;
+  for (auto word = next_word(line); !word.empty(); word = next_word(line))
+    words.push_back(unescaped(word));
+  const auto dash = std::ranges::find(words, "-");
+  if (dash - words.begin() < 6 || words.end() - dash < 3) return {};
+  return {words[4], dash[1], dash[2], ',' + words[5] + ',' + words.back() + ','};
+}
+
+// Reads `shared_filesystems = [ "/a", "/b" ]`, which may span several lines.
+std::vector<std::string> declared_shared(std::string_view conf) {
+  std::string text;
+  while (!conf.empty()) {
+    const std::string_view line = next_line(conf);
+    text += line.substr(0, line.find('#'));
+  }
+  text.erase(0, text.find("shared_filesystems"));
+  std::istringstream list{text.substr(0, text.find(']'))};
+  std::vector<std::string> out;
+  for (std::string piece; std::getline(list, piece, '"');)
+    if (piece.starts_with('/')) out.push_back(piece);
+  return out;
+}
+
+}  // namespace
+
+std::string Mount::option(const std::string& name) const {
+  const std::size_t at = options.find(',' + name + '=');
+  if (at == options.npos) return {};
+  const std::size_t begin = at + name.size() + 2;
+  return options.substr(begin, options.find(',', begin) - begin);
+}
+
+// The kernel would follow an absolute link back into the agent's own view.
+std::string resolve(const AgentSettings& settings, const std::string& path) {
+  namespace fs = std::filesystem;
+  const fs::path whole{path};
+  std::deque<fs::path> left{whole.begin(), whole.end()};
+  fs::path done{"/"};
+  for (int links = 40; !left.empty();) {
+    const fs::path name = left.front();
+    left.pop_front();
+    if (name.empty() || name == ".") continue;
+    const fs::path next = name == ".." ? done.parent_path() : done / name;
+    std::error_code no_link;
+    const fs::path target = fs::read_symlink(reach(settings, next), no_link);
+    if (no_link || --links < 0)
+      done = next;
+    else
+      left.insert(left.begin(), target.begin(), target.end());
+  }
+  return done;
+}
+
+// A later mount hides an earlier one at the same point, such as that of autofs.
+Mount mount_of(const AgentSettings& settings, const std::string& resolved) {
+  const std::string table = read_file(settings.proc + "/1/mountinfo").value_or("");
+  Mount best;
+  for (std::string_view rest = table; !rest.empty();) {
+    Mount mount = parse_mount(next_line(rest));
+    if (mount.point.size() >= best.point.size() && is_below(resolved, mount.point))
+      best = std::move(mount);
+  }
+  return best;
+}
+
+bool is_shared(const AgentSettings& settings, const Mount& mount, const std::string& resolved) {
+  if (std::ranges::count(kSharedTypes, mount.type) > 0) return true;
+  return std::ranges::any_of(declared_shared(read_file(settings.qemu_conf).value_or("")),
+                             [&](const std::string& folder) { return is_below(resolved, folder); });
+}
+
+// Each line of the table begins with a folder.
+bool is_exported(const AgentSettings& settings, const std::string& resolved) {
+  std::istringstream table{read_file(settings.nfs_exports).value_or("")};
+  for (std::string folder, rest; table >> folder && std::getline(table, rest);)
+    if (is_below(resolved, unescaped(folder))) return true;
+  return false;
+}
+
+}  // namespace tools::agent

@@ -1,0 +1,47 @@
+// Probes resources of this host within a time limit, so that a hung mount never blocks the agent.
+//
+// Nothing can interrupt a call to a hung mount. So each probe has a thread of its own, which owns
+// all its data, and is left behind if it is late. Until it ends, probes of the same folder or
+// storage pool fail at once, so that threads do not pile up.
+#pragma once
+
+#include <future>
+#include <map>
+#include <mutex>
+
+#include "tools/agent/probes.h"
+
+namespace tools::agent {
+
+/// What a probe reads from a file.
+enum class Content { unread, checksum, backing_files };
+
+class Prober {
+ public:
+  explicit Prober(AgentSettings settings) : settings_(std::move(settings)) {}
+
+  const AgentSettings& settings() const { return settings_; }
+
+  /// Returns a status for each resource, in their order. Blocks for about `probe_limit` at most.
+  /// Several threads may call it.
+  std::vector<Probed> probe(virConnectPtr libvirt, const std::vector<Resource>& resources,
+                            Content content);
+  /// The same, for a question that names resources.
+  std::vector<ResourceStatus> answer(virConnectPtr libvirt, const actors::ports::Probe& question);
+
+ private:
+  using Deadline = std::chrono::steady_clock::time_point;
+  using Jobs = std::map<std::string, std::shared_future<Probed>>;
+
+  Probed within(Deadline deadline, virConnectPtr libvirt, const Resource& resource,
+                Content content);
+  Probed digest(Deadline deadline, const Probed& copy);
+  bool is_blocked(const std::string& group);
+
+  const AgentSettings settings_;
+  std::mutex mutex_;
+  Jobs late_;     ///< by folder or pool; under mutex_
+  Jobs digests_;  ///< by version of a file, because reading a large one takes long; under mutex_
+};
+
+}  // namespace tools::agent

@@ -1,0 +1,222 @@
+// The options and help texts of the commands that act on VMs, hosts and the pool.
+#include <memory>
+
+#include "tools/agent/command_line/options.h"
+#include "tools/cli/command_line/pool_options.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/recover_command.h"
+
+namespace tools::cli {
+
+namespace {
+
+void add_definition(CLI::App& command, VmOptions& options) {
+  command.add_option("file", options.file, "Definition of the VM in libvirt's XML")
+      ->required()
+      ->check(CLI::ExistingFile);
+  command.add_option("--on", options.host, "Host; default: nemuri chooses one");
+}
+
+void add_create(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<VmOptions>();
+  CLI::App& command =
+      add_command(app, kVms, "create", "Creates a VM and starts it",
+                  "Examples: nemuri create web1.xml\n"
+                  "          nemuri create --on srv2 web1.xml\n"
+                  "nemuri wakes a host if no awake host has room. Create the disks before.");
+  add_definition(command, *options);
+  command.add_flag("--no-wait", options->no_wait, "Do not wait until it runs");
+  on_pool(command, exit_code, Needs::controller, options, cli::create);
+}
+
+void add_place(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<VmOptions>(VmOptions{.no_wait = true});
+  CLI::App& command =
+      add_command(app, kVms, "place", "Prints the host on which nemuri would create a VM",
+                  "Example: nemuri place web1.xml\n"
+                  "For tools that create VMs themselves. Changes nothing.");
+  add_definition(command, *options);
+  command.add_flag("--json", options->json, "Print one line of JSON");
+  on_pool(command, exit_code, Needs::controller, options, cli::place);
+}
+
+void add_vm_name(CLI::App& command, VmOptions& options) {
+  command.add_option("vm", options.vm, "Name or UUID of the VM")->required();
+  command.add_flag("--no-wait", options.no_wait, "Do not wait until it is done");
+}
+
+void add_start(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<VmOptions>();
+  CLI::App& command = add_command(
+      app, kVms, "start", "Starts a VM that is shut off",
+      "Example: nemuri start web1\n"
+      "nemuri starts the VM on the host that defines it, and wakes this host if it sleeps.\n"
+      "It refuses if several hosts define the VM. It also refuses if the VM might be running, for "
+      "example while a host does not answer.");
+  add_vm_name(command, *options);
+  on_pool(command, exit_code, Needs::controller, options, cli::start);
+}
+
+void add_stop(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<VmOptions>();
+  CLI::App& command = add_command(app, kVms, "stop", "Shuts a VM down",
+                                  "Examples: nemuri stop web1\n"
+                                  "          nemuri stop --now web1\n"
+                                  "The command waits until the VM is off. If the guest does not "
+                                  "react, press Ctrl-C and use --now.");
+  add_vm_name(command, *options);
+  command.add_flag("--now", options->now, "Do not ask the guest: like pulling the power cord");
+  on_pool(command, exit_code, Needs::controller, options, cli::stop);
+}
+
+void add_migrate(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<VmOptions>();
+  CLI::App& command =
+      add_command(app, kVms, "migrate", "Moves a VM to another host",
+                  "Examples: nemuri migrate web1 srv2\n"
+                  "          nemuri migrate web1\n"
+                  "nemuri wakes the host if it sleeps. The VM then stays there for hold.manual.");
+  add_vm_name(command, *options);
+  command.add_option("host", options->host, "Host to which it moves; default: nemuri chooses one");
+  on_pool(command, exit_code, Needs::controller, options, cli::migrate);
+}
+
+/// Replaces a time of day by the milliseconds until then. Returns an error text, or nothing.
+std::string clock_to_ms(std::string& text) {
+  const auto left = cli::time_until(text);
+  if (!left) return text + " is no time of day; write it like 18:00";
+  text = std::to_string(std::chrono::milliseconds{*left}.count());
+  return {};
+}
+
+std::string no_length(const std::string& ms) {
+  constexpr double kLongest = 366.0 * 24 * 3'600'000;
+  const double length = std::strtod(ms.c_str(), nullptr);
+  return length >= 1 && length <= kLongest ? "" : "must be from 1ms to 366d";
+}
+
+/// Adds --for and --until. Both set `for_ms`.
+void add_end_time(CLI::App& command, std::int64_t& for_ms) {
+  CLI::Option* length =
+      command.add_option("--for", for_ms, "End it after this time, such as 30m or 2h")
+          ->option_text("TIME")
+          ->transform(agent::time_with_unit())
+          ->check(CLI::Validator{no_length, ""});
+  command.add_option("--until", for_ms, "End it at this time of day, such as 18:00")
+      ->option_text("HH:MM")
+      ->transform(CLI::Validator{clock_to_ms, ""})
+      ->excludes(length);
+}
+
+void add_maintenance(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<HostOptions>();
+  CLI::App& command = add_command(
+      app, kHosts, "maintenance", "Moves all VMs away from a host, so that you can work on it",
+      "Examples: nemuri maintenance srv2 --until 18:00\n"
+      "          nemuri maintenance --end srv2\n"
+      "Without --for and --until, the maintenance lasts until you use --end.\n"
+      "The command waits until the host is empty. Ctrl-C ends only the waiting.");
+  command.add_option("host", options->hosts, "Names of hosts")->required();
+  add_end_time(command, options->for_ms);
+  command
+      .add_flag("--end", options->end,
+                "End the maintenance: the host takes VMs again, and may sleep")
+      ->excludes("--for")
+      ->excludes("--until");
+  command.add_flag("--no-wait", options->no_wait, "Do not wait until the hosts are empty");
+  on_pool(command, exit_code, Needs::controller, options, cli::maintain);
+}
+
+void add_sleep(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<HostOptions>();
+  CLI::App& command = add_command(
+      app, kHosts, "sleep", "Puts an empty host to sleep, even if you have just used it",
+      "Example: nemuri sleep srv2\n"
+      "Without this command, the host stays awake for power.manual_grace after you used it.\n"
+      "The host still waits for power.idle_before_sleep and power.min_awake.");
+  command.add_option("host", options->hosts, "Names of hosts")->required();
+  command.add_flag("--no-wait", options->no_wait, "Do not wait until the hosts sleep");
+  on_pool(command, exit_code, Needs::controller, options, cli::let_sleep);
+}
+
+void add_wake(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<WakeOptions>();
+  CLI::App& command = add_command(
+      app, kHosts, "wake", "Wakes hosts as conf.yaml says; works without the controller",
+      "Examples: nemuri wake server1 server2\n"
+      "          nemuri wake --all\n"
+      "Tries the `wake` entries of a host in order. It tries the next one if a request fails, or\n"
+      "if the power state is not on after --watch. If the controller runs, the host then stays\n"
+      "awake for power.manual_grace.\n"
+      "Exit codes: 0 all requests were sent, 1 not all, 2 wrong usage or configuration.");
+  command.add_option("HOST", options->hosts, "Names of hosts in conf.yaml");
+  command.add_flag("--all", options->all, "Wake all hosts that have `wake` in conf.yaml");
+  command
+      .add_option("--watch", options->watch_ms,
+                  "How long to wait until the power state is on, 0s to 10m; default: 10s")
+      ->option_text("TIME")
+      ->transform(agent::time_with_unit())
+      ->check(CLI::Range(0, 600'000));
+  on_pool(command, exit_code, Needs::hosts, options, cli::wake_them);
+}
+
+void add_pause(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<PauseOptions>();
+  CLI::App& command =
+      add_command(*app.get_subcommand("pool"), kPool, "pause",
+                  "Stops nemuri from moving VMs and from putting hosts to sleep",
+                  "Example: nemuri pool pause --for 2h --wait\n"
+                  "Without --for and --until, the pause lasts until `nemuri pool resume`.\n"
+                  "Migrations that have begun continue. Ctrl-C ends only the waiting for them.");
+  add_end_time(command, options->for_ms);
+  command.add_flag("--wait", options->wait, "Wait until no migration runs");
+  on_pool(command, exit_code, Needs::controller, options, cli::pause_pool);
+}
+
+void add_resume(CLI::App& app, int& exit_code) {
+  CLI::App& command = add_command(*app.get_subcommand("pool"), kPool, "resume", "Ends a pause",
+                                  "Example: nemuri pool resume");
+  on_pool(command, exit_code, Needs::controller, std::make_shared<PauseOptions>(),
+          cli::resume_pool);
+}
+
+void add_recover(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<RecoverOptions>();
+  CLI::App& command = add_command(
+      app, kVms, "recover", "Repairs a VM, or starts the VMs of a dead host elsewhere",
+      "Examples: nemuri recover web1\n"
+      "          nemuri recover srv2\n"
+      "The command lists all copies, says what it would do, and asks you. If it is not sure, it "
+      "changes nothing.\n"
+      "For a host in maintenance, it moves the VMs that are shut off to other hosts.");
+  command.add_option("name", options->name, "A host, or the name or UUID of a VM")->required();
+  command.add_option("--keep", options->keep, "The host that has the right copy or definition")
+      ->type_name("HOST");
+  command.add_option("--on", options->on, "The host that gets a VM which runs nowhere")
+      ->type_name("HOST");
+  command.add_flag("--give-up", options->give_up, "Drop the VM's memory, and boot it again");
+  command.add_flag("--host-is-off", options->host_is_off,
+                   "You have cut the host's power. If it still runs, its VMs will run twice");
+  auto* yes = command.add_flag("--yes", options->yes, "Do not ask");
+  command.add_flag("--dry-run", options->dry_run, "Only show the plan")->excludes(yes);
+  command.add_flag("--json", options->json, "Only show the plan, as JSON")->excludes(yes);
+  on_pool(command, exit_code, Needs::controller, options, cli::run_recover);
+}
+
+}  // namespace
+
+void add_operator_commands(CLI::App& app, int& exit_code) {
+  add_create(app, exit_code);
+  add_place(app, exit_code);
+  add_start(app, exit_code);
+  add_stop(app, exit_code);
+  add_migrate(app, exit_code);
+  add_recover(app, exit_code);
+  add_maintenance(app, exit_code);
+  add_sleep(app, exit_code);
+  add_wake(app, exit_code);
+  add_pause(app, exit_code);
+  add_resume(app, exit_code);
+}
+
+}  // namespace tools::cli

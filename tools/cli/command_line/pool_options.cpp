@@ -1,0 +1,44 @@
+#include "tools/cli/command_line/pool_options.h"
+
+#include "tools/cli/commands.h"
+
+namespace tools::cli {
+
+CLI::App& add_command(CLI::App& parent, const char* section, const char* name, const char* what,
+                      const char* footer) {
+  return *parent.add_subcommand(name, what)->group(section)->footer(footer);
+}
+
+std::string words_of(const CLI::App& command) {
+  if (command.get_parent() == nullptr) return {};
+  const std::string before = words_of(*command.get_parent());
+  return before + (before.empty() ? "" : " ") + command.get_name();
+}
+
+std::shared_ptr<PoolAddress> add_pool_options(CLI::App& command) {
+  auto given = std::make_shared<PoolAddress>();
+  const auto add = [&](const char* name, std::string& value, const char* what) {
+    command
+        .add_option_function<std::string>(
+            name, [given, &value](const std::string& text) { value = text; }, what)
+        ->option_text("PATH")
+        ->group("Which pool (one of these is enough)");
+  };
+  add("--config", given->config,
+      "Its conf.yaml; default: $NEMURI_CONFIG, or /etc/nemuri/conf.yaml");
+  add("--state-dir", given->state_dir, "Its state folder; default: $NEMURI_STATE_DIR");
+  add("--socket", given->socket, "The socket of its controller; default: $NEMURI_SOCKET");
+  return given;
+}
+
+void on_pool(CLI::App& command, int& exit_code, Needs needs,
+             std::function<int(const PoolAddress&)> action) {
+  const auto given = add_pool_options(command);
+  command.callback([&command, &exit_code, needs, given, action = std::move(action)] {
+    const auto pool = find_pool(*given, needs);
+    exit_code = pool.ok() ? action(pool.value())
+                          : fail(words_of(command).c_str(), pool.error().detail, kBadUsage);
+  });
+}
+
+}  // namespace tools::cli

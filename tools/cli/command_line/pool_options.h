@@ -1,0 +1,52 @@
+// What the declarations of all commands share: their section in --help, and the way to their pool.
+#pragma once
+
+#include <CLI/CLI.hpp>
+#include <functional>
+#include <memory>
+
+#include "tools/base/find_pool.h"
+
+namespace tools::cli {
+
+// The sections of `nemuri --help`. A command without one is listed at the end.
+inline constexpr const char* kSetUp = "Set up";
+inline constexpr const char* kWatch = "Watch";
+inline constexpr const char* kVms = "VMs";
+inline constexpr const char* kHosts = "Hosts";
+inline constexpr const char* kPool = "Pool";
+inline constexpr const char* kStudy = "Study";
+
+/// Declares a command. `parent` is the program, or one of its groups `vm`, `host` and `pool`.
+CLI::App& add_command(CLI::App& parent, const char* section, const char* name, const char* what,
+                      const char* footer);
+
+/// The words that name a command, without the program: "pool pause".
+std::string words_of(const CLI::App& command);
+
+/// Declares --config, --state-dir and --socket. Returns what the user gives there.
+std::shared_ptr<PoolAddress> add_pool_options(CLI::App& command);
+
+/// Declares these options, too. The command then finds its pool, and calls `action`.
+void on_pool(CLI::App& command, int& exit_code, Needs needs,
+             std::function<int(const PoolAddress&)> action);
+
+/// The same for a command whose options have a member `socket`, `config` or `state_dir`.
+template <class T>
+void on_pool(CLI::App& command, int& exit_code, Needs needs, const std::shared_ptr<T>& options,
+             int (*action)(const T&)) {
+  on_pool(command, exit_code, needs, [options, action](const PoolAddress& pool) {
+    if constexpr (requires { options->socket; }) options->socket = pool.socket;
+    if constexpr (requires { options->config; }) options->config = pool.config;
+    if constexpr (requires { options->state_dir; }) options->state_dir = pool.state_dir;
+    return action(*options);
+  });
+}
+
+// Each of these declares the commands of its file. Their callbacks set the exit code.
+void add_set_up_commands(CLI::App& app, int& exit_code);
+void add_watch_commands(CLI::App& app, int& exit_code);
+void add_operator_commands(CLI::App& app, int& exit_code);
+void add_study_commands(CLI::App& app, int& exit_code);
+
+}  // namespace tools::cli

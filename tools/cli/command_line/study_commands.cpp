@@ -1,0 +1,101 @@
+// The options and help texts of `nemuri replay` and `nemuri sim`.
+#include <memory>
+
+#include "tools/cli/command_line/pool_options.h"
+#include "tools/cli/commands.h"
+#include "tools/sim/sim.h"
+
+namespace tools::cli {
+
+namespace {
+
+void add_comparisons(CLI::App& command, ReplayOptions& options) {
+  command
+      .add_option("--scenario", options.scenario,
+                  "Also write the recorded loads and settings to this folder, for nemuri sim")
+      ->excludes("--json");
+  CLI::Option* what_if =
+      command
+          .add_flag("--what-if", options.what_if,
+                    "Also simulate the recorded loads, with the recorded settings and yours")
+          ->excludes("--json");
+  command
+      .add_option("--set", options.set,
+                  "With --what-if: a setting of conf.yaml, such as window=30s; may be repeated")
+      ->allow_extra_args(false)
+      ->needs(what_if);
+  command.add_option("--policy", options.policy, "With --what-if: another policy")->needs(what_if);
+}
+
+void add_replay(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<ReplayOptions>();
+  CLI::App& command = add_command(
+      app, kStudy, "replay",
+      "Repeats the recorded decisions of a controller and reports the first one that differs",
+      "Examples: nemuri replay --what-if --set window=30s\n"
+      "          nemuri replay --scenario hour && nemuri sim hour\n"
+      "If nemuri's own Redis is down, the command reads a copy of its data in $TMPDIR or /tmp.");
+  command.add_option("--file", options->file, "Read a journal that --save wrote, instead of Redis")
+      ->check(CLI::ExistingFile);
+  command.add_option("--save", options->save,
+                     "Write journal and samples to this file; replay nothing");
+  CLI::Option* lines = command.add_flag(
+      "--tail", options->tail, "Print all lines of the tail that the journal has; replay nothing");
+  command.add_option("--vm", options->lines.vm, "With --tail: only this VM")->needs(lines);
+  command.add_flag("--json", options->lines.json, "Print JSON");
+  add_comparisons(command, *options);
+  command.add_flag("--from-snapshot", options->from_snapshot, "Begin at the last snapshot");
+  command.add_flag("--all", options->all_runs,
+                   "Replay all runs of the controller, not only the last");
+  on_pool(command, exit_code, Needs::records, options, cli::replay);
+}
+
+void add_sim(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<sim::SimOptions>();
+  CLI::App& command = add_command(
+      app, kStudy, "sim", "Simulates a cluster in virtual time",
+      "Example: nemuri sim tests/scenarios/paper_simple --migration all --out simple\n"
+      "The folder of --out gets report.html, summary.json, and for each run seconds.csv and\n"
+      "journal.ndjson (for nemuri replay --file). Several runs get a folder runs/SEED-MIGRATION\n"
+      "each. The same seed gives the same journal.");
+  command.add_option("scenario", options->scenario, "scenario.yaml, or the folder it is in");
+  auto* seed = command.add_option("--seed", options->seed, "Seed; default: that of the scenario");
+  command.add_option("--seeds", options->seeds, "A..B: one run for each of these seeds")
+      ->excludes(seed);
+  command.add_option("--policy", options->policy,
+                     "pack, paper2011, a published planner such as sandpiper, or all to compare "
+                     "them; default: that of the scenario");
+  command.add_option("--migration", options->migration,
+                     "postcopy, precopy, precopy_then_postcopy, postcopy_after_precopy, none, "
+                     "ideal, or all (none, ideal, precopy and postcopy)");
+  command
+      .add_option(
+          "--set", options->set,
+          "Change a value of the scenario, such as link.usable=60%, hosts.pm0.overhead=10% or "
+          "conf.window=5s; may be repeated")
+      ->allow_extra_args(false);
+  command
+      .add_option(
+          "--chaos", options->chaos,
+          "Random faults a minute. After the length of the scenario the faults stop, and the pool "
+          "must come to rest. Without a scenario, pool and loads are random too")
+      ->check(CLI::Range(0, 1'000));
+  command.add_option("--jobs", options->jobs, "How many runs at the same time")
+      ->check(CLI::Range(1, 1'000))
+      ->default_str("one for each core");
+  command.add_flag("!--no-journal", options->journal, "Write no journal.ndjson");
+  command.add_flag("!--no-baselines", options->baselines,
+                   "Leave out the runs for comparison, which show how much was saved");
+  command.add_option("--out", options->out, "Folder for the results");
+  command.add_flag("--force", options->force, "Overwrite earlier results in --out");
+  command.callback([options, &exit_code] { exit_code = sim::simulate(*options); });
+}
+
+}  // namespace
+
+void add_study_commands(CLI::App& app, int& exit_code) {
+  add_replay(app, exit_code);
+  add_sim(app, exit_code);
+}
+
+}  // namespace tools::cli

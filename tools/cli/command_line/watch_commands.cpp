@@ -1,0 +1,123 @@
+// The options and help texts of the commands that only read.
+#include <memory>
+
+#include "tools/agent/command_line/options.h"
+#include "tools/cli/command_line/pool_options.h"
+#include "tools/cli/commands.h"
+
+namespace tools::cli {
+
+namespace {
+
+/// Adds --json, and lets the command ask the controller.
+void on_status(CLI::App& command, int& exit_code, const std::shared_ptr<StatusOptions>& options,
+               int (*action)(const StatusOptions&)) {
+  command.add_flag("--json", options->json, "Print one line of JSON");
+  on_pool(command, exit_code, Needs::controller, options, action);
+}
+
+void add_status(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<StatusOptions>();
+  CLI::App& command = add_command(
+      app, kWatch, "status",
+      "Shows the state, load and memory of hosts and VMs, and what each waits for",
+      "Example: nemuri status --json | python3 -m json.tool\n"
+      "MEMORY of a host: what its VMs have or use, and the most that nemuri admits there.");
+  command.add_flag("--power", options->power, "Show how reliably and how fast each host wakes");
+  command.add_flag("--meters", options->meters, "Show what each watt meter reads, or why it fails");
+  on_status(command, exit_code, options, cli::status);
+}
+
+void add_lists(CLI::App& app, int& exit_code) {
+  on_status(add_command(*app.get_subcommand("vm"), kVms, "list",
+                        "Lists the VMs, also those that are shut off", "Example: nemuri vm list"),
+            exit_code, std::make_shared<StatusOptions>(), cli::list_vms);
+  on_status(add_command(*app.get_subcommand("host"), kHosts, "list", "Lists the hosts",
+                        "Example: nemuri host list"),
+            exit_code, std::make_shared<StatusOptions>(), cli::list_hosts);
+}
+
+void add_tail(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<TailOptions>();
+  CLI::App& command =
+      add_command(app, kWatch, "tail", "Shows each change when it happens, and the reason",
+                  "Example: nemuri tail --vm web1 --since 10m");
+  command.add_option("--vm", options->vm, "Show only this VM (name or UUID)");
+  command.add_option("--host", options->host, "Show only this host");
+  command.add_flag("--json", options->json, "Print lines of JSON");
+  command
+      .add_option("--since", options->since_ms, "Begin with the lines of the last 30s, 10m or 1h")
+      ->option_text("TIME")
+      ->transform(agent::time_with_unit());
+  on_pool(command, exit_code, Needs::controller, options, cli::tail);
+}
+
+void add_explain(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<StatusOptions>();
+  CLI::App& command = add_command(
+      app, kWatch, "explain", "Shows why a host does not sleep, or to which hosts a VM could move",
+      "Examples: nemuri explain srv2\n          nemuri explain web1");
+  command.add_option("name", options->name, "A host, or a VM (name or UUID)")->required();
+  on_status(command, exit_code, options, cli::explain);
+}
+
+/// Adds --since, and lets the command read the energy files.
+void on_energy(CLI::App& command, int& exit_code, const std::shared_ptr<EnergyOptions>& options,
+               int (*action)(const EnergyOptions&)) {
+  command
+      .add_option("--since", options->since_ms, "How far back, such as 12h or 30d; default: 24h")
+      ->option_text("TIME")
+      ->transform(agent::time_with_unit());
+  on_pool(command, exit_code, Needs::records, options, action);
+}
+
+void add_energy(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<EnergyOptions>();
+  CLI::App& command =
+      add_command(app, kWatch, "energy", "Prints how much energy the pool used and saved",
+                  "Examples: nemuri energy --by host\n"
+                  "          nemuri energy --since 30d --csv > energy.csv");
+  command.add_option("--by", options->by, "pool, host, vm or cause")
+      ->check(CLI::IsMember({"pool", "host", "vm", "cause"}))
+      ->capture_default_str();
+  CLI::Option* json =
+      command.add_flag("--json", options->json, "Print everything as JSON, in joules");
+  command
+      .add_flag("--csv", options->csv,
+                "Print a row for each host or VM, in joules, for a spreadsheet")
+      ->excludes(json);
+  on_energy(command, exit_code, options, cli::print_energy);
+}
+
+void add_report(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<EnergyOptions>();
+  CLI::App& command =
+      add_command(app, kWatch, "report", "Writes a web page with charts of the pool's energy",
+                  "Example: nemuri report --since 30d --out /tmp/month.html");
+  command.add_option("--out", options->out, "The page")->capture_default_str();
+  on_energy(command, exit_code, options, cli::write_report);
+}
+
+void add_calibrate(CLI::App& app, int& exit_code) {
+  auto options = std::make_shared<EnergyOptions>();
+  CLI::App& command =
+      add_command(app, kStudy, "calibrate", "Prints the power of a host that has a watt meter",
+                  "Example: nemuri calibrate srv1");
+  command.add_option("host", options->host, "Name of the host")->required();
+  command.add_flag("--json", options->json, "Print one line of JSON");
+  on_energy(command, exit_code, options, cli::calibrate);
+}
+
+}  // namespace
+
+void add_watch_commands(CLI::App& app, int& exit_code) {
+  add_status(app, exit_code);
+  add_lists(app, exit_code);
+  add_tail(app, exit_code);
+  add_explain(app, exit_code);
+  add_energy(app, exit_code);
+  add_report(app, exit_code);
+  add_calibrate(app, exit_code);
+}
+
+}  // namespace tools::cli

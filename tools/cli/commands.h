@@ -1,0 +1,113 @@
+// The commands of nemuri. Each takes its options and returns the exit code: 0, kFailed or
+// kBadUsage. The help texts in tools/cli/command_line/ explain them.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tools/base/command.h"
+
+namespace tools::cli {
+
+struct TailOptions {
+  std::string socket, vm, host;
+  bool json = false;
+  std::int64_t since_ms = 0;
+};
+int tail(const TailOptions& options);
+/// Prints one JSON line of the tail as the options ask. False: the options leave it out.
+bool print_line(const TailOptions& options, const std::string& text);
+
+struct StatusOptions {
+  std::string socket, name;
+  bool json = false, power = false, meters = false;
+};
+int status(const StatusOptions& options);
+int list_hosts(const StatusOptions& options);
+int list_vms(const StatusOptions& options);
+int explain(const StatusOptions& options);
+
+struct EnergyOptions {
+  std::string config = kConfigFile;
+  std::string state_dir;  ///< empty: use the state folder of `config`
+  std::int64_t since_ms = 24LL * 3'600'000;
+  std::string by = "pool";
+  bool json = false, csv = false;
+  std::string out = "report.html";
+  std::string host;
+};
+int print_energy(const EnergyOptions& options);
+int write_report(const EnergyOptions& options);
+int calibrate(const EnergyOptions& options);
+
+struct TestOptions {
+  std::string socket;
+  std::vector<std::string> hosts;
+  bool all_empty = false;
+};
+int test_power(const TestOptions& options);
+
+/// The time until the next local time `clock`, such as 18:00. None: `clock` is not HH:MM.
+std::optional<std::chrono::seconds> time_until(const std::string& clock);
+
+struct HostOptions {
+  std::string socket;
+  std::vector<std::string> hosts;
+  std::int64_t for_ms = 0;  ///< 0: until it is ended
+  bool end = false, no_wait = false;
+};
+int maintain(const HostOptions& options);
+int let_sleep(const HostOptions& options);
+
+struct PauseOptions {
+  std::string socket;
+  std::int64_t for_ms = 0;  ///< 0: until it is ended
+  bool wait = false;
+};
+int pause_pool(const PauseOptions& options);
+int resume_pool(const PauseOptions& options);
+
+struct VmOptions {
+  std::string socket{}, vm{}, host{}, file{};
+  bool now = false, no_wait = false, json = false;
+};
+int create(const VmOptions& options);
+int place(const VmOptions& options);
+int migrate(const VmOptions& options);
+int start(const VmOptions& options);
+int stop(const VmOptions& options);
+
+struct DoctorOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> vms{};
+  bool json = false;
+  std::int64_t limit_ms = 5'000;
+};
+int run_doctor(const DoctorOptions& options);
+
+struct WakeOptions {
+  std::string config = kConfigFile;
+  std::vector<std::string> hosts;
+  bool all = false;
+  std::int64_t watch_ms = 10'000;
+};
+int wake_them(const WakeOptions& options);
+
+struct ReplayOptions {
+  std::string config = kConfigFile, state_dir, file, save, scenario, policy;
+  std::vector<std::string> set;
+  bool tail = false;
+  TailOptions lines;  ///< which lines --tail prints; its `json` also applies to the result
+  bool what_if = false;
+  bool from_snapshot = false;
+  bool all_runs = false;
+};
+int replay(const ReplayOptions& options);
+
+int print_settings(bool json);
+
+}  // namespace tools::cli

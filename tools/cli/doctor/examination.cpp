@@ -1,0 +1,309 @@
+#include "tools/cli/doctor/examination.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/base/reason.h"
+#include "actors/base/text.h"
+
+namespace doctor {
+
+using actors::clean_texts;
+using actors::ports::AgentState;
+using actors::ports::DomainStatus;
+using actors::ports::GuestCpu;
+using actors::ports::InspectCall;
+using actors::ports::Inspection;
+using actors::ports::Probe;
+using actors::ports::Resource;
+using drivers::config::Loaded;
+using reactor::Duration;
+using reactor::Result;
+
+namespace {
+
+// Shortens the time limit of libvirt calls, because a person waits for the result.
+drivers::LibvirtSettings with_limit(drivers::LibvirtSettings settings, Duration limit) {
+  settings.call_timeout = std::min(settings.call_timeout, limit);
+  return settings;
+}
+
+constexpr const char* kNoUri =
+    "its agent has not reported; a new libvirt first probes QEMU for a minute; after that, see "
+    "journalctl -u nemuri-agent on the host";
+
+// Makes the texts from a host and its libvirt safe to print on a terminal.
+void clean(HostSeen& host) {
+  clean_texts(host.inspection);
+  clean_texts(host.running);
+  clean_texts(host.info);
+  clean_texts(host.why_unseen);
+  for (auto& [cpu, verdict] : host.fits)
+    clean_texts(verdict);
+}
+
+bool is_subject(const Subjects& subjects, const actors::ports::DefinedDomain& domain) {
+  const auto names_it = [&](const std::string& word) {
+    return word == domain.name || word == domain.vm.text();
+  };
+  return (subjects.running.empty() && subjects.new_vms.empty()) ||
+         std::ranges::any_of(subjects.running, names_it);
+}
+
+// Each probe is short, so that the agent has enough time for all its resources.
+std::vector<Probe> probes_for(const std::set<Resource>& resources) {
+  std::vector<Probe> out(1);
+  for (const Resource& resource : resources) {
+    if (actors::json_text(out.back()).size() > actors::ports::kLongestProbe / 2) out.emplace_back();
+    out.back().resources.push_back(resource);
+  }
+  return out;
+}
+
+// Not for a raw image: its guest can write anything into the first bytes.
+Probe probe_of_backing_files(const NewVm& vm) {
+  Probe out{.id = {}, .backing_files = true};
+  std::ranges::copy_if(vm.resources, std::back_inserter(out.resources), &Resource::grows);
+  return out;
+}
+
+void add_backing_files(NewVm& vm, const actors::ports::ResourceStatus& image) {
+  if (!image.backing_files || std::ranges::count(vm.resources, image.resource) == 0) return;
+  for (const std::string& path : *image.backing_files)
+    vm.resources.push_back({.id = path});
+}
+
+}  // namespace
+
+Examination::Examination(reactor::Loop& loop, const Loaded& config,
+                         const Result<drivers::redis::Endpoint>& redis, Duration limit)
+    : loop_(loop),
+      config_(config),
+      limit_(limit),
+      reach_(loop),
+      hypervisor_(loop, with_limit(config.drivers.libvirt, limit), *this) {
+  for (const actors::HostConfig& plan : config.settings.hosts) {
+    pool_.hosts.emplace_back().host = plan.name;
+    uris_[plan.name] = plan.libvirt_uri;
+  }
+  if (redis.ok())
+    redis_.emplace(loop, redis.value(), config.settings.pool, host_names(config));
+  else
+    pool_.why_no_redis = redis.error().detail;
+}
+
+HostSeen& Examination::seen(const HostId& host) {
+  return *std::ranges::find(pool_.hosts, host, &HostSeen::host);
+}
+
+void Examination::begin(Subjects subjects, std::function<void(PoolSeen)> done) {
+  subjects_ = std::move(subjects);
+  done_ = std::move(done);
+  if (!redis_) return loop_.post([this] { open_links(); });
+  redis_->read(limit_, [this](AgentsSaid said) { agents_said(std::move(said)); });
+}
+
+void Examination::agents_said(AgentsSaid said) {
+  pool_.why_no_redis = said.why_not;
+  for (HostSeen& host : pool_.hosts) {
+    const auto info = said.infos.find(host.host);
+    const auto clock = said.clocks.find(host.host);
+    if (clock != said.clocks.end()) host.clock_ahead = clock->second;
+    if (info == said.infos.end()) continue;
+    host.info = std::move(info->second);
+    const auto plan =
+        std::ranges::find(config_.settings.hosts, host.host, &actors::HostConfig::name);
+    uris_[host.host] = libvirt_uri(config_.settings, *plan, host.info->address);
+  }
+  open_links();
+}
+
+// True if we can connect to the host. Otherwise sets `why_unseen`. Skips a host whose agent
+// reported that it sleeps, because the connection would only time out.
+bool Examination::has_uri(HostSeen& host) const {
+  if (host.info && host.info->state == AgentState::down)
+    host.why_unseen = "it sleeps, by its agent's word";
+  else if (uris_.at(host.host).empty())
+    host.why_unseen = kNoUri;
+  return host.seen();
+}
+
+void Examination::open_links() {
+  next_ = &Examination::compare_cpus;
+  waiting_ = 1;  // counts this function, so that next_ cannot run before the loop ends
+  for (HostSeen& host : pool_.hosts) {
+    if (!has_uri(host)) continue;
+    ++waiting_;
+    linking_.insert(host.host);
+    hypervisor_.open(host.host, uris_.at(host.host));
+  }
+  loop_.after(limit_, [this] { give_up_links(); });
+  answered();
+}
+
+void Examination::give_up_links() {
+  for (const HostId& host : std::exchange(linking_, {})) {
+    const std::string why = hypervisor_.why_disconnected(host);
+    seen(host).why_unseen =
+        why.empty() ? "its libvirt has not answered in " + std::to_string(limit_.count()) + " ms"
+                    : why;
+    hypervisor_.close(host);
+    answered();
+  }
+}
+
+void Examination::connected(const HostId& name, actors::ports::HostDomains look) {
+  if (linking_.erase(name) == 0) return;
+  HostSeen& host = seen(name);
+  if (host.info && is_other_machine(*host.info, look.machine)) {
+    host.why_unseen =
+        actors::to_text({.code = actors::ReasonCode::other_machine, .detail = uris_.at(name)});
+    return answered();
+  }
+  for (const DomainStatus& domain : look.domains)
+    if (!is_gone(domain.state)) host.running.push_back({domain.vm, domain.name});
+  knock(host);
+  inspect(host);
+}
+
+// Nothing to do: if the connection breaks, the calls to this host report the error.
+void Examination::disconnected(const HostId& /*host*/, std::string /*why*/) {}
+
+// Tests the first and the last migration port. Nothing listens there before a migration, so a
+// refused connection is good. No answer means that a firewall drops the packets.
+void Examination::knock(HostSeen& host) {
+  const auto libvirt = drivers::libvirt::endpoint_of(uris_.at(host.host));
+  std::string address = host.info ? host.info->migration_address : std::string{};
+  if (address.empty() && libvirt) address = libvirt->host;
+  if (address.empty()) return;
+  const bool told = host.info && host.info->facts;
+  const auto facts = told ? *host.info->facts : actors::ports::HostFacts{};
+  for (const std::int64_t port : std::set{facts.first_port, facts.last_port}) {
+    ++waiting_;
+    const drivers::libvirt::Endpoint to{address, std::to_string(port)};
+    reach_.ask(host.host.text + ":" + to.port, to, limit_, [this, &host, port](bool silent) {
+      if (silent) host.silent_port = port;
+      answered();
+    });
+  }
+}
+
+void Examination::inspect(HostSeen& host) {
+  InspectCall call{host.host, {}, {}};
+  for (const auto& domain : host.running)
+    if (is_subject(subjects_, domain)) call.vms.push_back(domain.vm);
+  hypervisor_.inspect(call, [this, &host](const auto& inspection) { synced(host, inspection); });
+}
+
+void Examination::synced(HostSeen& host, const Result<Inspection>& inspection) {
+  if (inspection.ok())
+    host.inspection = inspection.value();
+  else
+    host.why_unseen = inspection.error().detail;
+  answered();
+}
+
+void Examination::compare_cpus() {
+  next_ = &Examination::probe_sources;
+  waiting_ = 1;
+  for (HostSeen& host : pool_.hosts) {
+    if (!host.seen()) continue;
+    InspectCall call{host.host, {}, {}};
+    for (const HostSeen& other : pool_.hosts)
+      for (const GuestCpu& cpu : other.inspection.cpus)
+        if (&other != &host && std::ranges::count(call.cpus, cpu.id, &GuestCpu::id) == 0)
+          call.cpus.push_back(cpu);
+    for (const NewVm& vm : subjects_.new_vms)
+      if (vm.cpu) call.cpus.push_back(*vm.cpu);
+    if (call.cpus.empty()) continue;
+    ++waiting_;
+    hypervisor_.inspect(call,
+                        [this, &host](const auto& inspection) { compared(host, inspection); });
+  }
+  answered();
+}
+
+void Examination::compared(HostSeen& host, const Result<Inspection>& inspection) {
+  if (inspection.ok())
+    for (const actors::ports::CpuVerdict& verdict : inspection.value().fits)
+      host.fits.emplace(verdict.cpu, verdict);
+  answered();
+}
+
+void Examination::probe_sources() {
+  next_ = &Examination::probe_targets;
+  waiting_ = 1 + pool_.hosts.size();
+  retry_until_ = loop_.now() + limit_;
+  for (HostSeen& host : pool_.hosts) {
+    if (host.seen() && host.info) host.probed.emplace();
+    std::vector<Probe> probes;
+    probes.reserve(host.inspection.vms.size());
+    for (const actors::ports::VmRequirements& vm : host.inspection.vms)
+      probes.push_back({.id = {}, .vm = vm.vm});
+    std::ranges::transform(subjects_.new_vms, std::back_inserter(probes), probe_of_backing_files);
+    send_probes(host, std::move(probes));
+  }
+  answered();
+}
+
+// Takes the answers about backing files out of `probed`, which is for the next step.
+void Examination::complete_new_vms() {
+  pool_.new_vms = subjects_.new_vms;
+  for (HostSeen& host : pool_.hosts) {
+    if (!host.probed) continue;
+    for (const auto& image : std::exchange(host.probed->resources, {}))
+      for (NewVm& vm : pool_.new_vms)
+        add_backing_files(vm, image);
+  }
+}
+
+void Examination::probe_targets() {
+  complete_new_vms();
+  next_ = &Examination::finish;
+  waiting_ = 1 + pool_.hosts.size();
+  retry_until_ = loop_.now() + limit_;
+  std::set<Resource> all;
+  for (const NewVm& vm : pool_.new_vms)
+    all.insert(vm.resources.begin(), vm.resources.end());
+  for (const HostSeen& host : pool_.hosts)
+    for (const auto& [vm, result] : host.probed_vms)
+      if (const auto named = resources_of(result);
+          actors::json_text(named).size() <= actors::ports::kLongestProbe)
+        all.insert(named.begin(), named.end());
+  const std::vector<Probe> probes = probes_for(all);
+  for (HostSeen& host : pool_.hosts)
+    send_probes(host, probes);
+  answered();
+}
+
+// Sends one probe at a time, and no more to an agent that does not answer.
+void Examination::send_probes(HostSeen& host, std::vector<Probe> probes) {
+  if (loop_.now() > retry_until_ + std::chrono::minutes{1}) host.probed.reset();
+  if (probes.empty() || !host.probed) return answered();
+  const Probe next = probes.back();
+  redis_->probe(*host.info, next, [this, &host, vm = next.vm, probes](auto result) mutable {
+    if (result && has_timeout(*result) && loop_.now() < retry_until_)
+      return loop_.after(Duration{500}, [this, &host, probes] { send_probes(host, probes); });
+    probes.pop_back();
+    clean_texts(result);
+    if (!result)
+      host.probed.reset();
+    else if (vm)
+      host.probed_vms.emplace(*vm, *std::move(result));
+    else
+      std::ranges::move(result->resources, std::back_inserter(host.probed->resources));
+    send_probes(host, probes);
+  });
+}
+
+void Examination::answered() {
+  if (--waiting_ == 0) (this->*next_)();
+}
+
+void Examination::finish() {
+  std::ranges::for_each(pool_.hosts, clean);
+  const auto done = std::exchange(done_, nullptr);
+  done(std::move(pool_));
+}
+
+}  // namespace doctor

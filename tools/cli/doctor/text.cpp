@@ -1,0 +1,132 @@
+#include "tools/cli/doctor/text.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "actors/base/text.h"
+
+namespace doctor {
+
+using actors::as_name;
+using actors::name_of;
+using actors::preflight::Finding;
+
+namespace {
+
+constexpr std::size_t kGap = 2;
+
+struct Unseen {
+  HostId host;
+  std::string why;
+  static void fields(auto& archive, auto& self) { archive("host", self.host)("why", self.why); }
+};
+
+std::string_view word_of(Answer answer) {
+  return answer == Answer::unseen ? "?" : name_of(answer);
+}
+
+template <class List, class Text>
+std::size_t width_of(const List& list, std::string_view head, Text text) {
+  std::size_t most = head.size();
+  for (const auto& one : list)
+    most = std::max(most, std::string_view{text(one)}.size());
+  return most + kGap;
+}
+
+std::string table(const PoolSeen& pool, const std::vector<Row>& rows) {
+  const auto vm = width_of(rows, "VM", [](const Row& row) { return as_name(row.name); });
+  const auto on = width_of(rows, "ON", [](const Row& row) { return row.on.text; });
+  const auto column = [](const HostId& host) {
+    return std::max(host.text.size(), std::string_view{"warning"}.size()) + kGap;
+  };
+  std::string out = fmt::format("{:<{}}{:<{}}", "VM", vm, "ON", on);
+  for (const HostSeen& host : pool.hosts)
+    out += fmt::format("{:<{}}", host.host.text, column(host.host));
+  for (const Row& row : rows) {
+    out += fmt::format("\n{:<{}}{:<{}}", as_name(row.name), vm, row.on.text, on);
+    for (const Cell& cell : row.cells)
+      out += fmt::format("{:<{}}", word_of(cell.answer), column(cell.host));
+  }
+  return out + "\n";
+}
+
+std::string sleep_modes(const PoolSeen& pool) {
+  const auto wide = width_of(pool.hosts, "", [](const HostSeen& host) { return host.host.text; });
+  std::string out;
+  for (const HostSeen& host : pool.hosts)
+    if (!host.sleep.empty()) out += fmt::format("{:<{}}{}\n", host.host.text, wide, host.sleep);
+  return out.empty() ? out : "\n" + out;
+}
+
+/// A finding, and all migrations that it affects. Many share one finding, so we print it only once.
+struct Said {
+  Finding finding;
+  std::vector<std::string> moves;
+};
+
+std::vector<Said> gathered(const std::vector<Row>& rows) {
+  std::vector<Said> out;
+  std::map<std::pair<actors::preflight::Check, std::string>, std::size_t> places;
+  for (const Row& row : rows) {
+    for (const Cell& cell : row.cells) {
+      for (const Finding& finding : cell.findings) {
+        const auto [place, is_new] = places.try_emplace({finding.check, finding.what}, out.size());
+        if (is_new) out.push_back({finding, {}});
+        out[place->second].moves.push_back(as_name(row.name) + " -> " + cell.host.text);
+      }
+    }
+  }
+  std::ranges::stable_sort(out, std::ranges::greater{},
+                           [](const Said& said) { return said.finding.severity; });
+  return out;
+}
+
+std::string moves_of(const Said& said) {
+  constexpr std::size_t kMost = 5;
+  std::string out;
+  for (std::size_t i = 0; i < std::min(said.moves.size(), kMost); ++i)
+    out += (i > 0 ? ", " : "") + said.moves[i];
+  if (said.moves.size() > kMost) out += fmt::format(" and {} more", said.moves.size() - kMost);
+  return out;
+}
+
+}  // namespace
+
+std::string as_text(const PoolSeen& pool, const std::vector<Row>& rows) {
+  std::string out = rows.empty() ? "No VM runs on the hosts that answered.\n" : table(pool, rows);
+  out += sleep_modes(pool);
+  for (const std::string& advice : pool.advice)
+    out += "\n" + advice + "\n";
+  for (const Said& said : gathered(rows))
+    out += fmt::format("\n{} ({}): {}\n  {}\n  fix: {}\n", name_of(said.finding.severity),
+                       name_of(said.finding.check), moves_of(said), said.finding.what,
+                       said.finding.fix);
+  for (const Row& row : rows)
+    if (row.last_error)
+      out += fmt::format("\nlast migration of {}:\n  {}\n", as_name(row.name), *row.last_error);
+  for (const HostSeen& host : pool.hosts)
+    if (!host.seen())
+      out += fmt::format("\n? {}: not checked: {}\n", host.host.text, host.why_unseen);
+  if (!pool.why_no_redis.empty())
+    out +=
+        fmt::format("\n? Redis: {}; so the reports of the agents are missing\n", pool.why_no_redis);
+  return out;
+}
+
+std::string as_json(const PoolSeen& pool, const std::vector<Row>& rows) {
+  std::vector<Unseen> unseen;
+  for (const HostSeen& host : pool.hosts)
+    if (!host.seen()) unseen.push_back({host.host, host.why_unseen});
+  std::map<HostId, std::string> sleep;
+  for (const HostSeen& host : pool.hosts)
+    if (!host.sleep.empty()) sleep[host.host] = host.sleep;
+  std::string out;
+  actors::Writer writer{out};
+  writer("type", std::string{"doctor"})("vms", rows)("unseen", unseen)("sleep", sleep);
+  writer("advice", pool.advice)("no_redis", pool.why_no_redis).end();
+  return out + "\n";
+}
+
+}  // namespace doctor

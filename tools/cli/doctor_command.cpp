@@ -1,0 +1,174 @@
+// nemuri doctor: can every VM migrate to every host? If not, says why and what to
+// do.
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "actors/host/power_profile.h"
+#include "drivers/config/members.h"
+#include "drivers/openstack/cloud.h"
+#include "drivers/os/log.h"
+#include "drivers/redis/sentinels.h"
+#include "drivers/redis/server.h"
+#include "drivers/xml/domain_resources.h"
+#include "drivers/xml/domain_xml.h"
+#include "tools/base/load_config.h"
+#include "tools/cli/commands.h"
+#include "tools/cli/doctor/examination.h"
+#include "tools/cli/doctor/text.h"
+#include "tools/cli/socket_client.h"
+
+namespace tools::cli {
+
+using doctor::Answer;
+using doctor::PoolSeen;
+using doctor::Row;
+using drivers::config::Loaded;
+
+namespace {
+
+// The name of a VM cannot contain a slash.
+reactor::Result<doctor::Subjects> read_subjects(const std::vector<std::string>& words) {
+  doctor::Subjects out;
+  for (const std::string& word : words) {
+    if (!word.ends_with(".xml") && word.find('/') == word.npos) {
+      out.running.push_back(word);
+      continue;
+    }
+    const auto xml = reactor::read_file(word, drivers::xml::kLongestDefinition);
+    if (!xml.ok()) return reactor::Error{xml.error().code, word + ": " + xml.error().detail};
+    auto facts = drivers::xml::read_domain(xml.value());
+    if (!facts)
+      return reactor::Error{
+          reactor::Errc::malformed,
+          word + " is no <domain> with a <name>; check it with virt-xml-validate"};
+    out.new_vms.push_back({std::move(facts->requirements), std::move(facts->cpu),
+                           drivers::xml::read_resources(xml.value())});
+  }
+  return out;
+}
+
+void add_last_errors(const Loaded& config, std::vector<Row>& rows) {
+  const auto status = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  if (!status.ok()) return;
+  std::map<std::string, std::string> errors;  // by UUID
+  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
+    if (vm.contains("last_error")) errors[vm.value("id", "")] = vm.value("last_error", "");
+  for (Row& row : rows)
+    if (errors.contains(row.vm.text())) row.last_error = errors.at(row.vm.text());
+}
+
+std::vector<std::string> advice_on_setup(const Loaded& config) {
+  const auto read = drivers::config::read_members(config.drivers.state_dir);
+  const auto members = read.ok() ? read.value() : drivers::config::Members{};  // load() has checked
+  std::string plain, with_bmc;
+  for (const actors::HostConfig& host : config.settings.hosts) {
+    const auto member = members.find(host.name.text);
+    if (!config.drivers.libvirt.migration_tls.contains(host.name)) plain += " " + host.name.text;
+    if (member != members.end() && !member->second.bmc.empty() && !host.reads_power)
+      with_bmc += " " + host.name.text;
+  }
+  std::vector<std::string> out;
+  if (!plain.empty())
+    out.push_back("The memory of migrating VMs is not encrypted to and from:" + plain +
+                  "\n  fix: before libvirt 11.6, QEMU's TLS can crash. Upgrade libvirt, and repeat "
+                  "`nemuri host add`; or keep strangers out of this network");
+  if (!with_bmc.empty())
+    out.push_back("nemuri does not use the BMCs of:" + with_bmc +
+                  "\n  fix: nemuri init --bmc-user USER --bmc-password-file FILE");
+  return out;
+}
+
+// The pool still works with these faults, but it would not survive the next one.
+void add_advice_on_failover(const Loaded& config, std::vector<std::string>& out) {
+  const auto answer = ask(config.drivers.tail_socket(), {{"op", "status"}});
+  const actors::Json status = answer.ok() ? answer.value() : actors::Json::object();
+  for (const actors::Json& one : status.value("controllers", actors::Json::array()))
+    if (!one.value("ready", true))
+      out.push_back("The controller at " + one.value("address", "") +
+                    " is not ready to take over\n  fix: " + one.value("why", ""));
+  const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
+  if (!redis.ok()) return;
+  if (const auto failing = failing_sentinels(redis.value()); !failing.empty())
+    out.push_back("These Sentinels name no working Redis: " + to_string(failing) +
+                  "\n  fix: check their machines, and the units redis-sentinel@nemuri and "
+                  "redis-server@nemuri there");
+}
+
+void add_advice_on_cloud(const Loaded& config, PoolSeen& pool) {
+  std::vector<drivers::openstack::PoolHost> hosts;
+  hosts.reserve(pool.hosts.size());
+  for (const doctor::HostSeen& host : pool.hosts)
+    hosts.push_back({host.host, host.info && host.info->facts ? host.info->facts->cloud_postcopy
+                                                              : std::nullopt});
+  auto [faults, notes] = drivers::openstack::examine(config.drivers.openstack, hosts);
+  pool.cloud_works = faults.empty();
+  for (const auto& lines : {faults, notes})
+    pool.advice.insert(pool.advice.end(), lines.begin(), lines.end());
+}
+
+PoolSeen look(const Loaded& config, const doctor::Subjects& subjects, reactor::Duration limit) {
+  reactor::Loop loop;
+  doctor::Examination examination{
+      loop, config, drivers::redis::endpoint_of(config.drivers, config.settings.pool), limit};
+  PoolSeen out;
+  examination.begin(subjects, [&](PoolSeen seen) {
+    out = std::move(seen);
+    loop.stop();
+  });
+  loop.run();
+  out.advice = advice_on_setup(config);
+  add_advice_on_failover(config, out.advice);
+  if (config.settings.cloud) add_advice_on_cloud(config, out);
+  for (std::size_t i = 0; i < out.hosts.size(); ++i)
+    if (const auto& info = out.hosts[i].info; info && info->facts)
+      out.hosts[i].sleep =
+          how_it_sleeps(config.settings.hosts[i], config.settings.power, *info->facts);
+  return out;
+}
+
+bool is(const Row& row, const std::string& wanted) {
+  return row.name == wanted || row.vm.text() == wanted;
+}
+
+/// The first VM in the options that matches no row.
+std::optional<std::string> unknown(const std::vector<Row>& rows, const doctor::Subjects& subjects) {
+  for (const std::string& wanted : subjects.running)
+    if (std::ranges::none_of(rows, [&](const Row& row) { return is(row, wanted); })) return wanted;
+  return std::nullopt;
+}
+
+bool cannot_move(const Row& row) {
+  return std::ranges::count(row.cells, Answer::no, &doctor::Cell::answer) > 0;
+}
+
+}  // namespace
+
+int run_doctor(const DoctorOptions& options) {
+  drivers::log::silence();  // the report already shows the errors of the drivers
+  const auto subjects = read_subjects(options.vms);  // before root gives up its rights
+  if (!subjects.ok()) return fail("doctor", subjects.error().detail, kBadUsage);
+  const auto config = load_config_as_service(options.config);
+  if (!config) return kBadUsage;
+  if (config->settings.hosts.empty())
+    return fail("doctor", "the pool has no hosts yet; type: nemuri host add NAME");
+  const PoolSeen pool = look(*config, subjects.value(), reactor::Duration{options.limit_ms});
+  std::vector<Row> rows = judge(pool, config->settings);
+  if (const auto name = unknown(rows, subjects.value()))
+    return fail("doctor", "no VM '" + *name + "' found on the hosts that answered");
+  add_last_errors(*config, rows);
+  for (const doctor::NewVm& vm : pool.new_vms) {
+    auto row = judge(pool, config->settings, vm);
+    if (!row)
+      return fail("doctor",
+                  "no agent has answered in time; a host must be awake, and the controller must "
+                  "run; on a busy machine, raise --limit");
+    rows.push_back(*std::move(row));
+  }
+  const std::string said = options.json ? as_json(pool, rows) : as_text(pool, rows);
+  std::fputs(said.c_str(), stdout);
+  const bool any = std::ranges::any_of(pool.hosts, &doctor::HostSeen::seen);
+  return any && pool.cloud_works && std::ranges::none_of(rows, cannot_move) ? 0 : kFailed;
+}
+
+}  // namespace tools::cli

@@ -1,0 +1,96 @@
+#include "tools/cli/setup/installation.h"
+
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstring>
+#include <filesystem>
+
+#include "drivers/config/config.h"
+#include "drivers/config/text_rules.h"
+#include "drivers/os/child.h"
+#include "drivers/os/private_files.h"
+#include "drivers/os/service.h"
+#include "tools/cli/commands.h"
+
+namespace tools::cli {
+
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+using reactor::Unit;
+
+Result<Unit> write_settings(const std::string& path, const std::string& text) {
+  std::error_code error;
+  const std::string real = std::filesystem::weakly_canonical(path, error), next = real + ".new";
+  if (access(std::filesystem::path{real}.parent_path().c_str(), W_OK) != 0 && errno == EACCES)
+    return Error{Errc::refused,
+                 "cannot change " + path + ": Permission denied; type the command as root"};
+  struct stat old{};
+  if (stat(real.c_str(), &old) != 0)
+    old.st_mode = 0644, old.st_uid = geteuid(), old.st_gid = getegid();
+  if (auto written = drivers::os::write_private_file(next, text); !written.ok()) return written;
+  const auto read = drivers::config::load(next);
+  const auto* faults = std::get_if<drivers::config::Faults>(&read);
+  if (!faults && chown(next.c_str(), old.st_uid, old.st_gid) == 0 &&
+      chmod(next.c_str(), old.st_mode & 0777) == 0 && rename(next.c_str(), real.c_str()) == 0)
+    return Unit{};
+  const std::string why = faults ? to_text(*faults, path, "; ") : std::strerror(errno);
+  unlink(next.c_str());
+  return Error{Errc::refused, "cannot change " + path + ", so nothing was done: " + why};
+}
+
+std::string instance_of(const std::string& config) {
+  const std::filesystem::path path = config, first = kConfigFile;
+  const bool is_instance = path.parent_path() == first.parent_path() && path != first &&
+                           path.extension() == ".yaml" && !drivers::config::bad_name(path.stem());
+  return is_instance ? path.stem() : "";
+}
+
+std::string unit_of(const std::string& config) {
+  if (access("/run/systemd/system", F_OK) != 0) return {};
+  if (config == kConfigFile) return "nemuri";
+  return instance_of(config).empty() ? "" : "nemuri@" + instance_of(config);
+}
+
+Result<Unit> control_unit(const std::string& verb, const std::string& unit) {
+  reactor::Loop loop;
+  drivers::os::Children children{loop};
+  bool good = false;
+  children.run({{"systemctl", verb, unit}, reactor::Duration{360'000}}, [&](const auto& result) {
+    good = result.good();
+    loop.stop();
+  });
+  loop.run();
+  if (good) return Unit{};
+  return Error{Errc::refused, "cannot " + verb + " the controller; see: journalctl -u " + unit};
+}
+
+int restart_controller(const char* command, const std::string& config) {
+  const std::string unit = unit_of(config);
+  if (unit.empty()) {
+    std::fputs("This is not yet in effect. Start the controller, or restart it: nemuri run\n",
+               stderr);
+    return 0;
+  }
+  const auto done = control_unit("restart", unit);
+  return done.ok() ? 0 : fail(command, done.error().detail);
+}
+
+// A child does it, because root must give up its rights for that, and needs them afterwards.
+bool as_service_user(const char* command, const std::string& state_dir,
+                     const std::function<Result<Unit>()>& work) {
+  std::fflush(stdout);
+  const pid_t child = fork();
+  if (child == 0) {
+    auto done = drivers::os::become_service_user(state_dir);
+    if (done.ok()) done = work();
+    std::fflush(stdout);
+    _exit(done.ok() ? 0 : fail(command, done.error().detail));
+  }
+  int status = 1;
+  return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+}  // namespace tools::cli

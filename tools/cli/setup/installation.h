@@ -1,0 +1,28 @@
+// What the commands that set up a pool do to this machine: conf.yaml, the service, the state
+// folder.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "reactor/result.h"
+
+namespace tools::cli {
+
+/// Replaces conf.yaml at once, and only by a text without faults. Keeps its owner and mode.
+reactor::Result<reactor::Unit> write_settings(const std::string& path, const std::string& text);
+
+/// The POOL of /etc/nemuri/POOL.yaml. Empty: the path is conf.yaml, or somewhere else.
+std::string instance_of(const std::string& config);
+/// The systemd unit that runs these settings. Empty: there is none.
+std::string unit_of(const std::string& config);
+/// `verb` is for systemctl: stop, restart or enable. Errors: refused.
+reactor::Result<reactor::Unit> control_unit(const std::string& verb, const std::string& unit);
+/// Says what to do if there is no unit. Returns the exit code of `command`.
+int restart_controller(const char* command, const std::string& config);
+
+/// Runs `work` in a child, as the user of the service. Prints its error for `command`.
+bool as_service_user(const char* command, const std::string& state_dir,
+                     const std::function<reactor::Result<reactor::Unit>()>& work);
+
+}  // namespace tools::cli

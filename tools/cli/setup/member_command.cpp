@@ -1,0 +1,176 @@
+// nemuri host add and nemuri host remove. drivers/member.h describes a join.
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "actors/base/json.h"
+#include "drivers/config/text_rules.h"
+#include "drivers/pki/certificate.h"
+#include "drivers/redis/access.h"
+#include "drivers/redis/server.h"
+#include "tools/base/load_config.h"
+#include "tools/cli/setup/setup.h"
+#include "tools/cli/socket_client.h"
+#include "tools/daemon/enrolment.h"
+
+namespace tools::cli {
+
+namespace {
+
+using drivers::config::Loaded;
+using drivers::redis::Words;
+using reactor::Errc;
+using reactor::Error;
+using reactor::Result;
+
+Result<drivers::redis::Value> ask_redis(const Loaded& config, const Words& words) {
+  const auto redis = drivers::redis::endpoint_of(config.drivers, config.settings.pool);
+  return redis.ok() ? drivers::redis::ask_once(redis.value(), words) : redis.error();
+}
+
+// A standby's own answer names the leader.
+Result<actors::Json> ask_controller(const Loaded& config, const char* op) {
+  auto answer = ask(config.drivers.tail_socket(), {{"op", op}});
+  if (answer.ok() || answer.error().code == Errc::refused) return answer;
+  return Error{Errc::unreachable, "the controller does not run; type: systemctl start nemuri"};
+}
+
+std::optional<std::string> why_none_can_join(const MemberOptions& options, const Loaded& config) {
+  const std::string& listen = config.drivers.redis.listen;
+  for (const std::string& host : options.hosts)
+    if (auto fault = drivers::config::bad_name(host)) return fault;
+  if (!options.address.empty() && options.hosts.size() > 1) return "--address is for a single host";
+  if (listen.empty() || listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:"))
+    return "hosts cannot reach the controller; write an address of this machine as redis.listen "
+           "in " +
+           options.config + ", and restart nemuri";
+  return std::nullopt;
+}
+
+/// Returns the word that the host needs. Its end is the digest of the certificate that the host
+/// must expect of the controller.
+Result<std::string> invite(const Loaded& config, const drivers::Invitation& invitation) {
+  constexpr const char* kSeconds = "3600";
+  const std::string& state_dir = config.drivers.state_dir;
+  if (const auto leads = ask_controller(config, "meters"); !leads.ok()) return leads.error();
+  auto digest = drivers::pki::own_certificate(state_dir + drivers::redis::kCertificate);
+  if (!digest.ok()) return digest;
+  const std::string token = drivers::pki::random_hex(16) + digest.value();
+  const std::string key = drivers::redis::Keys{config.settings.pool}.join(token);
+  const auto saved = ask_redis(config, {"SET", key, actors::json_text(invitation), "EX", kSeconds});
+  if (!saved.ok()) return saved.error();
+  return fmt::format("{}/{}/{}", config.drivers.redis.listen, config.settings.pool, token);
+}
+
+// Once the host has left the pool, nemuri can no longer wake it or finish its migrations.
+std::optional<std::string> why_host_must_stay(const Loaded& config, const std::string& name) {
+  const auto status = ask_controller(config, "status");
+  if (!status.ok()) return status.error().detail;
+  std::string state;
+  for (const actors::Json& host : status.value().value("hosts", actors::Json::array()))
+    if (host.value("name", "") == name) state = host.value("state", "");
+  if (state == "asleep" || state == "suspending" || state == "waking")
+    return name + " is " + state + "; first type: nemuri maintenance " + name;
+  for (const actors::Json& vm : status.value().value("vms", actors::Json::array()))
+    if (vm.value("host", "") == name || vm.value("target", "") == name)
+      return fmt::format("{0} has VMs; first type: nemuri {1} {0}", name,
+                         state == "awake" ? "maintenance" : "recover");
+  if (state != "awake")
+    fmt::print(stderr, "{} does not answer, so nemuri cannot check that it has no VMs.\n", name);
+  for (const actors::Json& vm : status.value().value("shut_off", actors::Json::array()))
+    if (state == "awake" && vm.value("host", "") == name)
+      return fmt::format(
+          "{0} defines VMs that are shut off; to move them, type: nemuri maintenance {0} && nemuri "
+          "recover {0}",
+          name);
+  return std::nullopt;
+}
+
+// Tries the settings without the host's file, because rules or meters may name the host.
+std::optional<std::string> why_settings_need(const std::string& path, const std::string& name) {
+  const auto read = drivers::config::load(path, name);
+  if (const auto* faults = std::get_if<drivers::config::Faults>(&read))
+    return "first correct what would be wrong without " + name + ": " +
+           to_text(*faults, path, "; ");
+  if (std::get<Loaded>(read).drivers.wake.hosts.contains({name}))
+    return "first delete the entry of " + name + " under `hosts` in " + path;
+  return std::nullopt;
+}
+
+/// Returns whether the host had a line that was still valid.
+bool cancel_invitations(const Loaded& config, const std::string& host) {
+  const auto keys =
+      ask_redis(config, {"KEYS", drivers::redis::Keys{config.settings.pool}.join("*")});
+  if (!keys.ok()) return false;
+  bool found = false;
+  for (const drivers::redis::Value& key : keys.value().items) {
+    const auto saved = ask_redis(config, {"GET", key.text});
+    drivers::Invitation invitation;
+    if (saved.ok() && actors::from_json_text(saved.value().text, invitation) &&
+        invitation.host == host)
+      found = ask_redis(config, {"DEL", key.text}).ok();
+  }
+  return found;
+}
+
+// Waits until a standby can know of the removal, too.
+void forget_in_redis(const Loaded& config, const actors::HostId& host) {
+  constexpr int kTries = 50;
+  const drivers::redis::Keys keys{config.settings.pool};
+  const Words is_member{"HEXISTS", keys.files() + ":digests", "hosts/" + host.text + ".json"};
+  for (int tries = 0; tries < kTries; ++tries) {
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds{300});  // the proxy closes its connections
+    if (const auto found = ask_redis(config, is_member); !found.ok() || found.value().integer == 0)
+      break;
+  }
+  static_cast<void>(
+      ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.orders(host),
+                         keys.replies(host), keys.wakes(host), keys.certificate(host)}));
+}
+
+}  // namespace
+
+int add_hosts(const MemberOptions& options) {
+  const auto config = load_config_as_service(options.config);
+  if (!config) return kBadUsage;
+  if (const auto why = why_none_can_join(options, *config))
+    return fail("host add", *why, kBadUsage);
+  const bool tls = daemon::authority_of(config->drivers.state_dir).has_value();
+  for (const std::string& host : options.hosts) {
+    const auto word = invite(*config, {host, options.address, tls});
+    if (!word.ok()) return fail("host add", word.error().detail);
+    fmt::print("echo {} | nemuri-agent --join  # on {}\n", word.value(), host);
+  }
+  std::fflush(stdout);
+  std::fputs("Type each line as root on its host, within an hour. Then type here: nemuri doctor\n",
+             stderr);
+  return 0;
+}
+
+int remove_host(const MemberOptions& options) {
+  const auto config = load_config_as_service(options.config);
+  if (!config) return kBadUsage;
+  const std::string &name = options.hosts.front(), &state_dir = config->drivers.state_dir;
+  const bool was_invited = cancel_invitations(*config, name);
+  if (was_invited) fmt::print(stderr, "The line for {} no longer works.\n", name);
+  if (!config->drivers.wake.hosts.contains({name}))
+    return was_invited ? 0 : fail("host remove", "there is no host '" + name + "' in the pool");
+  auto why = why_host_must_stay(*config, name);
+  if (!why) why = why_settings_need(options.config, name);
+  if (why) return fail("host remove", *why);
+  if (const auto done = daemon::lock_out(state_dir, name); !done.ok())
+    return fail("host remove", done.error().detail);
+  if (std::remove(drivers::config::member_file(state_dir, name).c_str()) != 0)
+    return fail("host remove", "cannot delete the file of " + name + ": " + std::strerror(errno));
+  forget_in_redis(*config, {name});
+  fmt::print(stderr,
+             "{} has left the pool. Within an hour, the other hosts refuse its certificate. To "
+             "undo its set-up, type there as root:\n",
+             name);
+  std::puts("nemuri-agent --leave");
+  return 0;
+}
+
+}  // namespace tools::cli

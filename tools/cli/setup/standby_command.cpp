@@ -1,0 +1,173 @@
+// nemuri standby add: prints a script that makes another machine a controller of this pool.
+#include <fmt/format.h>
+#include <pwd.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "drivers/config/edit.h"
+#include "drivers/os/private_files.h"
+#include "drivers/power/secret.h"
+#include "drivers/redis/server.h"
+#include "reactor/resolver.h"
+#include "tools/base/load_config.h"
+#include "tools/cli/setup/installation.h"
+#include "tools/cli/setup/setup.h"
+#include "tools/cli/socket_client.h"
+
+namespace tools::cli {
+
+namespace {
+
+namespace fs = std::filesystem;
+using drivers::config::Loaded;
+using drivers::redis::HostPort;
+
+// Two archives follow as base64. `end` runs only if the script has arrived completely. Root does
+// not write into the state folder, because its owner could put links there.
+constexpr const char* kStandbyScript = R"sh(set -eu
+fail() {{ echo "$(uname -n): $*" >&2; exit 1; }}
+[ "$(id -u)" = 0 ] || fail "run this script as root"
+[ -n "$(ip -o addr show to {address})" ] || fail "this machine does not have the address {address}"
+command -v nemuri >/dev/null || fail "first install the package nemuri here"
+[ ! -e {state}/secrets/redis.pem ] || [ "$(sha256sum <{state}/secrets/redis.pem)" = "{digest}  -" ] ||
+  fail "another pool uses {state} here; stop its controller, and move that folder away"
+unit={unit}
+as_owner() {{ setpriv --reuid {owner} --regid "$(id -g {owner})" --clear-groups "$@"; }}
+end() {{
+  [ -z "$unit" ] || systemctl stop "$unit"
+  as_owner mkdir -p -m 700 {state}
+  settings | base64 -d | tar -C / -xz
+  state | base64 -d | as_owner tar -C {state} -xz
+  nemuri run --check --config {config} >/dev/null
+  [ -n "$unit" ] || {{ echo "$(uname -n): start the standby: nemuri run --config" {config}; return; }}
+  systemctl enable -q --now "$unit"
+  echo "$(uname -n): the standby runs. 'nemuri doctor' here checks that it reaches all hosts."
+}}
+settings() {{ cat <<END
+)sh";
+
+/// Arguments for tar: those of the paths that exist in this folder.
+std::vector<std::string> in_folder(const std::string& folder, const std::set<std::string>& paths) {
+  std::vector<std::string> out{"-C", folder, "--files-from=/dev/null"};
+  for (const std::string& path : paths)
+    if (std::error_code none; !path.empty() && fs::exists(fmt::format("{}/{}", folder, path), none))
+      out.push_back(path.starts_with('/') ? path.substr(1) : path);
+  return out;
+}
+
+std::set<std::string> files_of_settings(const std::string& config_file, const Loaded& config) {
+  std::set<std::string> out = drivers::power::secret_files(config.drivers);
+  out.insert(config.drivers.redis.password_file);
+  std::erase_if(out,
+                [&](const auto& path) { return path.starts_with(config.drivers.state_dir + "/"); });
+  out.insert(config_file);
+  return out;
+}
+
+std::string owner_of(const std::string& folder) {
+  struct stat info{};
+  const passwd* user = stat(folder.c_str(), &info) == 0 ? getpwuid(info.st_uid) : nullptr;
+  return user != nullptr ? user->pw_name : "nemuri";
+}
+
+// A controller that runs has the leader's files. Otherwise ours may be outdated.
+bool has_newest_files(const Loaded& config) {
+  using namespace drivers::redis;
+  for (const char* op : {"meters", "controllers"})
+    if (ask(config.drivers.tail_socket(), {{"op", op}}).ok()) return true;
+  const auto redis = endpoint_of(config.drivers, config.settings.pool);
+  const auto leader = redis.ok()
+                          ? ask_once(redis.value(), {"GET", Keys{config.settings.pool}.leader()})
+                          : redis.error();
+  const auto own = drivers::os::read_small_file(config.drivers.state_dir + "/controller-name");
+  return leader.ok() && own.ok() && leader.value().text == own.value();
+}
+
+// tar exits with 1 if a file grows while it is read.
+bool print_archive(const std::vector<std::string>& arguments) {
+  constexpr const char* kPipe =
+      R"(tar -cz --warning=no-file-changed "$@" | base64; exit $((PIPESTATUS[0] > 1 || PIPESTATUS[1])))";
+  std::vector<const char*> argv{"bash", "-c", kPipe, "bash"};
+  for (const std::string& word : arguments)
+    argv.push_back(word.c_str());
+  argv.push_back(nullptr);
+  std::fflush(stdout);
+  const pid_t child = fork();
+  if (child == 0) _exit(execvp(argv[0], const_cast<char* const*>(argv.data())));
+  int status = 1;
+  return child > 0 && waitpid(child, &status, 0) == child && status == 0;
+}
+
+std::optional<std::string> why_no_standby(const StandbyOptions& options, const Loaded& config) {
+  const std::string& listen = config.drivers.redis.listen;
+  if (!reactor::is_address(options.address)) return "name the standby by its IP address";
+  if (config.drivers.redis.url.empty() || config.drivers.redis.url.starts_with("unix:"))
+    return "two controllers need a common Redis; first see: nemuri help redis";
+  if (listen.empty() || listen.starts_with("0.0.0.0:") || listen.starts_with("[::]:"))
+    return "write an address of this machine as redis.listen in " + options.config;
+  if (isatty(STDOUT_FILENO) != 0)
+    return "the script has all secrets of the pool; add: | ssh " + options.address + " sh";
+  if (!has_newest_files(config))
+    return "first start the controller here, as root; its files may be outdated";
+  return std::nullopt;
+}
+
+// An agent learns of the standby when it connects. A host that sleeps could not find it later.
+void wake_hosts(const Loaded& config) {
+  std::this_thread::sleep_for(std::chrono::seconds{2});  // the controller has just started
+  const std::string socket = config.drivers.tail_socket();
+  auto answer = ask(socket, {{"op", "status"}});
+  actors::Json asleep = actors::Json::array();
+  for (const actors::Json& host : answer.ok() ? answer.value()["hosts"] : actors::Json::array())
+    if (host["state"] == "asleep" || host["state"] == "suspending") asleep.push_back(host["name"]);
+  if (answer.ok()) answer = ask(command_socket(socket), {{"op", "want"}, {"hosts", asleep}});
+  if (!answer.ok())
+    fmt::print(stderr,
+               "When the controller runs, type `nemuri wake --all`, so that all hosts learn of the "
+               "standby.\n");
+  else if (!asleep.empty())
+    fmt::print(stderr, "The sleeping hosts wake once, so that they learn of the standby.\n");
+}
+
+}  // namespace
+
+int add_standby(const StandbyOptions& options) {
+  const auto config = load_config(options.config);
+  if (!config) return kBadUsage;
+  if (const auto why = why_no_standby(options, *config))
+    return fail("standby add", *why, kBadUsage);
+  const auto pem = reactor::read_file(config->drivers.state_dir + drivers::redis::kCertificate);
+  if (!pem.ok()) return fail("standby add", "type this as root, after the controller has run once");
+  std::vector<HostPort> all =
+      drivers::redis::parse_url(config->drivers.redis.listen).value().servers;
+  if (std::ranges::count(all, options.address, &HostPort::host) == 0) {
+    all.push_back({options.address, all.front().port});
+    const auto written = write_settings(
+        options.config,
+        drivers::config::with_values(config->text, "redis", {{"listen", to_string(all)}}));
+    if (!written.ok()) return fail("standby add", written.error().detail);
+    if (const int code = restart_controller("standby add", options.config); code != 0) return code;
+    wake_hosts(*config);
+  }
+  const std::string file = fs::absolute(options.config).lexically_normal();
+  fmt::print(kStandbyScript, fmt::arg("address", options.address),
+             fmt::arg("state", actors::shell_word(config->drivers.state_dir)),
+             fmt::arg("config", actors::shell_word(file)), fmt::arg("unit", unit_of(file)),
+             fmt::arg("owner", actors::shell_word(owner_of(config->drivers.state_dir))),
+             fmt::arg("digest", drivers::pki::digest_of(pem.value())));
+  const bool settings = print_archive(in_folder("/", files_of_settings(file, *config)));
+  std::puts("END\n}\nstate() { cat <<END");
+  if (!settings ||
+      !print_archive(in_folder(config->drivers.state_dir,
+                               {"bmc.secret", "definitions", "energy", "hosts", "pki", "secrets"})))
+    return fail("standby add", "cannot read all files");
+  return std::puts("END\n}\nend") < 0 ? kFailed : 0;
+}
+
+}  // namespace tools::cli

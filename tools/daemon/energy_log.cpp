@@ -1,0 +1,67 @@
+#include "tools/daemon/energy_log.h"
+
+#include <utility>
+
+#include "drivers/os/private_files.h"
+#include "drivers/redis/text.h"
+
+namespace tools::daemon {
+
+using drivers::redis::Value;
+
+EnergyLog::EnergyLog(drivers::redis::Connection& redis, const drivers::redis::Keys& keys,
+                     const std::string& state_dir, std::string name)
+    : redis_(redis), key_(keys.energy()), folder_(state_dir + "/energy"), name_(std::move(name)) {
+  const auto saved = drivers::os::read_small_file(folder_ + "/position");
+  position_ = saved.ok() && drivers::redis::is_stream_id(saved.value()) ? saved.value() : "0-0";
+}
+
+drivers::energy::MinuteFiles EnergyLog::files(Of of) const {
+  return drivers::energy::MinuteFiles{of == Of::vms ? folder_ + "/vms" : folder_};
+}
+
+// The stream keeps about 64 MiB, which is some days for a small pool.
+reactor::Result<reactor::Unit> EnergyLog::append(
+    Of of, const std::vector<actors::ports::EnergyEntry>& lines) {
+  constexpr std::size_t kMostBytes = 64 << 20, kMostUnsent = 60;
+  if (lines.empty() || discards_) return reactor::Unit{};
+  std::string text = drivers::energy::to_lines(lines);
+  const std::string most = std::to_string(kMostBytes / text.size() + kMostUnsent);
+  unsent_.push_back({"XADD", key_, "MAXLEN", "~", most, "*", "by", name_,
+                     of == Of::vms ? "vms" : "hosts", std::move(text)});
+  if (unsent_.size() > kMostUnsent) unsent_.pop_front();
+  return files(of).append(lines);
+}
+
+// An entry is not sent again, because it would then count twice.
+void EnergyLog::push() {
+  if (!redis_.up()) return;
+  for (const auto& words : std::exchange(unsent_, {}))
+    redis_.command(words, [this](const reactor::Result<Value>& id) {
+      if (id.ok()) reached(id.value().text);
+    });
+}
+
+void EnergyLog::pull() {
+  constexpr std::size_t kAtOnce = 100;
+  if (std::exchange(pulling_, true)) return;
+  const auto read = [this](const reactor::Result<Value>& reply) {
+    pulling_ = false;
+    const auto entries = reply.ok() ? parse_entries(reply.value()) : reply.error();
+    if (!entries.ok()) return;
+    complete_ = entries.value().size() < kAtOnce;
+    for (const auto& [id, fields] : entries.value())
+      if (fields.size() == 2 && fields[0].second != name_)
+        static_cast<void>(files(fields[1].first == "vms" ? Of::vms : Of::hosts)
+                              .append(drivers::energy::from_lines(fields[1].second)));
+    if (!entries.value().empty()) reached(entries.value().back().id.text);
+  };
+  redis_.command({"XRANGE", key_, "(" + position_, "+", "COUNT", std::to_string(kAtOnce)}, read);
+}
+
+void EnergyLog::reached(const std::string& id) {
+  position_ = id;
+  static_cast<void>(drivers::os::write_private_file(folder_ + "/position", id));
+}
+
+}  // namespace tools::daemon

@@ -1,0 +1,47 @@
+// Writes the energy files, and keeps those of a standby equal to the leader's.
+//
+// These files only grow, so they are not mirrored as a whole. The leader also adds its new lines to
+// the stream `energy`, and a standby appends them to its own files. The file energy/position has
+// the id of the last entry that the files contain.
+#pragma once
+
+#include <deque>
+
+#include "drivers/energy/minute_files.h"
+#include "drivers/redis/connection.h"
+#include "drivers/redis/keys.h"
+
+namespace tools::daemon {
+
+class EnergyLog {
+ public:
+  enum class Of { hosts, vms };
+
+  /// `name`: of this controller.
+  EnergyLog(drivers::redis::Connection& redis, const drivers::redis::Keys& keys,
+            const std::string& state_dir, std::string name);
+
+  drivers::energy::MinuteFiles files(Of of) const;
+  /// Errors: refused (the file cannot be written).
+  reactor::Result<reactor::Unit> append(Of of,
+                                        const std::vector<actors::ports::EnergyEntry>& lines);
+
+  /// While on, append() drops its lines, because another controller may record the same minutes.
+  void discard(bool on) { discards_ = on; }
+
+  // Call one of these again and again, if the pool may have a standby.
+  void push();
+  void pull();
+  bool is_complete() const { return complete_; }  ///< the last pull() has reached the end
+
+ private:
+  void reached(const std::string& id);
+
+  drivers::redis::Connection& redis_;
+  const std::string key_, folder_, name_;
+  std::string position_;
+  std::deque<drivers::redis::Words> unsent_;
+  bool pulling_ = false, complete_ = false, discards_ = false;
+};
+
+}  // namespace tools::daemon

@@ -1,0 +1,79 @@
+// The parts of `nemuri run` that exist from its start to its end, whether it leads or not: the
+// sockets, alert.command, the reports to other controllers, and the wake of all hosts when Redis is
+// gone.
+#pragma once
+
+#include "actors/messages/change.h"
+#include "actors/ports/host_wake.h"
+#include "drivers/local/exec_alert.h"
+#include "drivers/local/line_server.h"
+#include "drivers/redis/proxy/proxy.h"
+#include "drivers/redis/server.h"
+#include "tools/daemon/peers.h"
+#include "tools/daemon/run.h"
+
+namespace tools::daemon {
+
+/// What the caller starts first, because it can fail.
+struct NodeParts {
+  const drivers::redis::Holder& holder;
+  drivers::redis::Server* own_redis;  ///< null: Redis is external
+  drivers::redis::Endpoint redis;
+  drivers::redis::Proxy* proxy;                ///< null: redis.listen is empty
+  std::vector<drivers::redis::Damage> damage;  ///< that was found in the state folder
+};
+
+/// A standby or a leader, as the sockets see it.
+class NodeRole {
+ public:
+  virtual ~NodeRole() = default;
+  /// Takes and returns a line of JSON. `may_act`: the client may change something.
+  virtual std::string answer(const std::string& request, bool may_act) = 0;
+  /// Calls `send` with the answer, as soon as the command can no longer be forgotten.
+  virtual void confirm(std::string answer, std::function<void(const std::string&)> send) = 0;
+  virtual void reload() = 0;     ///< SIGHUP
+  virtual void wind_down() = 0;  ///< SIGTERM or SIGINT
+};
+
+class Node {
+ public:
+  Node(reactor::Loop& loop, drivers::config::Loaded config, const std::string& config_file,
+       NodeParts parts);
+
+  drivers::config::Loaded& config() { return config_; }
+  const NodeParts& parts() const { return parts_; }
+  Peers& peers() { return peers_; }
+  drivers::local::ExecAlert& alert_command() { return alert_; }
+
+  /// `web.listen`. If that names another controller, this one uses its own address instead.
+  std::string web_address() const;
+
+  /// Null: requests and signals are ignored.
+  void set_role(NodeRole* role) { role_ = role; }
+  /// Opens both sockets, unless they are open. Errors: refused.
+  reactor::Result<reactor::Unit> open();
+  /// Sends a line to the readers of the tail.
+  void publish(const std::string& line);
+  /// Says something about the pool that no reconciler has decided, in the tail and the log.
+  void say(const std::string& from, const std::string& to, const actors::Reason& why);
+  /// Gives the hosts of config() access. Errors: refused, malformed.
+  reactor::Result<reactor::Unit> admit_hosts(drivers::redis::Missing missing);
+  /// Call this in each tick.
+  void wake_all_if_blind(actors::ports::HostWake& wake);
+
+ private:
+  void report(const std::vector<drivers::redis::Damage>& damage);
+  void wake_all(actors::ports::HostWake& wake, reactor::Duration blind);
+
+  reactor::Loop& loop_;
+  drivers::config::Loaded config_;
+  const NodeParts parts_;
+  Peers peers_;
+  drivers::local::ExecAlert alert_{loop_, config_.drivers.alert};
+  NodeRole* role_ = nullptr;
+  drivers::local::LineServer tail_, commands_;
+  bool open_ = false;
+  std::size_t wakes_ = 0;  ///< of all hosts, in this outage
+};
+
+}  // namespace tools::daemon

@@ -1,0 +1,189 @@
+#include "tools/daemon/recover/judge.h"
+
+#include <algorithm>
+
+#include "tools/daemon/recover/planner.h"
+
+namespace recover {
+
+namespace {
+
+constexpr auto kCheckDisks =
+    "Both copies may have written to its disks, so stop the VM soon, and check them with `qemu-img "
+    "check` and fsck.";
+
+std::string hosts_of(const Copies& copies) {
+  std::string out;
+  for (const Seen* copy : copies)
+    out += (out.empty() ? "" : " and ") + copy->host.text;
+  return out;
+}
+
+class Judge {
+ public:
+  Judge(const Picture& vm, const Wishes& wishes) : vm_(vm), wishes_(wishes), plan_(vm, wishes) {}
+
+  Verdict verdict() const {
+    if (const auto no = why_wait()) return *no;
+    if (wishes_.keep && !find_on(all_, wishes_.keep))
+      return plan_.refuse("has no copy on {}, so check --keep.", wishes_.keep->text);
+    if (complete_.size() == 1 && !senders_.empty() && !executes(complete_[0]->state) &&
+        !wishes_.keep)
+      return give_up(
+          fmt::format("is paused on {}, and {} may have the rest of its memory. An I/O "
+                      "error can cause this, so check the storage.",
+                      hosts_of(complete_), hosts_of(senders_)));
+    if (std::ranges::any_of(complete_, &Seen::migrates))
+      return plan_.refuse("is being migrated by you or another program. Wait for the end.");
+    if (complete_.size() > 1) return runs_twice();
+    if (complete_.size() == 1) return parts_.empty() ? runs_once() : runs_beside_parts();
+    return parts_.empty() ? plan_.runs_nowhere() : only_parts();
+  }
+
+ private:
+  std::optional<Verdict> why_wait() const {
+    if (vm_.silent)
+      return plan_.refuse(
+          "may be on {0}, which does not answer. Repair or wake {0}. If it is off for "
+          "good, type `nemuri recover {0}`. If it is off, and you recover another host first, type "
+          "`nemuri "
+          "maintenance --no-wait {0}`, and try again.",
+          vm_.silent->text);
+    if (vm_.unlisted && complete_.empty() && !wishes_.host_is_off)
+      return plan_.refuse(
+          "may run on {0}, which conf.yaml no longer names. If {0} is off, add "
+          "--host-is-off.",
+          vm_.unlisted->text);
+    if (vm_.work == Work::migrates) return plan_.refuse("is migrating. Wait for the end.");
+    if (vm_.work == Work::repairs)
+      return plan_.refuse("is being repaired by nemuri. See nemuri tail.");
+    if (vm_.work == Work::starts)
+      return plan_.refuse("is being started by nemuri. See nemuri tail.");
+    if (std::ranges::count(all_, DomainState::shutting_down, &Seen::state) == 0) return {};
+    return plan_.refuse("is shutting down. Try again in a moment.");
+  }
+
+  // A paused copy has memory that is older than the disks.
+  Verdict runs_twice() const {
+    const Copies running = plan_.where(actors::ports::executes);
+    const Seen* kept = find_on(complete_, wishes_.keep);
+    if (kept && !executes(kept->state) && !running.empty())
+      return plan_.refuse(
+          "has run on {} while it was paused on {}. The old memory of the paused copy "
+          "would destroy its disks, so keep the copy that runs.",
+          hosts_of(running), kept->host.text);
+    if (!wishes_.keep && running.size() == 1 && parts_.empty()) kept = running[0];
+    if (kept)
+      return plan_.keep_only(*kept, plan_.say("has complete copies on {}. The copy on {} stays. {}",
+                                              hosts_of(complete_), kept->host.text, kCheckDisks));
+    if (running.empty())
+      return give_up(
+          fmt::format("is paused on {}, and the memory of each copy may be older than "
+                      "the disks.",
+                      hosts_of(complete_)));
+    return plan_.refuse(
+        "runs on {}, which can destroy its disks. nemuri cannot know which copy holds "
+        "your work. Look at `nemuri tail --vm {} --since 24h` or at the consoles, then "
+        "add --keep HOST.",
+        hosts_of(complete_), vm_.name);
+  }
+
+  Verdict runs_once() const {
+    const Seen& copy = *complete_[0];
+    const auto there =
+        fmt::format("{} on {}", executes(copy.state) ? "runs" : "is paused", copy.host.text);
+    if (all_.size() > 1)
+      return plan_.keep_only(
+          copy, plan_.say("{}, so its definitions on other hosts are outdated.", there));
+    if (copy.persistent) return plan_.say("{}, and needs no recovery.", there);
+    if (wishes_.keep)
+      return plan_.keep_only(copy, plan_.say("{} without a permanent definition.", there));
+    return plan_.say("{}, and needs no recovery; --keep {} would give it a permanent definition.",
+                     there, copy.host.text);
+  }
+
+  // Any host can falsely claim to run the VM. So two parts that fit are never destroyed unasked.
+  Verdict runs_beside_parts() const {
+    const Seen& whole = *complete_[0];
+    const auto failed = [](const Seen* part) { return is_failed(part->state); };
+    if (wishes_.keep == whole.host ||
+        (!wishes_.keep && !is_pair() && std::ranges::all_of(parts_, failed)))
+      return plan_.keep_only(
+          whole, plan_.say("is complete on {}, so nobody needs the memory on {}.", whole.host.text,
+                           hosts_of(parts_)));
+    if (is_pair() && find_on(parts_, wishes_.keep))
+      return {plan_
+                  .say("migrates between {}, and has a second copy on {}. {}", hosts_of(parts_),
+                       whole.host.text, kCheckDisks)
+                  .why,
+              {{Action::discard, whole.host}}};
+    return plan_.refuse(
+        "is complete on {0}, but is also starting or migrating on {1}. If the copy on "
+        "{0} is the right one, add --keep {0}.{2}",
+        whole.host.text, hosts_of(parts_),
+        is_pair() ? " If not, add --keep " + senders_[0]->host.text + "." : "");
+  }
+
+  bool is_pair() const { return senders_.size() == 1 && parts_.size() > 1; }
+
+  Verdict only_parts() const {
+    const std::string hosts = hosts_of(parts_);
+    if (parts_.size() == 1 && (is_failed(parts_[0]->state) || vm_.interrupted))
+      return plan_.boot(
+          plan_.say("is lost: only {} has a part of its memory. Its disks remain.", hosts));
+    if (parts_.size() == 1)
+      return give_up("has an incomplete copy on " + hosts +
+                     ". Somebody may be starting it, or migrating it from or to a machine outside "
+                     "the pool.");
+    if (parts_.size() > 2 || !is_pair())
+      return give_up("has incomplete copies on " + hosts +
+                     ", and nemuri cannot tell whether they belong together.");
+    const Seen &source = *senders_[0], &target = *parts_[parts_[0] == &source ? 1 : 0];
+    if (actors::runs_in_part(target.state)) return in_postcopy(source, target);
+    return give_up(
+        fmt::format("has left {}, but has not begun to run on {}. It may still arrive, "
+                    "unless QEMU's log on the source says `postcopy failed to start`.",
+                    source.host.text, target.host.text));
+  }
+
+  Verdict in_postcopy(const Seen& source, const Seen& target) const {
+    const auto move = fmt::format("migration from {} to {}", source.host.text, target.host.text);
+    if (!actors::is_broken(source.state, target.state) && !vm_.stranded)
+      return plan_.refuse("is in a {} that still works. Wait for the end.", move);
+    if (wishes_.give_up) return give_up("is in a broken " + move + ".");
+    if (vm_.ran_elsewhere && !find_on(parts_, wishes_.keep))
+      return plan_.refuse(
+          "has run on a third host during its {}, so its memory is older than its disks. "
+          "Add --give-up to boot it from its disks. Only if that host lies, add --keep "
+          "{} to resume the migration.",
+          move, target.host.text);
+    return {
+        plan_.say("is in a broken {}, and both hosts still have their part of its memory.", move)
+            .why,
+        {{Action::resume, target.host, source.host}}};
+  }
+
+  /// `what`: why nemuri is not sure that the VM is lost.
+  Verdict give_up(const std::string& what) const {
+    if (wishes_.give_up) return plan_.boot(plan_.say("{} You give up its memory.", what));
+    return plan_.refuse(
+        "{} If nothing changes for some minutes, add --give-up: the VM then loses its "
+        "memory, and boots from its disks.",
+        what);
+  }
+
+  const Picture& vm_;
+  const Wishes& wishes_;
+  Planner plan_;
+  Copies all_ = plan_.where([](DomainState) { return true; });
+  Copies complete_ = plan_.where(actors::ports::runs_here);
+  Copies parts_ = plan_.where(actors::ports::is_part), senders_ = plan_.where(actors::has_switched);
+};
+
+}  // namespace
+
+Verdict judge(const Picture& vm, const Wishes& wishes) {
+  return Judge{vm, wishes}.verdict();
+}
+
+}  // namespace recover

@@ -1,0 +1,152 @@
+#include "tools/daemon/recover/planner.h"
+
+#include <algorithm>
+
+namespace recover {
+
+const Seen* find_on(const Copies& copies, const std::optional<HostId>& host) {
+  const auto found = std::ranges::find_if(copies, [&](auto* copy) { return copy->host == host; });
+  return found == copies.end() ? nullptr : *found;
+}
+
+Verdict Planner::keep_only(const Seen& kept, Verdict out) const {
+  if (!kept.persistent && !kept.definition) return unread(kept);
+  destroy_all_but(&kept, out);
+  if (!kept.persistent) out.steps.push_back({Action::persist, kept.host, kept.host});
+  return undefine_all_but(&kept, std::move(out));
+}
+
+// The target goes first. libvirt on the source then knows that its migration has failed.
+void Planner::destroy_all_but(const Seen* kept, Verdict& out) const {
+  for (const bool sends : {false, true})
+    for (const Seen* copy : all_)
+      if (copy != kept && !is_gone(copy->state) && actors::has_switched(copy->state) == sends)
+        out.steps.push_back(
+            {is_part(copy->state) && !is_stopped(*copy) ? Action::destroy : Action::discard,
+             copy->host});
+}
+
+bool Planner::is_stopped(const Seen& copy) {
+  return copy.state == DomainState::paused_migrating && !copy.migrates;
+}
+
+// A second copy must go in any case. But its definition stays, if snapshots would go with it.
+Verdict Planner::undefine_all_but(const Seen* kept, Verdict out) const {
+  for (const Seen* copy : all_) {
+    if (copy == kept || !copy->persistent) continue;
+    if (copy->has_snapshots && (out.steps.empty() || !kept || !runs_here(kept->state)))
+      return refuse(
+          "has snapshots or checkpoints on {0}, which nemuri does not delete. Remove "
+          "them or that definition with virsh on {0}, and try again.",
+          copy->host.text);
+    if (!copy->has_snapshots) out.steps.push_back({Action::undefine, copy->host});
+  }
+  return out;
+}
+
+Verdict Planner::unread(const Seen& copy) const {
+  return refuse(
+      "has a definition on {0} that nemuri cannot read now. Type `nemuri wake {0}`, "
+      "and try again.",
+      copy.host.text);
+}
+
+Verdict Planner::runs_nowhere() const {
+  if (vm_.interrupted) return boot(say("runs nowhere, although nobody has stopped it."));
+  return settle(say("runs nowhere."), false);
+}
+
+Verdict Planner::boot(Verdict out) const {
+  return settle(std::move(out), true);
+}
+
+Copies Planner::candidates() const {
+  if (wishes_.keep) return {find_on(all_, wishes_.keep)};
+  if (senders_.size() == 1) return {senders_.front()};
+  Copies out;
+  for (const Seen* copy : all_)
+    if (!copy->old && (is_gone(copy->state) || copy->definition)) out.push_back(copy);
+  std::stable_partition(out.begin(), out.end(),
+                        [&](auto* copy) { return copy->host == vm_.kept_from; });
+  std::stable_partition(out.begin(), out.end(),
+                        [&](auto* copy) { return copy->host != vm_.leaving; });
+  return out;
+}
+
+bool Planner::agree(const Copies& copies) const {
+  const bool with_kept = vm_.kept_from_dead && !wishes_.keep && senders_.empty();
+  if (copies.size() + (with_kept ? 1 : 0) < 2) return true;
+  const auto& first = with_kept ? vm_.kept : copies[0]->definition;
+  return std::ranges::all_of(copies, [&](const Seen* copy) {
+    return first && copy->definition && copy->definition->disks == first->disks && !copy->saved;
+  });
+}
+
+// Leaves exactly one definition of a VM that has no usable memory.
+Verdict Planner::settle(Verdict out, bool starts) const {
+  const Copies current = candidates();
+  if (!agree(current) && !(vm_.kept_from_dead && wishes_.on))
+    return refuse(
+        "has several definitions, and nemuri cannot tell which one names its current "
+        "disks. Add --keep HOST.{}",
+        vm_.kept_from_dead ? " For the one of the dead host, add --on HOST." : "");
+  const bool from_dead = vm_.kept_from_dead && !wishes_.keep && senders_.empty();
+  const Seen* best = current.empty() || from_dead ? nullptr : current[0];
+  destroy_all_but(nullptr, out);
+  const bool stays = best && best->host == wishes_.on.value_or(best->host) &&
+                     best->host != vm_.leaving && !(starts && best->in_maintenance);
+  if (stays && best->persistent && !best->old) return use_own(*best, std::move(out), starts);
+  return use_new(best,
+                 stays        ? best->host
+                 : wishes_.on ? wishes_.on
+                              : vm_.room,
+                 std::move(out), starts);
+}
+
+Verdict Planner::use_own(const Seen& best, Verdict out, bool starts) const {
+  const std::string& host = best.host.text;
+  if (best.saved)
+    out.why += fmt::format(" {} has its definition and saved memory; see nemuri status.", host);
+  else if (!starts)
+    out.why += fmt::format(" {} has its {}definition; `nemuri start {}` starts it.", host,
+                           all_.size() > 1 ? "current " : "", vm_.name);
+  out = undefine_all_but(&best, std::move(out));
+  if (starts && !best.saved && !out.refused) out.steps.push_back({Action::start, best.host});
+  return out;
+}
+
+std::optional<Verdict> Planner::why_not_new(const Seen* best,
+                                            const std::optional<HostId>& to) const {
+  const auto& definition = best ? best->definition : vm_.kept;
+  const HostId& from = best ? best->host : vm_.kept_from;
+  if (!definition && best) return unread(*best);
+  if (!definition)
+    return refuse("has no current definition, and nemuri keeps none. {}",
+                  all_.empty() ? "Type `nemuri create FILE` with one from your backup."
+                               : "If a host's definition names its disks, add --keep HOST.");
+  if (best && best->saved && !best->old)
+    return refuse("has saved memory on {}, which cannot move. Start it there first.", from.text);
+  if (!definition->tie.empty() && to != from && !wishes_.on)
+    return refuse(
+        "is not moved from {0}, because it {1}. nemuri copies no files. Once another "
+        "host has all that it needs, type `nemuri recover {2} --on HOST`.",
+        from.text, definition->tie, vm_.name);
+  if (to) return std::nullopt;
+  return refuse("fits on no host. Stop another VM, or type `nemuri recover {} --on HOST`.",
+                vm_.name);
+}
+
+// A VM starts only when its other definitions are gone. But a VM that stays off gets its new
+// definition first, if it can, so that a failure loses nothing.
+Verdict Planner::use_new(const Seen* best, const std::optional<HostId>& to, Verdict out,
+                         bool starts) const {
+  if (const auto no = why_not_new(best, to)) return *no;
+  const Step step{starts ? Action::create : Action::define, *to, best ? best->host : HostId{}};
+  const bool first = !starts && !find_on(all_, to);
+  if (first) out.steps.push_back(step);
+  out = undefine_all_but(nullptr, std::move(out));
+  if (!first && !out.refused) out.steps.push_back(step);
+  return out;
+}
+
+}  // namespace recover

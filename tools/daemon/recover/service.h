@@ -1,0 +1,45 @@
+// The controller's side of `nemuri recover`. The command asks a question, polls until the plan is
+// there, confirms it, and polls until it is carried out.
+#pragma once
+
+#include "tools/daemon/recover/executor.h"
+#include "tools/daemon/recover/keeper.h"
+
+namespace recover {
+
+class Service {
+ public:
+  /// `folder`: for the definitions of the VMs.
+  Service(reactor::Scheduler& loop, actors::Controller& controller, actors::Ports ports,
+          std::string folder);
+  Service(Service&&) = delete;  // its parts refer to each other
+
+  /// `wall`: the time since 1970.
+  void tick(reactor::Duration wall);
+  void note(const actors::Change& change) { executor_.note(change); }
+  /// Takes and returns a line of JSON. None: the request is not for `nemuri recover`.
+  std::optional<std::string> answer(const std::string& text);
+  /// The VMs that ran on a dead host, and that no host has since. As `shut_off` in the status.
+  actors::Json unrecovered() const;
+
+ private:
+  struct Request;
+  struct Job {
+    Question question;
+    std::optional<Findings> findings{};
+    std::optional<Progress> progress{};
+  };
+
+  reactor::Result<actors::Json> answer(const Request& request);
+  reactor::Result<actors::Json> begin(const Request& request);
+
+  Definitions definitions_;
+  Tools tools_;
+  Keeper keeper_{tools_.ports.hypervisor, definitions_};
+  Surveyor surveyor_{tools_};
+  Executor executor_{tools_, surveyor_};
+  std::map<std::int64_t, Job> jobs_;
+  std::int64_t last_job_ = 0;
+};
+
+}  // namespace recover

@@ -1,0 +1,128 @@
+#include "tools/daemon/recover/survey.h"
+
+#include <algorithm>
+
+#include "actors/base/text.h"
+#include "actors/policy/filters.h"
+
+namespace recover {
+
+using actors::ports::DomainStatus;
+using reactor::Errc;
+using reactor::Error;
+
+namespace {
+
+// A deleted VM counts only if no other VM has its name.
+std::set<VmId> vms_called(const Tools& tools, const std::string& name) {
+  const auto uuid = VmId::parse(name);
+  std::set<VmId> found, deleted;
+  for (const auto& [id, vm] : tools.pool().inventory.all()) {
+    const auto has_name = [&](const auto& copy) { return copy.second.name == name; };
+    const bool saved = vm.operation && vm.operation->saved.name == name;
+    if (uuid ? id == *uuid : saved || std::ranges::any_of(vm.copies, has_name)) found.insert(id);
+  }
+  for (const auto& [id, kept] : tools.definitions.all())
+    if (uuid ? id == *uuid : kept.name == name) (kept.gone_at ? deleted : found).insert(id);
+  return found.empty() ? deleted : found;
+}
+
+std::set<VmId> vms_of(const Tools& tools, const HostId& host, Life life) {
+  const actors::Pool& pool = tools.pool();
+  std::set<VmId> out = pool.hosts.at(host).copies->all;
+  if (life != Life::dead) return out;
+  for (const auto& [id, kept] : tools.definitions.all())
+    if (kept.host == host && !kept.gone_at) out.insert(id);
+  for (const auto& [id, vm] : pool.inventory.all())
+    if (vm.operation && vm.operation->ends().has(host) && !is_over(vm.operation->saved.stage))
+      out.insert(id);
+  return out;
+}
+
+}  // namespace
+
+reactor::Result<Question> question_about(const Tools& tools, const std::string& name,
+                                         const Wishes& wishes) {
+  const actors::Pool& pool = tools.pool();
+  const auto no = [](std::string why) { return Error{Errc::refused, std::move(why)}; };
+  if (wishes.on && (!pool.hosts.contains(*wishes.on) || !wait_for(pool.hosts.at(*wishes.on))))
+    return no(actors::as_name(wishes.on->text) + " is not in the pool, or cannot take VMs now");
+  if (pool.hosts.contains(HostId{name})) {
+    if (!wishes.keep && !wishes.on && !wishes.give_up) return Question{HostId{name}, {}, wishes};
+    return no(name + " is a host, but --keep, --on and --give-up are for one VM");
+  }
+  const std::set<VmId> vms = vms_called(tools, name);
+  if (vms.size() == 1) return Question{{}, *vms.begin(), wishes};
+  if (vms.empty()) return no("no host or VM is called " + actors::in_quotes(name));
+  return no("several VMs are called " + actors::in_quotes(name) + "; give a UUID, such as " +
+            vms.begin()->text());
+}
+
+void Surveyor::look(Question question, Done done) {
+  const At look = looks_.insert(looks_.end(), {std::move(question), std::move(done)});
+  const auto& host = look->findings.host = look->question.host;
+  if (!host) return tools_.loop.post([this, look] { begin(look); });
+  tools_.ports.wake.read(*host, [this, look](const auto& read) {
+    const auto power = read.ok() ? std::optional{read.value()} : std::nullopt;
+    const HostPicture picture = picture_of(tools_, *look->question.host, power);
+    Findings& out = look->findings;
+    out.life = judge(picture, look->question.wishes);
+    out.declares_dead = out.life.life == Life::dead && !picture.known_dead;
+    out.life.life == Life::dead || out.life.life == Life::answers ? begin(look) : finish(look);
+  });
+}
+
+void Surveyor::begin(At look) {
+  const Question& question = look->question;
+  Findings& out = look->findings;
+  for (const VmId& vm :
+       question.host ? vms_of(tools_, *question.host, out.life.life) : std::set{question.vm}) {
+    for (const auto& [id, host] : tools_.pool().hosts)
+      look->left.emplace_back(out.cases.size(), id);
+    out.cases.push_back({vm});
+  }
+  std::ranges::reverse(look->left);
+  ask_next(look);
+}
+
+// One call at a time, so that a host with many VMs does not fill the queue of libvirt's driver.
+void Surveyor::ask_next(At look) {
+  while (!look->left.empty() && !tools_.pool().connected(look->left.back().second))
+    look->left.pop_back();
+  if (look->left.empty()) return finish(look);
+  Case& one = look->findings.cases[look->left.back().first];
+  const HostId host = look->left.back().second;
+  look->left.pop_back();
+  tools_.ports.hypervisor.look_up(host, one.vm, [this, look, &one, host](const auto& status) {
+    if (status.ok()) return take(look, one, host, status.value());
+    one.picture.silent = host;
+    ask_next(look);
+  });
+}
+
+// Calls about the target of a broken migration can hang (libvirt.md §3), so it is not described.
+void Surveyor::take(At look, Case& one, const HostId& host, const DomainStatus& status) {
+  if (status.state == DomainState::absent) return ask_next(look);
+  const bool migrates = status.job == actors::ports::Job::migration;
+  one.picture.copies.push_back({host, status.state, status.domain_id, migrates});
+  one.picture.copies.back().saved = status.has_memory == true;
+  if (migrates && !actors::has_switched(status.state)) return ask_next(look);
+  tools_.ports.hypervisor.describe(host, one.vm, [this, look, &one, host](const auto& read) {
+    if (auto known = read.ok() ? definition_of(one.vm, host, read.value()) : std::nullopt) {
+      Seen& copy = one.picture.copies.back();
+      copy.persistent = read.value().persistent;
+      copy.has_snapshots = std::ssize(read.value().snapshots) > (known->autostart ? 1 : 0);
+      one.definitions[host] = *std::move(known);
+    }
+    ask_next(look);
+  });
+}
+
+void Surveyor::finish(At look) {
+  Look ended = std::move(*look);
+  looks_.erase(look);
+  judge_all(tools_, ended.question, ended.findings);
+  ended.done(std::move(ended.findings));
+}
+
+}  // namespace recover

@@ -1,0 +1,74 @@
+// Copies and steps, in words for the operator.
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tools/daemon/recover/judge.h"
+
+namespace recover {
+
+namespace {
+
+const char* state_in_words(const Seen& copy) {
+  using enum DomainState;
+  switch (copy.state) {
+    case running:
+    case running_canceled:
+    case running_migrated: return "complete, runs";
+    case paused: return "complete, paused";
+    case running_postcopy: return "incomplete, target of a migration";
+    case running_postcopy_failed: return "incomplete, target of a broken migration";
+    case paused_postcopy: return "incomplete, source of a migration";
+    case paused_postcopy_failed: return "incomplete, source of a broken migration";
+    case paused_migrating: return "paused for a migration or a start";
+    case shutting_down: return "shuts down";
+    case absent:
+    case shut_off: break;
+  }
+  return copy.old ? "shut off, outdated definition" : "shut off";
+}
+
+const Seen* copy_on(const Picture& vm, const HostId& host) {
+  const auto found = std::ranges::find(vm.copies, host, &Seen::host);
+  return found == vm.copies.end() ? nullptr : &*found;
+}
+
+// The operator must see the disks, because a host may have lied about them.
+std::string with_definition(const Step& step, const Picture& vm) {
+  const Seen* copy = copy_on(vm, step.from);
+  const Summary definition = (copy ? copy->definition : vm.kept).value_or(Summary{});
+  const HostId& from = copy ? copy->host : vm.kept_from;
+  const bool warns = !definition.tie.empty() && from != step.host;
+  return fmt::format("as {} last defined it (disks: {}){}", from.text, definition.disks,
+                     warns ? "; note that it " + definition.tie : "");
+}
+
+std::string undefine_in_words(const Step& step, const Picture& vm) {
+  const Seen* copy = copy_on(vm, step.host);
+  return fmt::format("remove its definition{} on {}{}", copy->saved ? " and saved memory" : "",
+                     step.host.text, is_part(copy->state) ? ", if there is one" : "");
+}
+
+}  // namespace
+
+std::string to_text(const Seen& copy) {
+  return fmt::format("{}{}{}", state_in_words(copy), copy.saved ? ", saved memory" : "",
+                     copy.definition ? " (disks: " + copy.definition->disks + ")" : "");
+}
+
+std::string to_text(const Step& step, const Picture& vm) {
+  const std::string& host = step.host.text;
+  switch (step.action) {
+    case Action::resume: return "resume the migration from " + step.from.text + " to " + host;
+    case Action::destroy: return "destroy the incomplete copy on " + host;
+    case Action::discard: return "destroy the copy on " + host + ", with its memory";
+    case Action::undefine: return undefine_in_words(step, vm);
+    case Action::persist: return "give it a permanent definition on " + host;
+    case Action::define: return "define it on " + host + " " + with_definition(step, vm);
+    case Action::create: return "boot it on " + host + " " + with_definition(step, vm);
+    case Action::start: break;
+  }
+  return "boot it on " + host;
+}
+
+}  // namespace recover

@@ -1,0 +1,72 @@
+// The controller that leads: connects its parts, handles signals, and shuts down. Decides nothing.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "actors/controller/controller.h"
+#include "actors/ports/relay.h"
+#include "drivers/config/config.h"
+#include "drivers/redis/redis_store.h"
+#include "reactor/loop.h"
+#include "tools/daemon/enrolment.h"
+#include "tools/daemon/live_page.h"
+#include "tools/daemon/node.h"
+#include "tools/daemon/pool_hosts.h"
+#include "tools/daemon/recover/service.h"
+#include "tools/daemon/requests.h"
+#include "tools/daemon/run.h"
+
+namespace tools::daemon {
+
+class Running final : public NodeRole {
+ public:
+  /// Events of `hosts` arrive through `relay`.
+  Running(reactor::Loop& loop, RunOptions options, Node& node, PoolHosts& hosts,
+          actors::ports::Relay& relay);
+  ~Running() override;
+  Running(const Running&) = delete;
+  Running& operator=(const Running&) = delete;
+
+  /// Opens the live page and both sockets. Errors: refused (a socket cannot be opened).
+  reactor::Result<reactor::Unit> open();
+  std::string answer(const std::string& request, bool may_act) override;
+  void confirm(std::string answer, std::function<void(const std::string&)> send) override;
+  void reload() override;
+  /// Starts no new migrations, and waits up to a minute for the running ones, unless a standby can
+  /// continue them. A second call stops at once, and libvirt continues the migrations.
+  void wind_down() override;
+
+ private:
+  actors::ControllerSetup setup();
+  void publish(const std::string& line);
+  Peers::Hosts hosts_to_keep_off() const;
+  void watch_standby();
+  void step_down();
+  void take(drivers::config::Loaded config);
+  void keep_settings(const std::string& why);
+  void pass_settings(const std::string& difference);
+  void leave_when_done();
+  void leave();
+
+  reactor::Loop& loop_;
+  RunOptions options_;
+  Node& node_;
+  drivers::config::Loaded& config_;  ///< the node's
+  PoolHosts& hosts_;
+  actors::ports::Relay& relay_;
+  drivers::redis::RedisStore stream_;
+  actors::Controller controller_;
+  recover::Service recover_;
+  EnergyRecorder energy_;
+  DryRun dry_run_;
+  LivePage page_;
+  Requests requests_;
+  std::optional<Enrolment> enrolment_;          ///< none: no host can join
+  std::optional<reactor::Instant> leaving_at_;  ///< deadline of the shutdown, once it was requested
+  reactor::Instant standby_watched_at_{};
+  std::string standby_lacks_;  ///< as the controller was last told
+  bool hands_over_ = false, left_ = false;
+};
+
+}  // namespace tools::daemon

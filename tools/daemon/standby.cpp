@@ -1,0 +1,99 @@
+#include "tools/daemon/standby.h"
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "actors/base/json.h"
+#include "drivers/os/log.h"
+#include "drivers/os/service.h"
+
+namespace tools::daemon {
+
+using actors::Json;
+
+reactor::Result<bool> Standby::wait(reactor::Loop& loop, Node& node,
+                                    const std::string& config_file) {
+  Standby standby{loop, node, config_file};
+  node.set_role(&standby);
+  node.peers().watch([&standby] { standby.look(); });
+  while (!standby.outcome_)
+    loop.run();
+  node.peers().watch({});
+  node.set_role(nullptr);
+  return *standby.outcome_;
+}
+
+// If our own Redis has a fault, no other controller can lead, and a blind leader shows more.
+void Standby::look() {
+  Peers& peers = node_.peers();
+  const bool blind = !peers.fault().empty();
+  if (peers.take_new_hosts()) reload();
+  if (peers.may_lead() || (blind && node_.parts().own_redis != nullptr)) return end(true);
+  if (!blind && peers.other_leader().empty()) return;
+  const std::string before = std::exchange(state_, blind ? "blind" : "standby");
+  if (before.empty()) open();
+  if (before != state_) node_.say(before.empty() ? "blind" : before, state_, why());
+}
+
+void Standby::open() {
+  if (const auto opened = node_.open(); !opened.ok()) return end(opened.error());
+  const std::string listen = node_.web_address();
+  if (listen.empty()) return;
+  web_.emplace(loop_, listen, "", [this](const std::string& path) { return page(path); });
+  if (const auto opened = web_->open(); !opened.ok())
+    drivers::log::error("cannot open the live page: {}", opened.error().detail);
+}
+
+void Standby::end(reactor::Result<bool> outcome) {
+  if (!outcome_) outcome_ = std::move(outcome);
+  loop_.stop();
+}
+
+// A standby has no state to lose, so it simply starts again.
+void Standby::reload() {
+  const auto read = drivers::config::load(config_file_);
+  const auto* faults = std::get_if<drivers::config::Faults>(&read);
+  if (faults == nullptr) drivers::os::start_again();
+  static_cast<void>(node_.admit_hosts(drivers::redis::Missing::skip));  // a host may be removed
+  drivers::log::error("{} has faults, so nemuri keeps the old settings and hosts; {}", config_file_,
+                      to_text(*faults, config_file_, "; "));
+}
+
+actors::Reason Standby::why() const {
+  const Peers& peers = node_.peers();
+  if (!peers.fault().empty())
+    return {.code = actors::ReasonCode::blind_pool, .detail = peers.fault()};
+  const std::string leader = peers.other_leader();
+  return {.code = actors::ReasonCode::standing_by, .about = leader.empty() ? "nobody" : leader};
+}
+
+// Even `status` is refused. Otherwise a script could take the empty lists for the pool.
+std::string Standby::answer(const std::string& request, bool /*may_act*/) {
+  const Peers& peers = node_.peers();
+  if (actors::parse_json(request).value("op", "") == "controllers") {
+    Json out{{"type", "controllers"},
+             {"pool", node_.config().settings.pool},
+             {"state", state_},
+             {"why", to_text(why())}};
+    out.update(peers.view());
+    return actors::print_json(out);
+  }
+  const std::string leader = peers.other_leader();
+  const std::string error =
+      !leader.empty() ? "this controller is a standby; type the command on the leader, " + leader
+                      : "this controller does not lead yet; " + to_text(why());
+  return actors::print_json(Json{{"type", "error"}, {"error", error}});
+}
+
+void Standby::confirm(std::string answer, std::function<void(const std::string&)> send) {
+  loop_.post([answer = std::move(answer), send = std::move(send)] { send(answer); });
+}
+
+std::optional<drivers::web::Page> Standby::page(const std::string& path) const {
+  if (path == "/metrics")
+    return drivers::web::Page{"text/plain; version=0.0.4; charset=utf-8", node_.peers().metrics()};
+  if (path != "/") return std::nullopt;
+  return drivers::web::Page{"text/plain; charset=utf-8", state_ + ": " + to_text(why()) + "\n"};
+}
+
+}  // namespace tools::daemon

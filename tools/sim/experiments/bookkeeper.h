@@ -1,0 +1,41 @@
+// Sums up a run while it lasts: energy by cause, migrations, lost CPU.
+#pragma once
+
+#include <deque>
+
+#include "tools/sim/experiments/books.h"
+
+namespace experiments {
+
+namespace sim = drivers::sim;
+
+class Bookkeeper final : public Audience {
+ public:
+  void second_over(const Second& second) override;
+  void migration_over(const sim::MigrationRecord& migration) override;
+
+  /// The sums of all seconds so far. The caller sets seed, policy and kind.
+  RunSummary summary() const;
+
+ private:
+  struct Cycles {
+    sim::HostPower power;                    ///< in the last second
+    bool unused = false;                     ///< the host has woken, and has had no VM since
+    std::deque<reactor::Duration> sleeps{};  ///< in the last day
+  };
+
+  void count_cycles(Cycles& cycles, const HostSecond& host, reactor::Duration at);
+  void open(const Second& first);
+  void book(actors::Account& account, const HostSecond& host, sim::HostPower before,
+            sim::Instant t);
+
+  std::vector<actors::Account> hosts_, switches_;  ///< in the order of the scenario
+  std::vector<Cycles> cycles_;
+  std::int64_t wakes_ = 0, useless_wakes_ = 0, most_cycles_ = 0;
+  std::int64_t seconds_ = 0, hosts_on_ = 0, lost_ns_ = 0, completed_ = 0;
+  std::vector<reactor::Duration> downtimes_;
+  sim::Sla sla_;                ///< the sums up to the latest second
+  std::int64_t missed_ns_ = 0;  ///< CPU time that VMs missed during the downtime of migrations
+};
+
+}  // namespace experiments

@@ -1,0 +1,248 @@
+// Creates a random pool with its load. Pauses and time limits are shorter than in production, so
+// that the pool can settle within the last two minutes.
+#include <algorithm>
+#include <utility>
+
+#include "reactor/random.h"
+#include "tools/sim/experiments/chaos.h"
+#include "tools/sim/experiments/chaos_faults.h"
+
+namespace experiments {
+
+using namespace drivers::sim;
+
+using actors::Role;
+using actors::SuspendCheck;
+using actors::ports::MigrationMode;
+using reactor::Random;
+
+namespace {
+
+constexpr Duration kLength{300'000}, kCalm{180'000};  // kCalm: from then on, there are no faults
+constexpr std::int64_t kKibPerMib = 1'024, kMibPerGib = 1'024;
+constexpr std::int64_t kMegabyte = 1'000'000;
+constexpr Ucores kPercent = 10'000;
+constexpr std::int64_t kLeastBytes = 100 * kMegabyte;  // bandwidth of the slowest link
+constexpr std::int64_t kMostDirty = kLeastBytes / 8;   // low enough for every precopy to end
+
+// Some pools test that hosts wake (power.wake_test.mode), and some have a reserve of awake hosts.
+void draw_power(Random& random, actors::PowerSettings& out) {
+  if (random.chance(250)) out.wake_test = actors::WakeTestMode::required;
+  out.wake_test_sleep = ms(random, 1'000, 3'000);
+  out.reserve = random.chance(800) ? 0 : random.between(1, 2);
+  if (random.chance(50)) out.reserve.reset();
+  out.min_awake = random.chance(800) ? Duration{0} : ms(random, 0, 5'000);
+  out.rotate = random.chance(300);
+  out.manual_grace = Duration{5'000};
+  out.failover_hosts = random.chance(50) ? 1 : 0;
+}
+
+actors::Settings settings(Random random) {
+  actors::Settings out = default_settings();
+  out.window = ms(random, 5, 10) * 1'000;
+  out.hold_default = ms(random, 5'000, 15'000);
+  out.hold_warehouse = ms(random, 5'000, 15'000);
+  out.tickets = random.between(1, 2);
+  out.max_outgoing = random.between(1, 2);
+  out.ticket_timeout = ms(random, 10'000, 20'000);
+  out.snapshot_every = ms(random, 30'000, 120'000);
+  const std::int64_t way = random.between(0, 9);
+  out.migration.mode = way < 6   ? MigrationMode::postcopy
+                       : way < 7 ? MigrationMode::precopy
+                       : way < 8 ? MigrationMode::precopy_then_postcopy
+                                 : MigrationMode::postcopy_after_precopy;
+  out.migration.precopy_timeout_per_gib = ms(random, 5'000, 15'000);
+  out.migration.status_timeout = ms(random, 5'000, 20'000);
+  out.migration.resume_timeout = Duration{20'000};
+  out.migration.resume_wait = ms(random, 500, 2'000);
+  out.migration.resume_tries = 100;  // enough until the faults are over
+  out.migration.half_open_timeout = ms(random, 5'000, 15'000);
+  out.migration.cool_down = ms(random, 2'000, 5'000);
+  out.migration.quarantine = out.migration.max_cool_down = Duration{10'000};
+  out.power.idle_before_sleep = random.chance(500) ? Duration{0} : ms(random, 0, 10'000);
+  out.power.suspend_timeout = ms(random, 12'000, 20'000);
+  out.power.wake_method_timeout = ms(random, 4'000, 15'000);
+  out.power.wake_timeout = ms(random, 20'000, 25'000);  // a missed request, and the slowest resume
+  out.power.min_backoff = ms(random, 2'000, 5'000);
+  out.power.max_backoff = Duration{10'000};
+  out.migration.on_lost = random.chance(500) ? actors::OnLost::restart : actors::OnLost::leave;
+  draw_power(random, out.power);
+  out.hold_manual = out.power.manual_grace;
+  if (!random.chance(700)) out.policy = "paper2011";
+  if (random.chance(200)) out.memory_overcommit_pct = 150;
+  if (random.chance(250)) out.migration.max_parallel = random.between(1, 2);
+  return out;
+}
+
+// Returns a random rule for up to three VMs.
+actors::VmRule draw_rule(Random& random) {
+  actors::VmRule rule{};
+  for (int i = 0; i < 3; ++i)
+    rule.vms.push_back("vm" + std::to_string(random.between(0, 7)));
+  const std::int64_t kind = random.between(0, 3);
+  if (kind == 0) rule.at_most = random.between(1, 2);
+  if (kind == 1) rule.together = true;
+  if (kind == 2) rule.hosts = {"*" + std::to_string(random.between(0, 5))};
+  if (kind == 3) rule.postcopy = false;
+  return rule;
+}
+
+// The rules may contradict each other.
+std::vector<actors::VmRule> rules(Random random) {
+  std::vector<actors::VmRule> out;
+  while (out.size() < 3 && random.chance(out.empty() ? 200 : 500))
+    out.push_back(draw_rule(random));
+  return out;
+}
+
+LinkModel link(Random random) {
+  return {.bytes_s = random.between(kLeastBytes, 12 * kLeastBytes),
+          .usable_pct = random.between(50, 100),
+          .setup = ms(random, 200, 1'500),
+          .downtime = ms(random, 50, 500),
+          .downtime_limit = Duration{300}};
+}
+
+HostModel host(Random random, std::int64_t place, bool warehouse) {
+  HostModel out;
+  out.plan.name.text = (warehouse ? "wh" : "srv") + std::to_string(place);
+  out.plan.role = warehouse ? Role::warehouse : Role::server;
+  out.plan.may_sleep = random.chance(900);
+  out.plan.verify = random.chance(500) ? SuspendCheck::command : SuspendCheck::none;
+  out.cores = warehouse ? random.between(1, 4) : random.between(2, 4);
+  out.capacity.count = out.cores * 1'000;
+  out.memory.count =
+      random.between(warehouse ? 8 : 4, warehouse ? 32 : 8) * kMibPerGib * kKibPerMib;
+  out.overhead = random.between(0, 5) * kPercent;
+  out.asleep = !warehouse && random.chance(300);
+  out.suspend_takes = ms(random, 1'000, 8'000);
+  out.resume_takes = ms(random, 1'000, 8'000);
+  return out;
+}
+
+std::vector<HostModel> hosts(const Random& random) {
+  Random of_pool = random.branch(0);
+  const std::int64_t count = of_pool.between(6, 20);
+  const std::int64_t warehouses = of_pool.between(1, std::max(count / 4, std::int64_t{1}));
+  std::vector<HostModel> out;
+  out.reserve(static_cast<std::size_t>(count));
+  for (std::int64_t i = 0; i < count; ++i)
+    out.push_back(host(random.branch(static_cast<std::uint64_t>(i) + 1), i, i < warehouses));
+  return out;
+}
+
+// Returns 3 to 5 equal hosts. They are warehouse nodes, so each awake one begins with 1 to 6 VMs.
+std::vector<HostModel> equal_hosts(Random random) {
+  std::vector<HostModel> out(static_cast<std::size_t>(random.between(3, 5)),
+                             host(random.branch(1), 0, true));
+  for (std::size_t i = 0; i < out.size(); ++i) {
+    out[i].plan.name.text = "h" + std::to_string(i);
+    out[i].plan.may_sleep = random.chance(900);
+    out[i].asleep = i > 0 && random.chance(500);
+  }
+  return out;
+}
+
+// Turns most hosts into servers without S3. They boot faster than real ones, so that a seed has
+// several cycles. Some shutdowns hang, and people switch hosts off.
+void use_servers(Random random, bool with_faults, Scenario& out) {
+  if (random.chance(500)) out.settings.power.max_cycles = random.between(0, 2);
+  for (HostModel& host : out.hosts) {
+    if (random.chance(200)) continue;
+    host.s3 = false;
+    host.plan.wake_methods = {"wol"};
+    host.alarm = random.chance(500);
+    host.plan.verify = SuspendCheck::none;
+    host.plan.reads_power = random.chance(750);
+    host.suspend_takes = ms(random, 2'000, 15'000);
+    host.resume_takes = ms(random, 5'000, 45'000);
+    const Duration at = ms(random, 0, kCalm.count() - 1'000);
+    const auto kind = random.chance(500) ? FaultKind::shutdown_hangs : FaultKind::switched_off;
+    if (random.chance(200) && with_faults)
+      out.faults.push_back(
+          {kind, host.plan.name, at, std::min(at + ms(random, 1'000, 90'000), kCalm)});
+  }
+}
+
+// An autostart would also start a VM that its owner has stopped, so these VMs have no flag.
+void mark_for_autostart(Scenario& out) {
+  std::erase_if(out.faults, [](const Fault& one) { return one.kind == FaultKind::guest_off; });
+  for (std::size_t vm = 0; vm < out.vms.size(); ++vm)
+    out.vms[vm].autostart = std::ranges::all_of(out.deeds, [&](const ManualAction& deed) {
+      return deed.vm != vm || deed.kind == ManualActionKind::migrate ||
+             deed.kind == ManualActionKind::migrate_bare;
+    });
+}
+
+// All hosts and the controller lose power, and return one by one.
+void cut_power(Random random, Scenario& out) {
+  const Duration at = ms(random, 10'000, 120'000);
+  out.faults.push_back({FaultKind::controller_killed, {}, at, at + ms(random, 10'000, 60'000)});
+  std::erase_if(out.faults, [&](const Fault& one) {
+    return one.kind == FaultKind::controller_killed && one.at != at;
+  });
+  for (const HostModel& host : out.hosts)
+    out.faults.push_back(
+        {FaultKind::host_crash, host.plan.name, at, at + ms(random, 10'000, 60'000)});
+}
+
+std::vector<LoadStep> load(Random random, std::int64_t vcpus) {
+  std::vector<LoadStep> out;
+  for (Duration at{0}; at < kCalm; at += random.waiting(Duration{40'000}) + Duration{1}) {
+    const std::int64_t pct = random.chance(350) ? random.between(50, 100) : random.between(0, 10);
+    out.push_back({at, pct * vcpus * kPercent});
+  }
+  return out;
+}
+
+VmModel vm(Random random, std::int64_t place, const actors::HostId& on) {
+  const std::int64_t vcpus = random.between(1, 2);
+  return {.name = "vm" + std::to_string(place),
+          .on = on,
+          .vcpus = vcpus,
+          .memory = {random.between(256, 2'048) * kKibPerMib},
+          .dirty_bytes = random.between(0, kMostDirty),
+          .load = load(random.branch(0), vcpus),
+          .has_snapshot = place % 3 == 1};
+}
+
+// Most VMs begin on warehouse nodes. Some have a server node to themselves.
+std::vector<VmModel> vms(const Random& random, const std::vector<HostModel>& hosts) {
+  std::vector<VmModel> out;
+  for (const HostModel& host : hosts) {
+    Random here = random.branch(out.size());
+    const std::int64_t most = host.plan.role == Role::warehouse ? here.between(1, 6) : 1;
+    if (host.asleep || (host.plan.role == Role::server && here.chance(700))) continue;
+    for (std::int64_t i = 0; i < most; ++i) {
+      const auto place = static_cast<std::int64_t>(out.size());
+      out.push_back(vm(here.branch(static_cast<std::uint64_t>(i)), place, host.plan.name));
+    }
+  }
+  return out;
+}
+
+}  // namespace
+
+Scenario chaos_scenario(ChaosSeed seed) {
+  const Random random{static_cast<std::uint64_t>(seed.seed)};
+  Scenario out;
+  out.name = "chaos";
+  out.seed = seed.seed;
+  out.length = kLength;
+  out.settings = settings(random.branch(1));
+  out.settings.rules = rules(random.branch(7));
+  out.link = link(random.branch(2));
+  const bool equal = out.settings.policy == "pack" && random.branch(8).chance(700);
+  out.hosts = equal ? equal_hosts(random.branch(3)) : hosts(random.branch(3));
+  out.vms = vms(random.branch(4), out.hosts);
+  out.faults = draw_faults(random.branch(5), seed.rate, out, kCalm);
+  out.deeds = draw_deeds(random.branch(6), seed.rate / 4, out, kCalm);
+  if (seed.seed % 4 == 3) use_servers(random.branch(9), seed.rate > 0, out);
+  if (seed.seed % 8 == 7) mark_for_autostart(out);
+  if (seed.seed % 16 == 15 && seed.rate > 0) cut_power(random.branch(10), out);
+  for (const HostModel& host : out.hosts)
+    out.settings.hosts.push_back(host.plan);
+  return out;
+}
+
+}  // namespace experiments

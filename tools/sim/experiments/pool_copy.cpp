@@ -1,0 +1,176 @@
+#include "tools/sim/experiments/pool_copy.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "actors/base/json_text.h"
+#include "actors/pool/doubt.h"
+
+namespace experiments {
+
+namespace {
+
+// The simulator needs sizes above 0 and must not overflow, whatever a host reports.
+constexpr std::int64_t kMostCores = 10'000, kMostKib = 1LL << 36, kLeastKib = 1'024;
+// A dry run measures no migration. We assume a network of 1 Gbit/s.
+constexpr std::int64_t kBytesPerSecond = 110 << 20;
+
+actors::Kib plausible(std::int64_t kib) {
+  return {std::clamp(kib, kLeastKib, kMostKib)};
+}
+
+std::string shape_of(const actors::Pool& real) {
+  std::string out = actors::json_text(real.settings);
+  for (const actors::Host* host : hosts_to_copy(real)) {
+    const actors::HostActor& actor = host->actor;
+    out += fmt::format("\n{} {} {} {} {} {}", host->name().text, actor.info()->capacity.count,
+                       actor.info()->memory.count, actor.profile().powers_off(), actor.may_sleep(),
+                       actor.in_maintenance());
+  }
+  return out;
+}
+
+// Simulated hosts have no watt meter and no command that confirms a sleep.
+actors::HostConfig config_of(const actors::Host& host) {
+  actors::HostConfig out = host.actor.config();
+  const auto& facts = host.actor.info()->facts;
+  const bool lacks_s3 = facts && facts->can_suspend == false;
+  out.may_sleep = host.actor.may_sleep() && (!lacks_s3 || host.actor.profile().powers_off());
+  out.verify = actors::SuspendCheck::none;
+  return out;
+}
+
+drivers::sim::HostModel host_model(const actors::Pool& real, const actors::Host& host) {
+  const actors::PowerProfile& profile = host.actor.profile();
+  const std::int64_t mcores =
+      std::clamp<std::int64_t>(real.capacity(host).count, 1, kMostCores * 1'000);
+  drivers::sim::HostModel out;
+  out.plan = config_of(host);
+  out.capacity = {mcores};
+  out.cores = (mcores + 999) / 1'000;
+  out.memory = plausible(host.actor.info()->memory.count - real.beyond_reserve(host).count);
+  out.overhead = std::clamp<std::int64_t>(host.load.own().count, 0, mcores / 4) *
+                 drivers::sim::kUcoresPerMcore;
+  out.power = host.watts().model();
+  out.s3 = !profile.powers_off();
+  if (profile.down_takes > actors::Duration{}) out.suspend_takes = profile.down_takes;
+  if (profile.up_takes > actors::Duration{}) out.resume_takes = profile.up_takes;
+  return out;
+}
+
+// The labels of the models say which VMs stay where they are.
+actors::Settings acting(actors::Settings settings) {
+  settings.dry_run = false;
+  settings.cloud.reset();
+  settings.power.wake_test = actors::WakeTestMode::off;
+  settings.managed = settings.excluded = {};
+  settings.hosts = {};
+  return settings;
+}
+
+}  // namespace
+
+std::vector<const actors::Host*> hosts_to_copy(const actors::Pool& real) {
+  std::vector<const actors::Host*> out = real.in_order();
+  std::erase_if(out, [](const actors::Host* host) {
+    return !host->actor.info() || (!is_usable(host->actor.state()) && host->use.residents.empty());
+  });
+  return out;
+}
+
+// A VM that is `unknown` only lacks a full window of samples.
+std::optional<actors::Reason> why_pinned(reactor::Instant now, const actors::Vm& vm) {
+  const actors::VmState state = vm.actor.state();
+  if (state == actors::VmState::unmanaged || state == actors::VmState::stranded)
+    return vm.actor.waits(now).value_or(actors::Reason{actors::ReasonCode::not_ready});
+  if (vm.attachments.console_open) return actors::Reason{actors::ReasonCode::console_open};
+  return std::nullopt;
+}
+
+PoolCopy::PoolCopy(const actors::Pool& real) : shape_(shape_of(real)) {}
+
+bool PoolCopy::is_outdated(const actors::Pool& real) const {
+  return rules_.size() != rules_in_use_ || shape_of(real) != shape_;
+}
+
+drivers::sim::Scenario PoolCopy::scenario(reactor::Instant now, const actors::Pool& real,
+                                          const std::map<actors::VmId, actors::HostId>& places,
+                                          const std::set<actors::HostId>& asleep) {
+  drivers::sim::Scenario out;
+  out.wall = real.history.local_time + now.time_since_epoch();
+  out.settings = acting(real.settings);
+  out.link.bytes_s = kBytesPerSecond;
+  std::map<actors::HostId, std::size_t> hosts;
+  for (const actors::Host* host : hosts_to_copy(real)) {
+    hosts.emplace(host->name(), out.hosts.size());
+    drivers::sim::HostModel& model = out.hosts.emplace_back(host_model(real, *host));
+    const bool really_sleeps = host->actor.state() == actors::HostState::asleep;
+    model.asleep = model.plan.may_sleep && (really_sleeps || asleep.contains(host->name()));
+    out.settings.hosts.push_back(model.plan);
+  }
+  for (const auto& [id, vm] : real.vms) {
+    if (!places.empty() && !places.contains(id)) continue;
+    const auto host = hosts.find(places.empty() ? vm.actor.host() : places.at(id));
+    if (host == hosts.end()) continue;
+    out.vms.emplace_back(model_of(now, real, id)).on = host->first;
+    out.hosts[host->second].asleep = false;
+  }
+  out.settings.rules.insert(out.settings.rules.end(), rules_.begin(), rules_.end());
+  rules_in_use_ = rules_.size();
+  return out;
+}
+
+drivers::sim::VmModel PoolCopy::model_of(reactor::Instant now, const actors::Pool& real,
+                                         const actors::VmId& id) {
+  const actors::Vm& vm = real.vms.at(id);
+  drivers::sim::VmModel out;
+  out.id = id;
+  out.name = vm.name;
+  out.vcpus = std::clamp<std::int64_t>(vm.vcpus, 1, kMostCores);
+  out.memory = plausible(vm.max_memory.count);
+  if (!fills_memory(vm))
+    out.resident_pct = std::clamp<std::int64_t>(
+        plausible(real.memory_to_copy(id).count).count * 100 / out.memory.count, 1, 100);
+  if (vm.requirements) out.labels = vm.requirements->labels;
+  if (why_pinned(now, vm) || why_none_leaves(real, vm.actor.host()))
+    out.labels.emplace_back(actors::ports::kLeaveAlone);
+  else if (auto label = label_for_hosts(real, id))
+    out.labels.push_back(*std::move(label));
+  return out;
+}
+
+// None: every host can run the VM.
+std::optional<std::string> PoolCopy::label_for_hosts(const actors::Pool& real,
+                                                     const actors::VmId& id) {
+  const std::vector<const actors::Host*> all = hosts_to_copy(real);
+  std::vector<std::string> able;
+  for (const actors::Host* host : all)
+    if (host->name() == real.vms.at(id).actor.host() || !real.obstacle(*host, id))
+      able.push_back(host->name().text);
+  if (able.size() == all.size()) return std::nullopt;
+  auto rule = std::ranges::find(rules_, able, &actors::VmRule::hosts);
+  if (rule == rules_.end())
+    rule =
+        rules_.insert(rule, {.vms = {fmt::format("compatible-{}", rules_.size())}, .hosts = able});
+  return rule->vms.front();
+}
+
+// The simulated machines are not the real ones, and nobody works on them.
+actors::ports::Writes PoolCopy::knowledge_of(const actors::Pool& real) {
+  using actors::ports::Table;
+  actors::ports::Writes out;
+  for (const auto& [vm, history] : real.history.vms)
+    out.push_back({Table::histories, vm.text(), actors::json_text(history)});
+  for (const actors::Host* host : hosts_to_copy(real)) {
+    actors::SavedHost saved{host->actor.record()};
+    saved.record.set_machine({});
+    saved.record.use({});
+    if (saved.record.last_power() == actors::LastPower::switched_off)
+      saved.record.set_last_power(actors::LastPower::unknown);
+    out.push_back({Table::hosts, host->name().text, saved.to_text(real.history.local_time)});
+  }
+  return out;
+}
+
+}  // namespace experiments

@@ -1,0 +1,221 @@
+#include "tools/sim/experiments/referee.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace experiments {
+
+using namespace drivers::sim;
+
+using actors::Motive;
+using actors::VmState;
+using actors::ports::DomainAct;
+using actors::ports::DomainEvent;
+using actors::ports::DomainState;
+using actors::ports::MigrateCall;
+
+namespace {
+
+constexpr Duration kEventTakes{20};
+
+/// The host whose ticket the VM needs now. Migrations that this controller did not begin need none.
+std::optional<HostId> ticket_of(const actors::Pool& pool, const VmId& vm) {
+  if (!pool.in_state(VmState::waiting).contains(vm) && !pool.in_state(VmState::moving).contains(vm))
+    return std::nullopt;
+  const actors::VmActor& actor = pool.vms.at(vm).actor;
+  return actor.motive() == Motive::found ? std::nullopt : std::optional{actor.target()};
+}
+
+}  // namespace
+
+Referee::Referee(const reactor::Scheduler& loop, Models& models, const actors::Settings& settings)
+    : loop_(loop), models_(models), settings_(settings) {
+  models.world().add(*this);
+}
+
+void Referee::broke(const std::string& rule, const std::string& who) {
+  const auto ms = loop_.now().time_since_epoch().count();
+  broken_.push_back(fmt::format("{:3}.{:03} {}: {}", ms / 1'000, ms % 1'000, rule, who));
+}
+
+bool Referee::in_use(std::size_t host) const {
+  return !models_.world().hosts()[host].domains.empty() || models_.migrator().involves(host);
+}
+
+// True if the controller may not know that the host is in use: somebody else migrates a VM to it,
+// its libvirt cannot be reached, or all its domains are very new. Then a command to sleep is no
+// error, and the agent refuses it.
+bool Referee::just_begun(std::size_t host) const {
+  const Host& there = models_.world().hosts()[host];
+  return models_.hands().moves_to(host) ||
+         models_.faults().now(FaultKind::link_lost, there.model.plan.name) ||
+         std::ranges::all_of(there.domains, [&](const Domain& domain) {
+           return loop_.now() - domain.since < kEventTakes;
+         });
+}
+
+void Referee::happened(std::size_t host, std::size_t vm, DomainEvent domain_event) {
+  hosts_changed_.insert(host);
+  vms_changed_.insert(vm);
+  if (domain_event == DomainEvent::started && models_.world().vms()[vm].wish == Wish::off)
+    broke("started, though its owner ended it", models_.world().vms()[vm].model.name);
+  if (domain_event == DomainEvent::started) ended_.erase(vm);  // a VM that was started has no hold
+  if (models_.world().vms()[vm].wish == Wish::off) note_stop(host, vm);
+  if (domain_event == DomainEvent::suspended_postcopy) switched_[vm] = loop_.now();
+  if (models_.hands().moves(vm) || !followed_.contains(vm)) return;
+  if (domain_event == DomainEvent::stopped_migrated || domain_event == DomainEvent::stopped_failed)
+    ended_[vm] = loop_.now();
+}
+
+void Referee::note_stop(std::size_t host, std::size_t vm) {
+  stopped_[vm] = loop_.now();
+  const Vm& known = models_.world().vms()[vm];
+  const bool in_migration = models_.migrator().migrating(vm) || known.lost;  // or in a broken one
+  if (known.left.host == host && in_migration && !models_.hypervisor().is_heard(host))
+    unheard_.insert(vm);
+}
+
+// The controller learns that a VM in `unheard_` was stopped when the host's connection is back.
+void Referee::hear_of_stops() {
+  std::erase_if(unheard_, [this](std::size_t vm) {
+    const Vm& known = models_.world().vms()[vm];
+    if (known.wish != Wish::off) return true;
+    stopped_[vm] = loop_.now();
+    return models_.hypervisor().is_heard(*known.left.host);
+  });
+}
+
+// libvirt forgets in a crash that the owner ended a VM. If the controller does not know it either,
+// nobody can tell this VM from one that was lost in the crash. So it may be started again.
+void Referee::forget_end(std::size_t vm) {
+  models_.world().wish(vm, Wish::runs);
+  models_.world().lose(vm);
+}
+
+// A new controller learns of an earlier stop only when it connects to the host.
+void Referee::controller_starts() {
+  ended_.clear();
+  followed_.clear();
+  for (std::size_t vm = 0; vm < models_.world().vms().size(); ++vm) {
+    const Vm& known = models_.world().vms()[vm];
+    if (known.end_forgotten) forget_end(vm);
+    const bool has_remains = known.on.size() == 1 && known.left.host && known.wish == Wish::off &&
+                             is_part(models_.world().domain(known.on.front(), vm)->state);
+    if (has_remains) unheard_.insert(vm);
+  }
+}
+
+void Referee::power_changed(std::size_t host) {
+  hosts_changed_.insert(host);
+  if (models_.world().hosts()[host].power != HostPower::off) return;
+  for (const auto& [vm, at] : stopped_) {
+    const auto& known = models_.world().vms()[vm];
+    const bool unheard = unheard_.contains(vm) || loop_.now() - at < kEventTakes;
+    if (unheard && known.wish == Wish::off && known.left.host == host) forget_end(vm);
+  }
+}
+
+// Rules 2, 3 and 5 of design.md §8.
+void Referee::check_migrate(const MigrateCall& call) {
+  ++migrations_;
+  const std::size_t vm = *models_.world().find(call.vm);
+  const bool others = models_.hands().moves(vm);
+  if (models_.migrator().migrating(vm) && !others) broke("a VM in two migrations", call.vm.text());
+  if (models_.store().gone()) broke("a migration while blind", call.vm.text());
+  const auto ended = ended_.find(vm);
+  const auto hold = std::min(settings_.hold_default, settings_.hold_warehouse);
+  if (ended != ended_.end() && loop_.now() - ended->second < hold)
+    broke("moved within its hold", call.vm.text());
+}
+
+void Referee::check_act(const HostId& host, const VmId& vm, DomainAct act) {
+  const auto& owned = models_.world().vms()[*models_.world().find(vm)];
+  if (act == DomainAct::suspend && owned.wish == Wish::runs)
+    broke("paused, though its owner wants it to run", vm.text());
+  const Domain* there =
+      models_.world().domain(*models_.world().find(host), *models_.world().find(vm));
+  const bool refused = !there || !is_part(there->state);
+  if (act == DomainAct::destroy && !refused && !owned.runs_nowhere())
+    broke("destroyed", vm.text());  // rule 4
+  if (act == DomainAct::abort) check_abort(host, vm);
+}
+
+// The tail has a line for each change of a VM's state.
+void Referee::read(const actors::Change& line) {
+  if (line.kind == actors::ActorKind::vm &&
+      (line.to == name_of(VmState::waiting) || line.to == name_of(VmState::moving)))
+    leaving_.push_back(VmId::parse(line.id).value());
+}
+
+// Reports an abort after the switch to postcopy. The abort is no error if nemuri cannot know of the
+// switch: the source does not answer, or the switch is very recent. libvirt then refuses it.
+void Referee::check_abort(const HostId& source, const VmId& vm) {
+  const auto here = models_.world().find(source);
+  const Domain* domain = models_.world().domain(*here, *models_.world().find(vm));
+  const bool answers = models_.hypervisor().is_heard(*here);
+  const auto switched = switched_.find(*models_.world().find(vm));
+  const bool unheard = switched != switched_.end() && loop_.now() - switched->second < kEventTakes;
+  if (answers && !unheard && domain && domain->state == DomainState::paused_postcopy)
+    broke("abort of a migration that has switched", vm.text());
+}
+
+// Rules 1 and 5 of design.md §8.
+void Referee::check_agent_command(const HostId& host, const actors::ports::AgentCommand& command) {
+  if (command.kind != actors::ports::CommandKind::suspend) return;
+  ++suspends_;
+  const std::size_t here = *models_.world().find(host);
+  if (in_use(here) && !just_begun(here)) broke("told to sleep while in use", host.text);
+  if (models_.store().gone()) broke("told to sleep while blind", host.text);
+}
+
+// Checks rules 1 and 2 of design.md §8 on the simulated world.
+void Referee::check(const actors::Reconciler& reconciler) {
+  for (const VmId& vm : std::exchange(leaving_, {})) {
+    if (reconciler.pool().migration_of(vm)) followed_.insert(*models_.world().find(vm));
+    check_ticket(reconciler.pool(), vm);
+  }
+  for (const std::size_t host : hosts_changed_)
+    check_host(host);
+  for (const std::size_t vm : vms_changed_)
+    check_vm(vm);
+  hear_of_stops();
+  hosts_changed_.clear();
+  vms_changed_.clear();
+}
+
+void Referee::check_ticket(const actors::Pool& pool, const VmId& vm) {
+  const auto host = ticket_of(pool, vm);
+  if (!host) return;
+  std::set<VmId>& holders = tickets_[*host];
+  std::erase_if(holders, [&](const VmId& other) { return ticket_of(pool, other) != host; });
+  holders.insert(vm);
+  if (std::ssize(holders) > pool.hosts.at(*host).terms.admission.tickets)
+    broke("too many tickets out", host->text);
+  const auto limit = settings_.migration.max_parallel;
+  const auto is_ours = [&](const VmId& other) { return ticket_of(pool, other).has_value(); };
+  if (limit && std::ranges::count_if(pool.in_state(VmState::moving), is_ours) > *limit)
+    broke("too many migrations at a time", vm.text());
+}
+
+// A host that is in use must be awake. A crashed host is no violation: its VMs are already gone.
+void Referee::check_host(std::size_t host) {
+  const Host& there = models_.world().hosts()[host];
+  if (there.power == HostPower::awake || there.power == HostPower::off) return;
+  if (in_use(host)) broke("not awake while in use", there.model.plan.name.text);
+}
+
+void Referee::check_vm(std::size_t vm) {
+  const World& world = models_.world();
+  const Vm& known = world.vms()[vm];
+  const auto running = std::ranges::count_if(
+      known.on, [&](std::size_t host) { return executes(world.domain(host, vm)->state); });
+  if (running > 0 && known.wish == Wish::off)
+    broke("runs, though its owner ended it", known.model.name);
+  const bool none_may = known.lost || known.wish != Wish::runs || models_.migrator().migrating(vm);
+  if (running > 1 || (running == 0 && !none_may))
+    broke("runs " + std::to_string(running) + " times", known.model.name);
+}
+
+}  // namespace experiments

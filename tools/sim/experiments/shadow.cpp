@@ -1,0 +1,212 @@
+#include "tools/sim/experiments/shadow.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "actors/energy/books.h"
+#include "tools/sim/experiments/pool_copy.h"
+#include "tools/sim/experiments/saving_limits.h"
+#include "tools/sim/experiments/simulation.h"
+
+namespace experiments {
+
+namespace {
+
+constexpr reactor::Duration kShadowStep{1'000}, kBetweenReviews{10'000};
+constexpr reactor::Duration kLongestWait{60'000};  // for the first reports of a host or a VM
+constexpr reactor::Duration kShadowKnowsHosts{15'000};
+// A new run forgets the VMs that have ended, so the memory of a shadow stays limited.
+constexpr reactor::Duration kLongestRun = std::chrono::days{1};
+constexpr std::size_t kStepsBetweenModels = 60;  // a model costs a preflight for each host
+
+bool is_complete(const actors::Pool& real) {
+  return hosts_to_copy(real).size() == real.in_order().size() &&
+         real.in_state(actors::VmState::unknown).empty();
+}
+
+// On a saturated host, a VM wants more than it gets.
+sim::Ucores wanted_cpu(const actors::Host& host, const actors::VmId& vm, std::int64_t vcpus) {
+  const actors::Mcores wants = host.load.latest(vm) + host.load.demand(vm).lack;
+  return std::clamp<std::int64_t>(wants.count, 0, vcpus * 1'000) * sim::kUcoresPerMcore;
+}
+
+/// Completes "nemuri would". Empty: the line is not worth showing.
+std::string action_of(const actors::Change& line, const actors::Pool& pool) {
+  if (line.kind == actors::ActorKind::host && line.to == "waking") return "wake it";
+  if (line.kind == actors::ActorKind::host && line.to == "suspending")
+    return "put it to sleep by " +
+           std::string{actors::name_of(pool.hosts.at({line.id}).actor.profile().mode)};
+  if (line.kind != actors::ActorKind::vm || line.to != "waiting") return {};
+  const auto vm = pool.vms.find(actors::VmId::parse(line.id).value());
+  if (vm == pool.vms.end() || vm->second.actor.target().text.empty()) return {};
+  return "migrate it from " + line.host + " to " + vm->second.actor.target().text;
+}
+
+}  // namespace
+
+std::vector<Savings::Limit> Savings::main_limits() const {
+  constexpr std::size_t kMost = 10;
+  std::vector<Limit> out;
+  for (const auto& [key, limit] : limits)
+    if (limit.lasted * 20 >= covered) out.push_back(limit);
+  std::ranges::stable_sort(out, std::ranges::greater{}, &Limit::lasted);
+  out.resize(std::min(out.size(), kMost));
+  return out;
+}
+
+/// One simulation. Its hosts and settings are fixed, so a change of them needs a new run.
+struct Shadow::Run {
+  PoolCopy copy;
+  std::optional<Simulation> simulation{};
+  std::map<actors::VmId, std::size_t> vms{};  ///< the index of each VM in the world
+  actors::EnergyBooks books{{}};
+  actors::ports::Joules booked{};
+  reactor::Duration age{};
+
+  const actors::Pool& pool() const { return simulation->reconciler().pool(); }
+  sim::World& world() { return simulation->models().world(); }
+};
+
+Shadow::Shadow(Savings earlier, Tail tail) : savings_(std::move(earlier)), tail_(std::move(tail)) {}
+Shadow::~Shadow() = default;
+
+void Shadow::second(reactor::Instant now, const actors::Pool& real) {
+  if (!run_ && !is_complete(real) && (waited_ += kShadowStep) < kLongestWait) return;
+  if (hosts_to_copy(real).empty()) return;
+  if (!run_ || is_outdated(real)) begin_run(now, real);
+  follow_watts(real);
+  for (const auto& [id, vm] : real.vms)
+    follow_vm(now, real, id);
+  end_vms(real);
+  run_->simulation->run_until(reactor::Instant{run_->age += kShadowStep});
+  book();
+  if (run_->age % kBetweenReviews != reactor::Duration{}) return;
+  note_places();
+  note_limits(now, real);
+}
+
+bool Shadow::is_outdated(const actors::Pool& real) const {
+  return run_->age % kBetweenReviews == reactor::Duration{} &&
+         (run_->age >= kLongestRun || run_->copy.is_outdated(real));
+}
+
+// If a host has joined with its VMs, all VMs begin where they really are.
+void Shadow::begin_run(reactor::Instant now, const actors::Pool& real) {
+  std::set<actors::HostId> known = savings_.asleep;
+  for (const auto& [vm, host] : savings_.places)
+    known.insert(host);
+  const auto has_joined = [&](const auto& vm) {
+    return !savings_.places.contains(vm.first) && !known.contains(vm.second.actor.host());
+  };
+  if (std::ranges::any_of(real.vms, has_joined)) {
+    savings_.places.clear();
+    savings_.asleep.clear();
+  }
+  run_.reset(new Run{PoolCopy{real}});
+  const sim::Scenario scenario = run_->copy.scenario(now, real, savings_.places, savings_.asleep);
+  run_->simulation.emplace(
+      scenario,
+      SimulationOptions{.journal = false, .changed = [this](const auto& line) { read(line); }});
+  run_->simulation->models().store().apply(PoolCopy::knowledge_of(real));
+  for (const sim::VmModel& vm : scenario.vms)
+    run_->vms.emplace(*vm.id, run_->vms.size());
+}
+
+void Shadow::follow_watts(const actors::Pool& real) {
+  for (const auto& [id, copy] : run_->pool().hosts) {
+    const auto host = real.hosts.find(id);
+    if (host == real.hosts.end() || copy.metered == host->second.watts()) continue;
+    run_->books.calibrate(id, host->second.watts().model());
+    run_->simulation->controller().calibrated(id, host->second.watts());
+  }
+}
+
+// A new VM waits until the real pool knows whether it can migrate.
+void Shadow::follow_vm(reactor::Instant now, const actors::Pool& real, const actors::VmId& id) {
+  sim::World& world = run_->world();
+  const actors::VmActor& actor = real.vms.at(id).actor;
+  const auto host = real.hosts.find(actor.host());
+  if (host == real.hosts.end()) return;
+  const bool known =
+      actor.state() != actors::VmState::unknown || now - actor.since() > kLongestWait;
+  if (!run_->vms.contains(id) && !known) return;
+  if (!run_->vms.contains(id))
+    run_->vms.emplace(id, world.add_vm(id, run_->copy.model_of(now, real, id)));
+  const std::size_t vm = run_->vms.at(id);
+  if ((vm + static_cast<std::size_t>(run_->age / kShadowStep)) % kStepsBetweenModels == 0)
+    world.remodel(vm, run_->copy.model_of(now, real, id));
+  world.want(vm, wanted_cpu(host->second, id, world.vms()[vm].model.vcpus));
+  if (known && world.vms()[vm].on.empty()) start_vm(vm, actor.host());
+}
+
+// The VM's real host may sleep in the shadow, or be full. So the VM starts as by `nemuri create`.
+// If that fails, we try again.
+void Shadow::start_vm(std::size_t vm, const actors::HostId& real_host) {
+  const actors::VmId id = run_->world().vms()[vm].id;
+  const sim::VmModel& model = run_->world().vms()[vm].model;
+  const auto starts_it = [&](const auto& host) { return host.second.to_start.contains(id); };
+  if (run_->age < kShadowKnowsHosts || std::ranges::any_of(run_->pool().hosts, starts_it)) return;
+  actors::ClusterView cluster{reactor::Instant{run_->age}, run_->pool()};
+  const bool pinned = std::ranges::count(model.labels, actors::ports::kLeaveAlone) > 0;
+  const actors::HostView* best = pinned ? nullptr : cluster.place(sim::requirements_of(id, model));
+  run_->world().wish(vm, sim::Wish::runs);
+  run_->simulation->controller().create(
+      {id, best ? best->host->name() : real_host, model.name, model.memory},
+      sim::definition_of(id));
+}
+
+// A VM that migrates in the shadow ends when it has arrived.
+void Shadow::end_vms(const actors::Pool& real) {
+  sim::Models& models = run_->simulation->models();
+  for (const auto& [id, vm] : run_->vms) {
+    const std::vector<std::size_t>& on = models.world().vms()[vm].on;
+    if (on.empty() || real.vms.contains(id) || models.migrator().migrating(vm)) continue;
+    models.world().undefine(on.front(), vm);
+    models.hands().end(vm, on.front(), actors::ports::ShutoffReason::shut_down);
+  }
+}
+
+void Shadow::book() {
+  run_->books.book(reactor::Instant{run_->age}, run_->pool());
+  const actors::ports::Joules before = std::exchange(run_->booked, run_->books.sum());
+  savings_.all_awake_j += run_->booked.all_awake - before.all_awake;
+  savings_.used_j += run_->booked.total() - before.total();
+  savings_.covered += kShadowStep;
+}
+
+void Shadow::note_places() {
+  const sim::World& world = run_->world();
+  savings_.places.clear();
+  savings_.asleep.clear();
+  for (const sim::Vm& vm : world.vms())
+    if (!vm.on.empty()) savings_.places[vm.id] = world.hosts()[vm.on.front()].model.plan.name;
+  for (const sim::Host& host : world.hosts())
+    if (host.power == sim::HostPower::asleep) savings_.asleep.insert(host.model.plan.name);
+}
+
+// Forgets the limits that have ended and were rare, so that VMs that come and go do not pile up.
+void Shadow::note_limits(reactor::Instant now, const actors::Pool& real) {
+  const auto present = saving_limits(now, real, run_->pool());
+  for (const auto& [key, text] : present) {
+    savings_.limits[{key}].text = text;
+    savings_.limits[{key}].lasted += kBetweenReviews;
+  }
+  std::erase_if(savings_.limits, [&](const auto& limit) {
+    return !present.contains(limit.first.text) && limit.second.lasted * 1'000 < savings_.covered;
+  });
+}
+
+void Shadow::read(const actors::Change& line) {
+  if (line.from == line.to) return;
+  if (line.kind == actors::ActorKind::migration && line.to == "complete") ++savings_.migrations;
+  if (line.kind == actors::ActorKind::host && line.to == "suspending") ++savings_.sleeps;
+  const std::string action = action_of(line, run_->pool());
+  if (action.empty()) return;
+  actors::Change out = line;
+  out.from = out.to = "simulated";
+  out.reason = {.code = actors::ReasonCode::dry_run_only,
+                .detail = action + ": " + to_text(line.reason)};
+  tail_(out);
+}
+
+}  // namespace experiments

@@ -1,0 +1,78 @@
+// Runs a scenario in virtual time: the real controller works on simulated hosts, and a referee
+// checks it.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "actors/controller/controller.h"
+#include "actors/ports/relay.h"
+#include "reactor/virtual_loop.h"
+#include "tools/sim/experiments/ports_of_one_start.h"
+#include "tools/sim/experiments/recorder.h"
+#include "tools/sim/experiments/referee.h"
+
+namespace experiments {
+
+namespace sim = drivers::sim;
+
+/// Only `policies` can change the outcome of a run.
+struct SimulationOptions {
+  /// Keep the journal and the samples of the last hour in models().stream().
+  bool journal = true;
+  std::function<void(const std::string&)> tail{};  ///< each line of the tail, as JSON
+  Audience* audience = nullptr;                    ///< must outlive the simulation
+  actors::PolicyFactory policies = actors::make_policy;
+  std::function<void(const actors::Change&)> changed{};  ///< each line of the tail
+};
+
+class Simulation final : private actors::ports::HypervisorListener {
+ public:
+  explicit Simulation(const sim::Scenario& scenario, SimulationOptions options = {});
+
+  void run_until(reactor::Instant end);
+
+  /// The controller's reconciler. After the controller was killed: its last state.
+  const actors::Reconciler& reconciler() const { return controller_->reconciler(); }
+  actors::Controller& controller() { return *controller_; }
+  const reactor::Scheduler& loop() const { return loop_; }
+  sim::Models& models() { return models_; }
+  const Referee& referee() const { return referee_; }
+
+ private:
+  /// A controller that a standby has replaced, and that has not heard of it yet.
+  struct OldLeader {
+    std::unique_ptr<PortsOfOneStart> ports;
+    std::unique_ptr<actors::Controller> controller;
+  };
+
+  // Both controllers get the events of libvirt.
+  void connected(const actors::HostId& host, actors::ports::HostDomains status) override;
+  void disconnected(const actors::HostId& host, std::string why) override;
+  void domain_event(actors::ports::EventReport domain_event) override;
+  void stats(actors::ports::MigrationStats stats) override;
+
+  void play_standby();
+  void start_controller();
+  void read(const actors::Change& line);
+  void kill_controller();
+  void tick();
+  void record();
+
+  reactor::VirtualLoop loop_;
+  const actors::Settings settings_;
+  const SimulationOptions options_;
+  sim::Models models_;
+  Referee referee_;
+  actors::ports::Relay relay_;
+  std::unique_ptr<PortsOfOneStart> ports_;
+  std::unique_ptr<actors::Controller> controller_;
+  std::optional<OldLeader> old_;
+  std::int64_t starts_ = 0;
+  bool running_ = false;
+  std::optional<Recorder> recorder_;
+  reactor::Instant next_record_{};
+};
+
+}  // namespace experiments
