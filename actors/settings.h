@@ -23,7 +23,8 @@ constexpr auto names(Role) {
   return std::array{"warehouse"sv, "server"sv};
 }
 
-/// How nemuri checks that a host sleeps, after its agent said goodbye (`suspend.verify`).
+/// How nemuri checks that a host sleeps, after its agent sent the suspend notice
+/// (`suspend.verify`).
 enum class SuspendCheck {
   none,     ///< the host is unreachable for `host.unreachable_after`
   command,  ///< also, power_command prints asleep
@@ -56,7 +57,7 @@ struct HostConfig {
     archive("name", self.name)("role", self.role)("may_sleep", self.may_sleep);
     archive("sleeps_on_duty", self.sleeps_on_duty);
     archive("verify", self.verify)("libvirt_uri", self.libvirt_uri);
-    archive("labels", self.labels)("wake_ways", self.wake_methods);
+    archive("labels", self.labels)("wake_methods", self.wake_methods);
     archive("sleep_mode", self.sleep)("reads_power", self.reads_power)("watts", self.watts);
   }
 };
@@ -92,13 +93,14 @@ struct MigrationSettings {
   static void fields(auto& archive, auto& self) {
     archive("mode", self.mode)("bandwidth_mib_s", self.bandwidth_mib_s);
     archive("postcopy_bandwidth_mib_s", self.postcopy_bandwidth_mib_s);
-    archive("precopy_limit_per_gib_ms", self.precopy_timeout_per_gib);
-    archive("look_again_ms", self.poll_interval)("doubt_limit_ms", self.status_timeout);
+    archive("precopy_timeout_per_gib_ms", self.precopy_timeout_per_gib);
+    archive("poll_interval_ms", self.poll_interval)("status_timeout_ms", self.status_timeout);
     archive("resume_tries", self.resume_tries)("resume_wait_ms", self.resume_wait);
-    archive("resume_limit_ms", self.resume_timeout)("half_open_after_ms", self.half_open_timeout);
+    archive("resume_timeout_ms", self.resume_timeout)("half_open_timeout_ms",
+                                                      self.half_open_timeout);
     archive("on_lost", self.on_lost)("max_parallel", self.max_parallel);
     archive("quarantine_ms", self.quarantine);
-    archive("cool_down_ms", self.cool_down)("cool_down_longest_ms", self.max_cool_down);
+    archive("cool_down_ms", self.cool_down)("max_cool_down_ms", self.max_cool_down);
   }
 };
 
@@ -133,15 +135,16 @@ struct PowerSettings {
   static void fields(auto& archive, auto& self) {
     archive("idle_before_sleep_ms", self.idle_before_sleep)("silent_after_ms",
                                                             self.unreachable_after);
-    archive("suspend_deadline_ms", self.suspend_timeout)("wake_each_ms", self.wake_method_timeout);
-    archive("wake_deadline_ms", self.wake_timeout)("backoff_first_ms", self.min_backoff);
-    archive("backoff_longest_ms", self.max_backoff);
-    archive("awake_least_ms", self.min_awake)("after_hand_ms", self.manual_grace);
-    archive("proof", self.wake_test)("proof_max_age_ms", self.wake_test_max_age);
-    archive("drill_sleep_ms", self.wake_test_sleep)("reserve", self.reserve);
+    archive("suspend_timeout_ms", self.suspend_timeout)("wake_method_timeout_ms",
+                                                        self.wake_method_timeout);
+    archive("wake_timeout_ms", self.wake_timeout)("min_backoff_ms", self.min_backoff);
+    archive("max_backoff_ms", self.max_backoff);
+    archive("min_awake_ms", self.min_awake)("manual_grace_ms", self.manual_grace);
+    archive("wake_test", self.wake_test)("wake_test_max_age_ms", self.wake_test_max_age);
+    archive("wake_test_sleep_ms", self.wake_test_sleep)("reserve", self.reserve);
     archive("reserve_window_ms", self.reserve_window)("rotate", self.rotate);
-    archive("never_sleep", self.never_sleep)("spare", self.failover_hosts);
-    archive("dead_man_ms", self.max_sleep)("max_cycles", self.max_cycles);
+    archive("never_sleep", self.never_sleep)("failover_hosts", self.failover_hosts);
+    archive("max_sleep_ms", self.max_sleep)("max_cycles", self.max_cycles);
   }
 };
 
@@ -155,7 +158,7 @@ struct FlappingSettings {
   std::int64_t max_per_hour = 0;  ///< limit for the whole pool; 0: no limit
   static void fields(auto& archive, auto& self) {
     archive("trips", self.trips)("window_ms", self.window);
-    archive("moves_per_hour", self.max_per_hour);
+    archive("max_per_hour", self.max_per_hour);
   }
 };
 
@@ -174,7 +177,7 @@ struct AlertSettings {
 struct GuardSettings {
   std::int64_t max_unreachable_pct = 50;  ///< of hosts; above it, nothing new starts
   static void fields(auto& archive, auto& self) {
-    archive("silent_share_pct", self.max_unreachable_pct);
+    archive("max_unreachable_pct", self.max_unreachable_pct);
   }
 };
 
@@ -244,17 +247,17 @@ struct Settings {
     archive("pack_overload_now_pct", self.pack_overload_now_pct);
     archive("pack_overload_average_pct", self.pack_overload_average_pct);
     archive("pack_performance", self.pack_performance);
-    archive("distribution_threshold_pct", self.overload_threshold_pct);
-    archive("distribution_min_relief_pct", self.min_relief_pct);
-    archive("distribution_parallel", self.max_outgoing);
+    archive("overload_threshold_pct", self.overload_threshold_pct);
+    archive("min_relief_pct", self.min_relief_pct);
+    archive("max_outgoing", self.max_outgoing);
     archive("vms_per_server_node", self.vms_per_server_node);
-    archive("hold_server_ms", self.hold_default)("hold_warehouse_ms", self.hold_warehouse);
+    archive("hold_default_ms", self.hold_default)("hold_warehouse_ms", self.hold_warehouse);
     archive("return_threshold_pct", self.return_threshold_pct)("hold_manual_ms", self.hold_manual);
     archive("tickets", self.tickets)("admission_max_cpu_pct", self.admission_max_cpu_pct);
     archive("memory_reserve_kib", self.memory_reserve)("vm_overhead_kib", self.vm_overhead);
-    archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_expiry_ms",
+    archive("memory_overcommit_pct", self.memory_overcommit_pct)("ticket_timeout_ms",
                                                                  self.ticket_timeout);
-    archive("start_patience_ms", self.startup_timeout)("libvirt_uri", self.libvirt_uri);
+    archive("startup_timeout_ms", self.startup_timeout)("libvirt_uri", self.libvirt_uri);
     archive("snapshot_every_ms", self.snapshot_every)("dry_run", self.dry_run);
     archive("migration", self.migration)("power", self.power)("guard", self.guard);
     archive("flapping", self.flapping)("alerts", self.alerts);

@@ -54,7 +54,7 @@ PowerActions SuspendMachine::begin(const SuspendAsked& event) {
 // Replaces the current command with the new one. A controller repeats a command if it does not know
 // whether the command arrived, and then expects only answers to the second command.
 PowerActions SuspendMachine::take_over(Instant now, const SuspendAsked& event) {
-  PowerActions actions{refuse(under_way_.command, RefusalKind::stale_order,
+  PowerActions actions{refuse(under_way_.command, RefusalKind::stale_command,
                               "command " + event.command.text + " took its place")};
   if (!reported_down()) {
     actions.emplace_back(begin(event).front());

@@ -18,7 +18,7 @@ class CommandValidator {
  public:
   explicit CommandValidator(BootId boot) : boot_(std::move(boot)) {}
 
-  /// Why to refuse the command (as stale_order). None: it is valid. `age` comes from the
+  /// Why to refuse the command (as stale_command). None: it is valid. `age` comes from the
   /// clock of Redis, because our own clock may be wrong after a sleep.
   std::optional<std::string> check(const ports::AgentCommand& command, reactor::Duration age) {
     if (command.epoch < epoch_)

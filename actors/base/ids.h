@@ -18,7 +18,7 @@ struct Id {
 
 using HostId = Id<struct HostTag>;            ///< host name as in conf.yaml
 using BootId = Id<struct BootTag>;            ///< the kernel's boot_id
-using CommandId = Id<struct CommandTag>;      ///< entry id in the host's orders stream
+using CommandId = Id<struct CommandTag>;      ///< entry id in the host's commands stream
 using MeteredId = Id<struct MeteredTag>;      ///< name of the metered host or switch
 using MigrationId = Id<struct MigrationTag>;  ///< "m17": migration 17 of this controller's run
 using StreamId = Id<struct StreamTag>;        ///< entry id of a Redis stream, "1700000000000-0"

@@ -4,7 +4,7 @@
 // A line of the tail reads "host h2 asleep -> waking: TEXT", so the text continues this line. It
 // says what happened, to what, and what a person can do about it.
 
-// Admission desk.
+// Admission.
 ROW(ticket_granted, "{about} gives it an admission ticket and reserves {0m} and {1k}"),
 ROW(tickets_in_use, "waits for an admission ticket for {about}: {0n} of {1n} in use"),
 ROW(queue_full, "the admission queue of {about} is full: {0n VM} waiting, limit {1n}"),

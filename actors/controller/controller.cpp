@@ -279,7 +279,9 @@ void Controller::carry(const Effect& effect) {
       [&](const effect::Create& it) {
         hypervisor.start(it.host, definitions_[it.vm], ports::Definition::add, reporter(it));
       },
-      [&](const effect::Probe& it) { ports_.orders.give(it.host, it.command, [](const auto&) {}); },
+      [&](const effect::Probe& it) {
+        ports_.commands.give(it.host, it.command, [](const auto&) {});
+      },
       [&](const effect::WakeHost& it) {
         ports_.wake.wake(it.host, static_cast<int>(it.method), reporter(it));
       },
@@ -419,7 +421,7 @@ void Controller::carry_out(const effect::SendCommand& effect) {
     put(input::CommandSent{effect.host, effect.command.kind, value_of(result), detail_of(result),
                            effect.command.vm});
   };
-  ports_.orders.give(effect.host, effect.command, done);
+  ports_.commands.give(effect.host, effect.command, done);
 }
 
 void Controller::carry_out(const effect::SendAlert& effect) {

@@ -17,7 +17,7 @@ namespace actors {
 struct Ports {
   ports::Hypervisor& hypervisor;
   ports::HostWake& wake;
-  ports::AgentCommands& orders;
+  ports::AgentCommands& commands;
   ports::Store& store;
   ports::Cloud* cloud = nullptr;  ///< for Settings::cloud
 

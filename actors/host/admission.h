@@ -18,8 +18,8 @@ struct AdmissionLimits {
   Duration ticket_timeout{};          ///< time to start the migration; runs while the host is awake
   static void fields(auto& archive, auto& self) {
     archive("tickets", self.tickets)("queue_limit", self.queue_limit);
-    archive("most_cpu", self.most.cpu)("most_memory", self.most.memory)("vms", self.vms);
-    archive("ticket_expiry_ms", self.ticket_timeout);
+    archive("max_cpu", self.most.cpu)("max_memory", self.most.memory)("vms", self.vms);
+    archive("ticket_timeout_ms", self.ticket_timeout);
   }
 };
 

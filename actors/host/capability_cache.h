@@ -39,7 +39,7 @@ class CapabilityCache {
   void keep_only(const std::set<CpuId>& cpus);
 
   static void fields(auto& archive, auto& self) {
-    archive("offers", self.last_)("fits", self.fits_)("has_huge_pages", self.has_huge_pages_);
+    archive("capabilities", self.last_)("fits", self.fits_)("has_huge_pages", self.has_huge_pages_);
     archive("open", self.open_)("send_at", self.send_at_)("refresh_at", self.refresh_at_);
     archive("awaited_until", self.awaited_until_);
   }

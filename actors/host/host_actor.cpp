@@ -144,7 +144,7 @@ Needed HostActor::needed(const HostTurn& turn, const Demand& demand) {
   const std::int64_t listed = info_ && !power_.heard_once() ? std::ssize(info_->vms) : 0;
   return {.vms = std::max(demand.vms, listed),
           .may_suspend = free && (tested || test_ == WakeTest::running),
-          .stranger = !info_ && demand.leads && !turn.settings.dry_run,
+          .unknown = !info_ && demand.leads && !turn.settings.dry_run,
           .test_sleep = test_sleep(power),
           .reserve = demand.reserve && test_ == WakeTest::none,
           .watched = demand.watched};

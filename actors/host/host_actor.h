@@ -157,7 +157,7 @@ class HostActor {
 
   // Readiness for VMs.
   /// The record is saved with this before the host sleeps.
-  void add_witness(const VmId& vm) { record_.add_witness(vm); }
+  void add_probe_vm(const VmId& vm) { record_.add_probe_vm(vm); }
   void quarantine(reactor::Instant until) { quarantined_until_ = until; }
   /// `if_ready`: the line for the tail if this makes the host ready.
   void set_rejections(const HostTurn& turn, Rejections next, ReasonCode if_ready);
@@ -169,7 +169,7 @@ class HostActor {
     archive("config", self.config_)("profile", self.profile_)("power", self.power_);
     archive("guard", self.guard_)("info", self.info_)("info_wanted", self.info_wanted_);
     archive("read_info_at", self.read_info_at_)("own_sample_at", self.own_sample_at_);
-    archive("connection", self.connection_)("suspend_order", self.suspend_command_);
+    archive("connection", self.connection_)("suspend_command", self.suspend_command_);
     archive("slept_boot", self.slept_boot_)("test", self.test_)("test_at", self.test_at_);
     archive("rejections", self.rejections_)("quarantined_until", self.quarantined_until_);
     archive("record", self.record_)("unsaved", self.unsaved_)("save_at", self.save_at_);

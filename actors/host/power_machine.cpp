@@ -36,12 +36,13 @@ constexpr std::array<std::pair<HostState, HostState>, 21> kHostTransitions{{
     {asleep, waking},      // needed, or it has begun to boot
     {asleep, awake},       // woken by a person or by its own alarm
     {waking, awake},
-    {waking, asleep},       // somebody had switched it on, and now off again
-    {waking, faulty},       // not awake in time
-    {faulty, awake},        // pause over: it answers
-    {faulty, asleep},       // pause over: it is off, and a wake may be tried again
-    {faulty, waking},       // pause over: its agent said goodbye; a wake shows whether it sleeps
-    {faulty, unreachable},  // pause over: no answer, and no goodbye
+    {waking, asleep},  // somebody had switched it on, and now off again
+    {waking, faulty},  // not awake in time
+    {faulty, awake},   // pause over: it answers
+    {faulty, asleep},  // pause over: it is off, and a wake may be tried again
+    {faulty,
+     waking},  // pause over: its agent sent the suspend notice; a wake shows whether it sleeps
+    {faulty, unreachable},  // pause over: no answer, and no suspend notice
     {switched_off, awake},
     {switched_off, unreachable},  // somebody has switched it on
     {switched_off, waking},       // nemuri wake
@@ -95,7 +96,7 @@ HostOutcome PowerMachine::on(Instant now, const PowerProfile& profile,
   if (state_ == asleep) down_ = true;
   if (state_ == awake) {
     down_ = wanted_ = false;
-    goodbye_at_.reset();
+    suspend_notice_at_.reset();
   }
   return std::move(turn.out);
 }
@@ -111,7 +112,7 @@ void PowerMachine::note(const Turn& turn) {
   if (turn.get<Released>()) released_at_ = turn.now;
   if (turn.get<Released>() && state_ == faulty) {
     wanted_ = false;
-    goodbye_at_.reset();
+    suspend_notice_at_.reset();
   }
   std::visit(
       reactor::Overloaded{[&](const Sampled& sampled) { sampled_ = sampled.at.value_or(turn.now); },
@@ -124,7 +125,7 @@ void PowerMachine::note(const Turn& turn) {
                             in_use_ = needed.vms > needed.watched;
                             vms_ = needed.vms;
                             may_suspend_ = needed.may_suspend;
-                            stranger_ = needed.stranger;
+                            unknown_ = needed.unknown;
                             test_sleep_ = needed.test_sleep;
                             reserve_ = needed.reserve;
                           },
@@ -168,7 +169,7 @@ bool PowerMachine::reads_on(const PowerProfile& profile) const {
 
 // In `faulty`: the shutdown or the boot of a server has failed.
 bool PowerMachine::is_stuck(const PowerProfile& profile) const {
-  return profile.powers_off() && (down_ || goodbye_at_);
+  return profile.powers_off() && (down_ || suspend_notice_at_);
 }
 
 // No VM moves from or to an unreachable host, and it gets no command to sleep. If Redis lost
@@ -230,7 +231,7 @@ Instant PowerMachine::poll_at(const PowerProfile& profile) const {
 PowerMachine::Next PowerMachine::wake_unseen(Turn& turn) {
   if (turn.profile.wake_methods.empty()) return {};
   const bool first = waking_.turn_since() < since_;
-  const bool again = stranger_ && turn.now - waking_.turn_since() >= turn.settings.max_backoff;
+  const bool again = unknown_ && turn.now - waking_.turn_since() >= turn.settings.max_backoff;
   const auto next = first || again ? waking_.begin(turn.now)
                                    : waking_.failed(turn.now, waking_.requests() - 1, turn.profile);
   if (next) turn.out.effects.emplace_back(*next);
@@ -304,12 +305,12 @@ PowerMachine::Next PowerMachine::on_suspending(Turn& turn) {
   if (const auto* lost = turn.get<CommandLost>())
     return Step{awake, {.code = command_not_sent, .detail = lost->detail}};
   if (const auto* answer = turn.get<CommandAnswered>()) return answered(turn, *answer);
-  if (goodbye_at_ && turn.get<Sampled>()) {
+  if (suspend_notice_at_ && turn.get<Sampled>()) {
     used(turn, {"somebody woke it"});
     return Step{awake, {.code = host_answered, .values = {(turn.now - since_).count()}}};
   }
   if (turn.now >= until_) {
-    const bool hangs = goodbye_at_ && turn.profile.powers_off();
+    const bool hangs = suspend_notice_at_ && turn.profile.powers_off();
     if (hangs && !power_) return Step{asleep, {.code = presumed_off}};
     turn.out.effects.emplace_back(TellAgent{CommandKind::cancel});
     return fail(turn, hangs ? shutdown_timed_out : suspend_timed_out);
@@ -323,14 +324,14 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
     case ReplyKind::accepted:
     case ReplyKind::resumed: return {};
     case ReplyKind::going_down:
-      goodbye_at_ = turn.now;
+      suspend_notice_at_ = turn.now;
       until_ = std::max(until_, since_ + turn.profile.down_timeout);
       asked_power_.reset();
       turn.out.effects.emplace_back(TellAgent{CommandKind::ack});
       return {};
     case ReplyKind::refused: break;
   }
-  goodbye_at_.reset();
+  suspend_notice_at_.reset();
   refused_ = true;
   const bool in_use = answer.refusal == ports::RefusalKind::in_use;
   const bool not_now = answer.refusal == ports::RefusalKind::not_now;
@@ -345,9 +346,10 @@ PowerMachine::Next PowerMachine::answered(Turn& turn, const CommandAnswered& ans
                .clears_at = not_before_}};
 }
 
-// Asleep means: the agent said goodbye, the host is unreachable, and `suspend.verify` is satisfied.
+// Asleep means: the agent sent the suspend notice, the host is unreachable, and `suspend.verify` is
+// satisfied.
 PowerMachine::Next PowerMachine::proven(Turn& turn) {
-  if (!goodbye_at_) return {};
+  if (!suspend_notice_at_) return {};
   if (const auto* said = turn.get<PowerRead>())
     return said->power && sleeps(*said->power, turn.profile) ? fell_asleep(turn) : Next{};
   if (turn.now < verify_at(turn.profile, turn.settings)) return {};
@@ -377,7 +379,7 @@ PowerMachine::Next PowerMachine::on_asleep(Turn& turn) {
 
 PowerMachine::Next PowerMachine::wake_if_needed(Turn& turn) {
   const Duration slept = turn.now - since_;
-  if (stranger_) return begin_wake(turn, {.code = host_unknown});
+  if (unknown_) return begin_wake(turn, {.code = host_unknown});
   if (vms_ > 0) return begin_wake(turn, {.code = host_needed, .values = {vms_}});
   if (reserve_) return begin_wake(turn, {.code = reserve_wanted});
   if (wanted_) return begin_wake(turn, {.code = wake_requested});
@@ -437,8 +439,9 @@ PowerMachine::Next PowerMachine::on_faulty(Turn& turn) {
   Reason reason{.code = backoff_over, .values = {failures_}};
   if (heard(turn)) return Step{awake, std::move(reason)};
   if (down_) return Step{asleep, std::move(reason)};
-  if (power_ == ports::Power::off && goodbye_at_) return Step{asleep, {.code = power_asleep}};
-  if (goodbye_at_) return begin_wake(turn, std::move(reason));
+  if (power_ == ports::Power::off && suspend_notice_at_)
+    return Step{asleep, {.code = power_asleep}};
+  if (suspend_notice_at_) return begin_wake(turn, std::move(reason));
   return Step{unreachable, std::move(reason)};
 }
 
@@ -486,8 +489,8 @@ Instant PowerMachine::idle_at(const PowerProfile& profile, const PowerSettings& 
 
 Instant PowerMachine::verify_at(const PowerProfile& profile, const PowerSettings& settings) const {
   const Duration between_reads{profile.powers_off() ? 5'000 : 1'000};
-  if (!goodbye_at_) return Instant::max();
-  const Instant quiet = std::max(*goodbye_at_, sampled_.value_or(*goodbye_at_));
+  if (!suspend_notice_at_) return Instant::max();
+  const Instant quiet = std::max(*suspend_notice_at_, sampled_.value_or(*suspend_notice_at_));
   return std::max(quiet + settings.unreachable_after,
                   asked_power_ ? *asked_power_ + between_reads : quiet);
 }

@@ -16,7 +16,7 @@ namespace actors {
 struct Needed {
   std::int64_t vms = 0;      ///< VMs that run here, are coming, or still have memory here
   bool may_suspend = false;  ///< false: nemuri has no fresh data, or does not know its VMs yet
-  bool stranger = false;     ///< no host info yet; nemuri may wake the host to get it
+  bool unknown = false;      ///< no host info yet; nemuri may wake the host to get it
   std::optional<Duration> test_sleep{};  ///< in a wake test: nemuri wakes the host after this time
   bool reserve = false;                  ///< the host stays awake for the next busy VM
   std::int64_t watched = 0;              ///< of `vms`: a mere search for a VM does not count as use
@@ -127,14 +127,15 @@ class PowerMachine {
 
   static void fields(auto& archive, auto& self) {
     archive("state", self.state_)("since", self.since_)("until", self.until_);
-    archive("sampled", self.sampled_)("unlinked_at", self.disconnected_at_)("linked",
-                                                                            self.connected_);
+    archive("sampled", self.sampled_)("disconnected_at", self.disconnected_at_)("linked",
+                                                                                self.connected_);
     archive("empty_since", self.empty_since_)("vms", self.vms_)("may_suspend", self.may_suspend_);
-    archive("failures", self.failures_)("waking", self.waking_)("goodbye_at", self.goodbye_at_);
+    archive("failures", self.failures_)("waking", self.waking_)("suspend_notice_at",
+                                                                self.suspend_notice_at_);
     archive("asked_power", self.asked_power_)("not_before", self.not_before_)("down", self.down_);
-    archive("stranger", self.stranger_)("test_sleep_ms", self.test_sleep_)("reserve",
-                                                                           self.reserve_);
-    archive("doubt", self.sample_fault_)("hand", self.manual_use_)("refused", self.refused_);
+    archive("unknown", self.unknown_)("test_sleep_ms", self.test_sleep_)("reserve", self.reserve_);
+    archive("sample_fault", self.sample_fault_)("manual_use", self.manual_use_)("refused",
+                                                                                self.refused_);
     archive("wanted", self.wanted_)("last_power", self.last_power_)("power", self.power_);
     archive("released_at", self.released_at_)("in_use", self.in_use_);
   }
@@ -189,14 +190,15 @@ class PowerMachine {
   reactor::Instant empty_since_{};  ///< when `in_use_` last became false
   std::int64_t vms_ = 1;            ///< starts at 1: assume a VM until Needed arrives
   bool in_use_ = true, may_suspend_ = false;
-  bool stranger_ = false, reserve_ = false;
+  bool unknown_ = false, reserve_ = false;
   std::optional<Duration> test_sleep_;
   std::optional<Reason> sample_fault_;  ///< why its samples are ignored
   std::int64_t failures_ = 0;           ///< failures in a row
   Waking waking_;
-  bool refused_ = false;                        ///< see refused_sleep()
-  bool down_ = false;                           ///< was `asleep`, and has not been `awake` since
-  std::optional<reactor::Instant> goodbye_at_;  ///< when the agent said goodbye in `suspending`
+  bool refused_ = false;  ///< see refused_sleep()
+  bool down_ = false;     ///< was `asleep`, and has not been `awake` since
+  std::optional<reactor::Instant>
+      suspend_notice_at_;  ///< when the agent sent the suspend notice in `suspending`
   std::optional<reactor::Instant> asked_power_;
   std::optional<ports::Power> power_;  ///< the last reading in the current state
   LastPower last_power_ = LastPower::unknown;

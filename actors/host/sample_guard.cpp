@@ -41,7 +41,7 @@ std::int64_t missed(const Mark& from, const Mark& to) {
   return std::min(to.seq - from.seq, kMostMissed);
 }
 
-std::int64_t most_cpu(const ports::HostSample& sample) {
+std::int64_t max_cpu(const ports::HostSample& sample) {
   std::int64_t most = sample.use.cpu.count;
   for (const ports::VmSample& vm : sample.vms)
     most = std::max(most, vm.use.cpu.count);
@@ -98,7 +98,7 @@ std::optional<Reason> SampleGuard::figure_fault(const ports::HostSample& sample,
   const bool same = same_ > 0 && figures == figures_;
   same_ = same ? std::min(same_ + 1, kFrozenSamples) : 1;
   figures_ = figures;
-  const std::int64_t cpu = most_cpu(sample);
+  const std::int64_t cpu = max_cpu(sample);
   if (sample.use.cpu.count == 0 && sample.use.memory.count == 0)
     return Reason{.code = samples_zero};
   if (cores && cpu > *cores * 10 * kMostCpuPct)

@@ -37,7 +37,7 @@ class Waking {
   reactor::Instant turn_since() const { return turn_since_; }  ///< when that method began
 
   static void fields(auto& archive, auto& self) {
-    archive("way", self.last_.method)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
+    archive("method", self.last_.method)("attempt", self.last_.attempt)("sent_at", self.sent_at_);
     archive("turn_since", self.turn_since_);
   }
 

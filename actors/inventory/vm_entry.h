@@ -58,8 +58,8 @@ struct Copy {
 
   static void fields(auto& archive, auto& self) {
     archive("state", self.state)("id", self.domain_id)("job", self.job)("name", self.name);
-    archive("kib", self.max_memory)("mark", self.mark)("alone_since", self.alone_since);
-    archive("end", self.last_end)("saved", self.saved);
+    archive("max_memory_kib", self.max_memory)("mark", self.mark)("alone_since", self.alone_since);
+    archive("last_end", self.last_end)("saved", self.saved);
   }
 };
 
@@ -109,7 +109,7 @@ struct VmEntry {
   bool is_unsettled(const HostId& host) const;
 
   static void fields(auto& archive, auto& self) {
-    archive("copies", self.copies)("home", self.home)("left", self.left_home);
+    archive("copies", self.copies)("home", self.home)("left_home", self.left_home);
     archive("unverified", self.unverified)("operation", self.operation);
   }
 };

@@ -176,7 +176,7 @@ struct SendCommand {
   HostId host;
   ports::AgentCommand command;
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("order", self.command);
+    archive("host", self.host)("command", self.command);
   }
 };
 
@@ -193,7 +193,7 @@ struct WakeHost {
   HostId host;
   std::int64_t method = 0, attempt = 0;  ///< as in actors/host/waking.h
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("way", self.method)("attempt", self.attempt);
+    archive("host", self.host)("method", self.method)("attempt", self.attempt);
   }
 };
 

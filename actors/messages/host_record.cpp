@@ -44,13 +44,13 @@ void HostRecord::slept(std::optional<Duration> took) {
   if (took) (sleep_took_ ? *sleep_took_ : sleep_took_.emplace()).add(*took);
 }
 
-std::span<const VmId> HostRecord::witnesses() const {
-  return witnesses_ ? *witnesses_ : std::span<const VmId>{};
+std::span<const VmId> HostRecord::probe_vms() const {
+  return probe_vms_ ? *probe_vms_ : std::span<const VmId>{};
 }
 
-void HostRecord::add_witness(const VmId& vm) {
+void HostRecord::add_probe_vm(const VmId& vm) {
   constexpr std::size_t kMost = 4;
-  std::vector<VmId>& all = witnesses_ ? *witnesses_ : witnesses_.emplace();
+  std::vector<VmId>& all = probe_vms_ ? *probe_vms_ : probe_vms_.emplace();
   std::erase(all, vm);
   if (all.size() >= kMost) all.erase(all.begin());
   all.push_back(vm);

@@ -98,8 +98,8 @@ class HostRecord {
   std::optional<reactor::Instant> maintenance_until() const { return maintenance_until_; }
 
   /// The last VMs that have left the host, newest last. After a boot it must be fit for them.
-  std::span<const VmId> witnesses() const;
-  void add_witness(const VmId& vm);
+  std::span<const VmId> probe_vms() const;
+  void add_probe_vm(const VmId& vm);
 
   /// The host's services that other machines need.
   void serve(std::string duties) { duties_ = std::move(duties); }
@@ -129,13 +129,14 @@ class HostRecord {
   void shift(Duration by);
   static void fields(auto& archive, auto& self) {
     archive("woke_at", self.woke_at_)("tried", self.tried_)("woke", self.woke_);
-    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("ways", self.methods_);
+    archive("sleeps", self.sleeps_)("last", self.last_)("took", self.took_)("methods",
+                                                                            self.methods_);
     archive("maintenance", self.maintenance_)("maintenance_until", self.maintenance_until_);
     archive("used_until", self.used_until_)("machine", self.machine_)("boot", self.boot_);
     archive("last_power", self.last_power_)("duties", self.duties_);
     archive("sleep_mode", self.mode_)("sleep_took", self.sleep_took_)("slept_at", self.slept_at_);
     archive("alarm_works", self.alarm_works_);
-    archive("witnesses", self.witnesses_)("dead", self.dead_);
+    archive("probe_vms", self.probe_vms_)("dead", self.dead_);
   }
 
  private:
@@ -156,7 +157,7 @@ class HostRecord {
   std::optional<BootId> boot_;
   std::optional<ports::SleepMode> mode_;
   std::optional<RecentTimes> sleep_took_;
-  std::optional<std::vector<VmId>> witnesses_;
+  std::optional<std::vector<VmId>> probe_vms_;
   std::optional<std::vector<reactor::Instant>> slept_at_;  ///< in the last day, newest last
 };
 

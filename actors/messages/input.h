@@ -135,11 +135,11 @@ struct CallDone {
 
 /// The call that saves a VM's definition, or the stage of its migration, has returned.
 struct DefinitionDone : CallDone {
-  static constexpr auto kKind = "definition"sv;
+  static constexpr auto kKind = "definition_done"sv;
 };
 
 struct MigrateDone : CallDone {
-  static constexpr auto kKind = "migrate_returned"sv;
+  static constexpr auto kKind = "migrate_done"sv;
   std::optional<VmId> vm{};  ///< only from a cloud, whose call outlasts the migration
   static void fields(auto& archive, auto& self) {
     CallDone::fields(archive, self);
@@ -148,7 +148,7 @@ struct MigrateDone : CallDone {
 };
 
 struct ResumeDone : CallDone {
-  static constexpr auto kKind = "resume_returned"sv;
+  static constexpr auto kKind = "resume_done"sv;
 };
 
 /// The result of starting or destroying a domain, or a failure to stop one.
@@ -171,13 +171,13 @@ struct CommandSent {
   std::string detail;
   std::optional<VmId> vm{};  ///< the VM that the command names
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("order", self.command)("id", self.id)("detail", self.detail);
+    archive("host", self.host)("command", self.command)("id", self.id)("detail", self.detail);
     archive("vm", self.vm);
   }
 };
 
 struct WakeDone {
-  static constexpr auto kKind = "wake_sent"sv;
+  static constexpr auto kKind = "wake_done"sv;
   HostId host;
   std::int64_t attempt = 0;
   std::optional<Failure> failure;
@@ -312,7 +312,7 @@ struct StandbyChanged {
 };
 
 struct AlertDone {
-  static constexpr auto kKind = "alert_told"sv;
+  static constexpr auto kKind = "alert_done"sv;
   std::optional<Failure> failure;
   static void fields(auto& archive, auto& self) { archive("failure", self.failure); }
 };

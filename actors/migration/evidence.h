@@ -31,7 +31,7 @@ struct HostEvidence {
     archive("state", self.state)("job", self.job)("domain_id", self.domain_id);
     archive("handover_at", self.handover_at)("sent_events", self.sent_events);
     archive("missed_events", self.missed_events)("switched", self.switched)("ran", self.ran);
-    archive("complete", self.complete)("paused", self.paused)("ending", self.shutoff);
+    archive("complete", self.complete)("paused", self.paused)("shutoff", self.shutoff);
     archive("vanished", self.vanished);
   }
 };

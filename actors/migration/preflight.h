@@ -55,7 +55,7 @@ struct Finding {
   std::string backend{};
   static void fields(auto& archive, auto& self) {
     archive("check", self.check)("severity", self.severity)("what", self.what);
-    archive("mend", self.fix);
+    archive("fix", self.fix);
   }
 };
 

@@ -79,11 +79,11 @@ class Recovery {
 
   static void fields(auto& archive, auto& self) {
     archive("tries", self.tries_)("gave_up", self.gave_up_)("at_work", self.at_work_);
-    archive("not_before", self.not_before_)("order_out_until", self.command_valid_until_);
+    archive("not_before", self.not_before_)("command_valid_until", self.command_valid_until_);
     archive("paused_at", self.paused_at_)("resuming_since", self.resuming_since_);
     archive("half_open", self.half_open_)("waits_since", self.waits_since_);
     archive("waits_told", self.waits_told_)("may_hold_on", self.may_hold_on_);
-    archive("goes_on", self.goes_on_)("pace", self.pace_)("order", self.command_);
+    archive("goes_on", self.goes_on_)("pace", self.pace_)("command", self.command_);
   }
 
  private:
@@ -98,7 +98,7 @@ class Recovery {
     bool resumed = false;  ///< a resume has been tried during this wait
     bool told = false;     ///< the tail asked an operator for help
     static void fields(auto& archive, auto& self) {
-      archive("since", self.since)("ordered_at", self.commanded_at)("commands", self.commands);
+      archive("since", self.since)("commanded_at", self.commanded_at)("commands", self.commands);
       archive("refused", self.refused)("resumed", self.resumed)("told", self.told);
     }
   };

@@ -42,7 +42,7 @@ struct Terms {
   AdmissionLimits admission;
   bool spare = true;  ///< may stay awake while empty, for power.reserve_hosts
   static void fields(auto& archive, auto& self) {
-    archive("stay", self.stay)("desk", self.admission)("spare", self.spare);
+    archive("stay", self.stay)("admission", self.admission)("spare", self.spare);
   }
 };
 
@@ -106,10 +106,10 @@ struct Autostart {
   }
 };
 
-/// How far a host has shown after its boot that it is fit for HostRecord::witnesses().
+/// How far a host has shown after its boot that it is fit for HostRecord::probe_vms().
 struct Readiness {
   BootId boot;              ///< the last boot that has shown it
-  std::size_t checked = 0;  ///< how many witnesses were checked in a newer boot
+  std::size_t checked = 0;  ///< how many probe VMs were checked in a newer boot
   static void fields(auto& archive, auto& self) {
     archive("boot", self.boot)("checked", self.checked);
   }
@@ -190,7 +190,7 @@ struct Host {
 
   static void fields(auto& archive, auto& self) {
     archive("actor", self.actor)("load", self.load)("capabilities", self.capabilities);
-    archive("terms", self.terms)("desk", self.admission)("to_start", self.to_start);
+    archive("terms", self.terms)("admission", self.admission)("to_start", self.to_start);
     archive("filled_at", self.filled_at)("reserve", self.reserve)("said", self.said);
     archive("poll_at", self.poll_at)("searches", self.searches)("new_cpus", self.new_cpus);
     archive("queue", self.queue)("autostart", self.autostart)("readiness", self.readiness);
@@ -234,7 +234,8 @@ struct Vm {
     archive("actor", self.actor)("name", self.name)("vcpus", self.vcpus);
     archive("max_memory_kib", self.max_memory)("unmovable", self.unmovable)("listed", self.listed);
     archive("attachments", self.attachments)("last_error", self.last_error);
-    archive("in_hands", self.manual_action)("needs", self.requirements)("unnamed", self.unnamed);
+    archive("manual_action", self.manual_action)("requirements", self.requirements)("unnamed",
+                                                                                    self.unnamed);
     archive("to_copy_kib", self.to_copy)("alternative", self.alternative);
   }
 };

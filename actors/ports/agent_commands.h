@@ -1,4 +1,4 @@
-// Commands to the agents on the hosts, through the stream `orders:H` (design.md §5).
+// Commands to the agents on the hosts, through the stream `commands:H` (design.md §5).
 //
 // In every implementation (drivers/redis, drivers/sim), a call returns at once. Its `done` runs
 // exactly once, on the loop, never from inside the call.
@@ -48,8 +48,8 @@ struct AgentCommand {
   std::optional<Probe> probe{};
   std::optional<SleepMode> mode{};  ///< suspend: how the host sleeps; none: to RAM
   static void fields(auto& archive, auto& self) {
-    archive("order", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
-    archive("of", self.of)("wake_after_ms", self.wake_after)("after_hand_ms", self.manual_grace);
+    archive("command", self.kind)("boot", self.boot)("epoch", self.epoch)("ttl_ms", self.ttl);
+    archive("of", self.of)("wake_after_ms", self.wake_after)("manual_grace_ms", self.manual_grace);
     archive("vm", self.vm)("probe", self.probe)("mode", self.mode);
   }
 };

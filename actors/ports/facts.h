@@ -120,7 +120,7 @@ struct HostInfo {
   std::optional<std::vector<VmId>> autostart{};
   static void fields(auto& archive, auto& self) {
     archive("host", self.host)("boot", self.boot)("state", self.state)("revision", self.revision);
-    archive("hello_ms", self.up_since)("capacity_mcores", self.capacity);
+    archive("up_since_ms", self.up_since)("capacity_mcores", self.capacity);
     archive("cores", self.cores)("memory_kib", self.memory);
     archive("address", self.address)("migration_address", self.migration_address);
     archive("version", self.version)("epoch", self.epoch)("vms", self.vms);
@@ -139,9 +139,9 @@ constexpr auto names(ReplyKind) {
   return std::array{"accepted"sv, "refused"sv, "going_down"sv, "resumed"sv};
 }
 
-enum class RefusalKind { none, in_use, stale_order, unable, not_now, person, too_late };
+enum class RefusalKind { none, in_use, stale_command, unable, not_now, person, too_late };
 constexpr auto names(RefusalKind) {
-  return std::array{"none"sv,    "in_use"sv, "stale_order"sv, "unable"sv,
+  return std::array{"none"sv,    "in_use"sv, "stale_command"sv, "unable"sv,
                     "not_now"sv, "person"sv, "too_late"sv};
 }
 
@@ -159,7 +159,8 @@ struct Reply {
   std::optional<VmId> vm{};            ///< the VM that the command named, if any
   std::optional<ProbeResult> probe{};  ///< in `accepted`: the answer to a probe
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("order", self.command)("reply", self.kind)("refusal", self.refusal);
+    archive("host", self.host)("command", self.command)("reply", self.kind)("refusal",
+                                                                            self.refusal);
     archive("detail", self.detail)("slept_ms", self.slept)("vm", self.vm)("probe", self.probe);
   }
 };
@@ -211,7 +212,7 @@ struct EventReport {
   VmId vm;
   DomainEvent domain_event = DomainEvent::changed;
   static void fields(auto& archive, auto& self) {
-    archive("host", self.host)("vm", self.vm)("news", self.domain_event);
+    archive("host", self.host)("vm", self.vm)("domain_event", self.domain_event);
   }
 };
 
@@ -312,7 +313,8 @@ struct DomainStatus {
   std::int32_t vcpus = 0;
   Kib max_memory{};
   static void fields(auto& archive, auto& self) {
-    archive("vm", self.vm)("run", self.domain_id)("state", self.state)("ending", self.shutoff);
+    archive("vm", self.vm)("domain_id", self.domain_id)("state", self.state)("shutoff",
+                                                                             self.shutoff);
     archive("has_memory", self.has_memory)("job", self.job)("name", self.name)("vcpus", self.vcpus)(
         "max_memory_kib", self.max_memory);
   }

@@ -42,7 +42,7 @@ constexpr bool allows_precopy(BlockerKind kind) {
 struct Blocker {
   BlockerKind kind = BlockerKind::host_device;
   std::string what;  ///< for people: "host device (pci)"
-  static void fields(auto& archive, auto& self) { archive("tie", self.kind)("what", self.what); }
+  static void fields(auto& archive, auto& self) { archive("kind", self.kind)("what", self.what); }
   friend bool operator==(const Blocker&, const Blocker&) = default;
 };
 
@@ -77,7 +77,7 @@ struct VmRequirements {
   static void fields(auto& archive, auto& self) {
     archive("vm", self.vm)("name", self.name)("memory_kib", self.memory)("virt", self.virt);
     archive("arch", self.arch)("machine", self.machine)("cpu", self.cpu);
-    archive("page_sizes_kib", self.page_sizes)("ties", self.blockers);
+    archive("page_sizes_kib", self.page_sizes)("blockers", self.blockers);
     archive("labels", self.labels)("fills_memory", self.fills_memory);
   }
 };
@@ -165,7 +165,8 @@ struct Inspection {
   std::vector<GuestCpu> cpus;       ///< CPU models of these VMs, each once
   std::vector<CpuVerdict> fits;     ///< one for each requested CPU
   static void fields(auto& archive, auto& self) {
-    archive("offers", self.capabilities)("vms", self.vms)("cpus", self.cpus)("fits", self.fits);
+    archive("capabilities", self.capabilities)("vms", self.vms)("cpus", self.cpus)("fits",
+                                                                                   self.fits);
   }
 };
 

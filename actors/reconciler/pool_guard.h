@@ -45,7 +45,7 @@ class PoolGuard {
   void end_pause();
 
   static void fields(auto& archive, auto& self) {
-    archive("blind", self.blind_)("surveyed", self.synced_)("led_since", self.led_since_);
+    archive("blind", self.blind_)("synced", self.synced_)("led_since", self.led_since_);
     archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
     archive("unmet", self.unmet_)("cloud_silent", self.cloud_silent_);
   }

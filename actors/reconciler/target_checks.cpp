@@ -137,14 +137,14 @@ void TargetChecks::set(Host& host, Rejections next, ReasonCode if_ready) {
 // harm.
 void TargetChecks::check_after_boot(Host& host) {
   Readiness& readiness = host.readiness;
-  const auto witnesses = host.actor.record().witnesses();
-  if (witnesses.empty() || readiness.boot == host.actor.boot() || !host.actor.answers()) return;
-  if (readiness.checked >= witnesses.size()) {
+  const auto probe_vms = host.actor.record().probe_vms();
+  if (probe_vms.empty() || readiness.boot == host.actor.boot() || !host.actor.answers()) return;
+  if (readiness.checked >= probe_vms.size()) {
     readiness = {host.actor.boot()};
     return;
   }
   context_.touch(host);
-  const VmId id = witnesses[readiness.checked];
+  const VmId id = probe_vms[readiness.checked];
   const auto vm = pool_.vms.find(id);
   const Host* source = vm == pool_.vms.end() ? nullptr : pool_.find(vm->second.actor.host());
   const bool can_tell = source && source != &host && source->actor.answers() &&

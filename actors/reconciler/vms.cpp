@@ -47,7 +47,7 @@ void Vms::changed(const VmId& id, const Vm& known, const HostId& target,
   if (Host* left = gone || vm.host() != host ? pool_.find(host) : nullptr) {
     restart_window(*left);
     if (!gone) {
-      left->actor.add_witness(id);
+      left->actor.add_probe_vm(id);
       left->readiness = {left->actor.boot()};
     }
     withdraw(host, id);

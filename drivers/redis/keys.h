@@ -30,7 +30,9 @@ class Keys {
   std::string leader() const { return prefix_ + "leader"; }
   std::string pool() const { return prefix_ + "pool"; }
   std::string host(const actors::HostId& host) const { return prefix_ + "host:" + host.text; }
-  std::string orders(const actors::HostId& host) const { return prefix_ + "orders:" + host.text; }
+  std::string commands(const actors::HostId& host) const {
+    return prefix_ + "commands:" + host.text;
+  }
   std::string wakes(const actors::HostId& host) const { return prefix_ + "wakes:" + host.text; }
   std::string holds() const { return prefix_ + "holds"; }
   std::string doorbell() const { return prefix_ + "doorbell"; }

@@ -284,7 +284,7 @@ void RedisStore::give(const HostId& host, const AgentCommand& command, Done<Comm
   write(
       Commands{
           ring_doorbell(settings_.keys, host),
-          add_entry(settings_.keys.orders(host), kOrdersKept, encode_command(command)).front()},
+          add_entry(settings_.keys.commands(host), kCommandsKept, encode_command(command)).front()},
       std::move(done));
 }
 

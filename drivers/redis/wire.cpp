@@ -84,16 +84,16 @@ Fields encode_command(const AgentCommand& command) {
 }
 
 Result<AgentCommand> decode_command(const Value& fields) {
-  auto command = unflatten<AgentCommand>(fields, "order");
+  auto command = unflatten<AgentCommand>(fields, "command");
   if (command.ok() && command.value().of && !is_stream_id(command.value().of->text))
-    return malformed("order", "of: no entry id: " + command.value().of->text);
+    return malformed("command", "of: no entry id: " + command.value().of->text);
   const bool needs_vm = command.ok() && (command.value().kind == CommandKind::end_incoming ||
                                          command.value().kind == CommandKind::end_autostart);
   if (command.ok() && command.value().vm.has_value() != needs_vm)
-    return malformed("order", "vm: of an end_incoming or end_autostart, and only there");
+    return malformed("command", "vm: of an end_incoming or end_autostart, and only there");
   if (command.ok() &&
       command.value().probe.has_value() != (command.value().kind == CommandKind::probe))
-    return malformed("order", "probe: missing, not understood, or in another kind of order");
+    return malformed("command", "probe: missing, not understood, or in another kind of command");
   return command;
 }
 
@@ -109,7 +109,7 @@ Result<Reply> decode_reply(const Value& fields) {
   Reply reply = read.value();
   if (reply.command.text == "-" && reply.kind == ReplyKind::resumed) reply.command.text.clear();
   if (!reply.command.text.empty() && !is_stream_id(reply.command.text))
-    return malformed("reply", "order: no entry id: " + reply.command.text);
+    return malformed("reply", "command: no entry id: " + reply.command.text);
   return reply;
 }
 

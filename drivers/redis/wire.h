@@ -14,7 +14,7 @@ namespace drivers::redis {
 
 inline constexpr std::size_t kMostVms = 4'096;  ///< most VMs on one host
 
-inline constexpr std::int64_t kOrdersKept = 16;  ///< length of a stream `orders:H`
+inline constexpr std::int64_t kCommandsKept = 16;  ///< length of a stream `commands:H`
 
 /// These limits ensure that CPU multiplied by time never overflows, whatever a host reports.
 inline constexpr std::int64_t kMostMcores = 1'000'000'000;
@@ -46,7 +46,7 @@ void read_stats(const redisReply& list, ReadBatch& into);
 Fields encode_command(const actors::ports::AgentCommand& command);
 reactor::Result<actors::ports::AgentCommand> decode_command(const Value& fields);
 
-/// `order` may be empty in a reply `resumed`: then somebody else had put the host to sleep.
+/// `command` may be empty in a reply `resumed`: then somebody else had put the host to sleep.
 Fields encode_reply(const actors::ports::Reply& reply);
 reactor::Result<actors::ports::Reply> decode_reply(const Value& fields);
 

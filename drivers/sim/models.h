@@ -33,7 +33,7 @@ class Models {
 
   SimHypervisor& hypervisor() { return hypervisor_; }
   actors::ports::HostWake& wake() { return wake_; }
-  actors::ports::AgentCommands& orders() { return agents_; }
+  actors::ports::AgentCommands& commands() { return agents_; }
   SimAgents& agents() { return agents_; }
   actors::ports::Meter& meter() { return meter_; }
   SimStore& store() { return stream_; }

@@ -152,8 +152,8 @@ void SimAgent::domains_changed() {
   if (!dead_ && !off_ && samples_ > 0) send_info(false);
 }
 
-// After a start or resume, the agent reads `orders:H` from the end of the stream. So it never sees
-// commands that were given while it was down.
+// After a start or resume, the agent reads `commands:H` from the end of the stream. So it never
+// sees commands that were given while it was down.
 void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentCommand& command) {
   if (silent() || shared_.world.hosts()[host_].power != HostPower::awake) return;
   const std::int64_t epoch = gate_.epoch();
@@ -163,7 +163,7 @@ void SimAgent::hear(const actors::CommandId& id, const actors::ports::AgentComma
     return act(actors::agent::Say{{.host = {},
                                    .command = id,
                                    .kind = actors::ports::ReplyKind::refused,
-                                   .refusal = actors::ports::RefusalKind::stale_order,
+                                   .refusal = actors::ports::RefusalKind::stale_command,
                                    .detail = *wrong,
                                    .vm = command.vm}});
   switch (command.kind) {

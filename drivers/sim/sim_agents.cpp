@@ -53,7 +53,7 @@ void SimAgents::give(const HostId& host, const AgentCommand& command, Done<Comma
   if (written) shared_.loop.after(kReachesAgent, [=, this] { deliver(host, id, command); });
   shared_.loop.after(kAnswers, [written, id, host, done = std::move(done)] {
     if (written) return done(id);
-    done(Error{Errc::unreachable, "XADD orders:" + host.text + ": Redis does not answer"});
+    done(Error{Errc::unreachable, "XADD commands:" + host.text + ": Redis does not answer"});
   });
 }
 

@@ -61,7 +61,7 @@ void check_stays_spread(World& world) {
 
 std::string why_s3_is_awake(World& world) {
   world.run(5min);
-  CHECK(world.orders("s3").empty());
+  CHECK(world.commands("s3").empty());
   return why_awake(world.pool(), PoolState::leading, world.seen("s3"));
 }
 

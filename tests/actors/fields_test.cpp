@@ -168,7 +168,7 @@ TEST_CASE("fields: an unknown key is skipped, however deep its value is") {
 TEST_CASE("fields: variants: the kind picks the reader; a kind nobody knows is malformed") {
   const Input input = input::WakeDone{{"s1"}, 2, std::nullopt};
   const Json json = to_json(input);
-  CHECK(json["kind"] == "wake_sent");
+  CHECK(json["kind"] == "wake_done");
   CHECK(reads<Input>(json));
   CHECK_FALSE(reads<Input>(changed(json, "kind", "power")));
   CHECK_FALSE(reads<Input>(changed(json, "kind", "surprise")));

@@ -18,7 +18,7 @@ struct World::Run final : drivers::sim::AgentOutlet {
   /// Adds the quirks to the answers that the controller gets.
   struct QuirkyPorts final : experiments::PortsOfOneStart {
     QuirkyPorts(Run& of, drivers::sim::Models& to)
-        : PortsOfOneStart(of.loop, {to.hypervisor(), to.wake(), to.orders(), to.store()},
+        : PortsOfOneStart(of.loop, {to.hypervisor(), to.wake(), to.commands(), to.store()},
                           *of.referee),
           run(of) {}
 

@@ -143,7 +143,7 @@ class World {
     return found;
   }
   auto migrations() const { return effects<actors::effect::Migrate>(); }
-  auto orders(Name host) const { return effects<actors::effect::SendCommand>(host); }
+  auto commands(Name host) const { return effects<actors::effect::SendCommand>(host); }
   auto wakes(Name host) const { return effects<actors::effect::WakeHost>(host).size(); }
   auto saved_record(Name host) const {
     return effects<actors::effect::SaveRecord>(host).back().record;

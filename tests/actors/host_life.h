@@ -18,7 +18,7 @@ using reactor::Instant;
 using reactor::Tick;
 
 inline constexpr Needed kNobody{0, true}, kOne{1, true};
-inline const CommandAnswered kGoodbye{ReplyKind::going_down, RefusalKind::none, {}};
+inline const CommandAnswered kSuspendNotice{ReplyKind::going_down, RefusalKind::none, {}};
 
 /// A host actor, its settings and the time it lives in.
 struct HostLife {
@@ -51,7 +51,7 @@ inline HostLife suspending_host() {
 
 inline HostLife sleeping_host() {
   HostLife life = suspending_host();
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   life.after(3s, Tick{});
   REQUIRE(life.actor.state() == asleep);

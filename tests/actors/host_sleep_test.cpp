@@ -3,7 +3,7 @@
 
 TEST_CASE("host: suspending: goodbye is acknowledged, and silence after it proves sleep") {
   HostLife life = suspending_host();
-  CHECK(life.on(kGoodbye).effects == std::vector<HostEffect>{TellAgent{CommandKind::ack}});
+  CHECK(life.on(kSuspendNotice).effects == std::vector<HostEffect>{TellAgent{CommandKind::ack}});
   CHECK_FALSE(life.after(2'999ms, Tick{}).change);
   CHECK(why(life.after(1ms, Tick{})) == ReasonCode::confirmed_asleep);
   CHECK(life.actor.state() == asleep);
@@ -11,7 +11,7 @@ TEST_CASE("host: suspending: goodbye is acknowledged, and silence after it prove
 
 TEST_CASE("host: asleep: its agent says much later that it could not sleep: no proof of a sleep") {
   HostLife life = suspending_host();
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.after(3s, Tick{});
   REQUIRE(life.actor.state() == asleep);
   CHECK_FALSE(life.actor.refused_sleep());
@@ -22,7 +22,7 @@ TEST_CASE("host: asleep: its agent says much later that it could not sleep: no p
 TEST_CASE("host: suspending: verified by a command: its power is asked once a second till asleep") {
   HostLife life = suspending_host();
   life.plan.verify = SuspendCheck::command;
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   CHECK(life.after(3s, Tick{}).effects == std::vector<HostEffect>{AskPower{}});
   CHECK(life.after(900ms, Tick{}).effects.empty());
   CHECK_FALSE(life.on(PowerRead{Power::on}).change);
@@ -34,7 +34,7 @@ TEST_CASE("host: suspending: off is a BMC's word for S3, but not a command's") {
   for (const SuspendCheck verify : {SuspendCheck::command, SuspendCheck::s3}) {
     HostLife life = suspending_host();
     life.plan.verify = verify;
-    life.on(kGoodbye);
+    life.on(kSuspendNotice);
     life.after(3s, Tick{});
     CHECK(life.on(PowerRead{Power::off}).change.has_value() == (verify == SuspendCheck::s3));
   }
@@ -73,7 +73,7 @@ TEST_CASE("host: suspending: the order was lost, or it is up again at once: awak
   CHECK(lost.actor.state() == awake);
 
   HostLife up_again = suspending_host();
-  up_again.on(kGoodbye);
+  up_again.on(kSuspendNotice);
   CHECK(why(up_again.after(1s, Sampled{})) == ReasonCode::host_answered);
   CHECK(up_again.actor.state() == awake);
   CHECK(up_again.actor.used_until() == up_again.now + up_again.settings.manual_grace);
@@ -81,7 +81,7 @@ TEST_CASE("host: suspending: the order was lost, or it is up again at once: awak
 
 TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken once it sleeps") {
   HostLife life = suspending_host();
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(CommandAnswered{ReplyKind::refused, RefusalKind::too_late, "a"});
   life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
@@ -91,7 +91,7 @@ TEST_CASE("host: suspending: a VM came too late for the agent to stop: woken onc
 TEST_CASE("host: suspending: an operator wants it on the way down: woken once it sleeps") {
   HostLife life = suspending_host();
   life.on(ManualUse{.how = "nemuri wake", .wake = true});
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.on(kNobody).effects == std::vector<HostEffect>{Wake{0, 0}});
@@ -102,7 +102,7 @@ TEST_CASE("host: suspending: an operator wants it on the way down: woken once it
 
 TEST_CASE("host: asleep: an operator wants it: woken") {
   HostLife life = suspending_host();
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.on(ManualUse{.how = "nemuri wake", .wake = true}).change->to == waking);
@@ -128,7 +128,7 @@ TEST_CASE("host: suspending: not down in time: faulty, and the order is taken ba
 TEST_CASE("host: suspending: demand on the way down wakes it once it is down") {
   HostLife life = suspending_host();
   CHECK_FALSE(life.on(kOne).change);
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   CHECK(life.after(3s, Tick{}).change->to == asleep);
   const HostOutcome out = life.on(Tick{});

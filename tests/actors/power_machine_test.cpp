@@ -45,7 +45,7 @@ TEST_CASE("host: asleep: one that was never heard is woken to say what it has") 
   life.after(10s, Tick{});
   life.on(PowerRead{ports::Power::asleep});
   CHECK_FALSE(life.on(Needed{.vms = 0}).change);
-  CHECK(life.on(Needed{.vms = 0, .stranger = true}).change->to == waking);
+  CHECK(life.on(Needed{.vms = 0, .unknown = true}).change->to == waking);
 }
 
 TEST_CASE("host: awake: no sample for three seconds, or no libvirt: silent") {
@@ -165,7 +165,7 @@ TEST_CASE("host: wake test: empty: sleeps for its sleep time, is woken, and is a
   constexpr Needed kWakeTest{.vms = 0, .may_suspend = true, .test_sleep = 10s};
   HostLife life = awake_host();
   CHECK(why(life.on(kWakeTest)) == ReasonCode::wake_test_started);
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
   CHECK(life.actor.due(life.plan, life.settings) == life.now + 10s);
@@ -180,13 +180,13 @@ TEST_CASE("host: reserve: it stays awake though it is empty; one that sleeps is 
   HostLife life = awake_host();
   CHECK_FALSE(life.on(kReserve).change);
   CHECK(life.on(kNobody).change->to == suspending);
-  life.on(kGoodbye);
+  life.on(kSuspendNotice);
   life.on(Connected{false});
   REQUIRE(life.after(3s, Tick{}).change->to == asleep);
   CHECK(why(life.on(kReserve)) == ReasonCode::reserve_wanted);
 }
 
-TEST_CASE("host: awake: not put to sleep again before awake_least") {
+TEST_CASE("host: awake: not put to sleep again before min_awake") {
   HostLife life = awake_host();
   life.settings.min_awake = 60s;
   for (int i = 0; i < 59; ++i) {
@@ -220,7 +220,7 @@ TEST_CASE("host: faulty: left alone till its back-off is over, then looked at") 
   SUBCASE("it said goodbye and was not proven asleep: a wake tells") {
     HostLife life = suspending_host();
     life.plan.verify = SuspendCheck::command;
-    life.on(kGoodbye);
+    life.on(kSuspendNotice);
     life.after(30s, Tick{});
     REQUIRE(life.actor.state() == faulty);
     const HostOutcome out = life.after(60s, Tick{});
@@ -261,7 +261,7 @@ HostEvent any_event(Dice& dice) {
     case 2: return Connected{dice.one_in(2)};
     case 3: return Sampled{};
     case 4: return ReportedDown{};
-    case 5: return kGoodbye;
+    case 5: return kSuspendNotice;
     case 6:
       return CommandAnswered{
           static_cast<ReplyKind>(dice.roll(4)), static_cast<RefusalKind>(dice.roll(6)), {}};

@@ -87,7 +87,7 @@ TEST_CASE("poweroff: a dry run says how each host would sleep") {
 TEST_CASE("poweroff: a host is asleep only when its BMC says off") {
   World world = at_night();
   CHECK(world.sim().hosts()[world.host_at("s1")].power == drivers::sim::HostPower::asleep);
-  CHECK(world.orders("s1").front().command.mode == ports::SleepMode::poweroff);
+  CHECK(world.commands("s1").front().command.mode == ports::SleepMode::poweroff);
 }
 
 TEST_CASE("poweroff: a boot of six minutes needs no setting, and one request") {
@@ -139,7 +139,7 @@ TEST_CASE("poweroff: the wake test accepts a boot, and finds out whether the ala
       CHECK(world.count("s1", alarm ? alarm_works : alarm_fails) == 1);
       CHECK(world.state("s1") == HostState::asleep);
       CHECK(world.seen("s1").actor.record().sleeps() == 3);
-      CHECK(world.orders("s1").end()[-2].command.wake_after == std::chrono::days{7});
+      CHECK(world.commands("s1").end()[-2].command.wake_after == std::chrono::days{7});
     }
 }
 

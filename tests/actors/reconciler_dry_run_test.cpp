@@ -19,7 +19,7 @@ TEST_CASE("reconciler: dry run: an empty host stays awake") {
   World world{dry(pool_of(1, 1))};
   world.add("a", "wh1", 100);
   world.run(60s);
-  CHECK(world.orders("s1").empty());
+  CHECK(world.commands("s1").empty());
   CHECK(world.state("s1") == HostState::awake);
   world.check_replays();
 }

@@ -73,7 +73,7 @@ TEST_CASE(
 
 TEST_CASE("reconciler: a goodbye that comes to nothing: the host is used again") {
   World world{pool_of(1, 1)};
-  REQUIRE(world.run_until([&] { return world.orders("s1").size() == 2; }));  // suspend and ack
+  REQUIRE(world.run_until([&] { return world.commands("s1").size() == 2; }));  // suspend and ack
   world.fail("s1", FaultKind::agent_dead);
   world.mend("s1", FaultKind::agent_dead);  // the new process knows of no order
   REQUIRE(world.state("s1") == HostState::suspending);
@@ -170,7 +170,7 @@ TEST_CASE(
     REQUIRE(world.run_until([&] { return world.leaves("a"); }));
     const Duration waited = world.now() - awake_at;
     CHECK(world.run_until([&] { return away(world, "a"); }));
-    CHECK(world.orders("s1").empty() != told);
+    CHECK(world.commands("s1").empty() != told);
     return waited;
   };
   const Duration moment = chosen_after(1min, false);
@@ -185,10 +185,10 @@ TEST_CASE("reconciler: a host falls silent: nothing is moved to or from it, it i
   world.fail("s1", FaultKind::agent_silent);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::unreachable; }, 5s));
   world.load("a", 10);
-  const auto orders = world.orders("s1").size();
+  const auto commands = world.commands("s1").size();
   world.run(2min);
   CHECK(world.place("a") == "s1");
-  CHECK(world.orders("s1").size() == orders);
+  CHECK(world.commands("s1").size() == commands);
   world.mend("s1", FaultKind::agent_silent);
   CHECK(world.run_until([&] { return world.parked("a"); }));
 }

@@ -16,7 +16,7 @@ namespace {
 struct HalfOpen {
   Reconciler reconciler{pool_of(1, 1)};
   reactor::Instant now{1h};
-  std::vector<effect::SendCommand> orders;
+  std::vector<effect::SendCommand> commands;
 
   HalfOpen() {
     turn({input::Leading{
@@ -30,9 +30,9 @@ struct HalfOpen {
       turn({input::InfoRead{{host}, info}});
       turn({input::Connected{{host}, {here(host)}}});
     }
-    for (int second = 0; second < 200 && orders.empty(); ++second)
+    for (int second = 0; second < 200 && commands.empty(); ++second)
       look();
-    REQUIRE(orders.size() == 1);
+    REQUIRE(commands.size() == 1);
   }
 
   static ports::DomainStatus here(const std::string& host) {
@@ -48,7 +48,7 @@ struct HalfOpen {
     const Turn out = reconciler.turn(now, inputs);
     for (const Effect& effect : out.effects)
       if (const auto* command = std::get_if<effect::SendCommand>(&effect))
-        orders.push_back(*command);
+        commands.push_back(*command);
     std::vector<Reason> said;
     for (const Change& change : out.changes)
       if (change.kind == ActorKind::migration) said.push_back(change.reason);
@@ -67,7 +67,7 @@ TEST_CASE(
     "reconciler: half open: the order is for that VM and boot, and holds for half of the time; its "
     "epoch is one that this agent takes, whatever other hosts say") {
   const HalfOpen life;
-  const effect::SendCommand& command = life.orders.front();
+  const effect::SendCommand& command = life.commands.front();
   CHECK(command.host.text == "s1");
   CHECK(command.command.kind == ports::CommandKind::end_incoming);
   CHECK(command.command.vm == vm_id("a"));

@@ -97,7 +97,7 @@ TEST_CASE("manual: somebody works at a terminal: asked again after a while, no f
   world.come_up("s1");
   world.run(25min);
   CHECK(world.state("s1") == HostState::awake);
-  CHECK(world.orders("s1").size() ==
+  CHECK(world.commands("s1").size() ==
         4);  // a suspend with its ack in the beginning; two suspends now
   world.host("s1").refuses.reset();
   CHECK(world.run_until([&] { return asleep(world); }, 10min));

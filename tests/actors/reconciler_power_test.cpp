@@ -1,4 +1,4 @@
-// Drills, the reserve, records of wakes: in a whole pool.
+// WakeTests, the reserve, records of wakes: in a whole pool.
 #include "tests/actors/pools.h"
 
 using namespace actors;
@@ -210,7 +210,7 @@ TEST_CASE("dead man: an order to sleep says when the host's own clock wakes it")
     settings.power.max_sleep = max_sleep;
     World world = with_vm(settings);
     REQUIRE(world.run_until([&] { return world.state("s1") == HostState::asleep; }, 60s));
-    CHECK(world.orders("s1").front().command.wake_after ==
+    CHECK(world.commands("s1").front().command.wake_after ==
           (max_sleep == Duration{0} ? std::nullopt : std::optional{max_sleep}));
   }
 }

@@ -132,7 +132,7 @@ class Controller {
 
   /// Its entry id.
   std::string give(const actors::ports::AgentCommand& command, const std::string& id = "*") {
-    std::vector<std::string> words{"XADD", kKeys.orders(kHost), id};
+    std::vector<std::string> words{"XADD", kKeys.commands(kHost), id};
     for (const auto& [field, text] : redis::encode_command(command)) {
       words.push_back(field);
       words.push_back(text);

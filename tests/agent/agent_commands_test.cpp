@@ -186,7 +186,8 @@ TEST_CASE("agent: the same suspend twice: the second one takes its place, one sl
   bench.ack(second);
   bench.ack(second);
   CHECK(bench.controller.wait_for_replies(second, {"accepted", "going_down", "resumed"}));
-  CHECK(bench.controller.replies(first) == Texts{"accepted", "going_down", "refused stale_order"});
+  CHECK(bench.controller.replies(first) ==
+        Texts{"accepted", "going_down", "refused stale_command"});
   CHECK(agent::read_file(bench.folder.file("sleeps")) == "once\n");
 }
 
@@ -208,7 +209,8 @@ TEST_CASE("agent: end_incoming: a VM that is not here, or waits for nobody: refu
   CHECK(said({1, 2}) == "it is not here");
   CHECK(said(bench.controller.info()->vms.at(0).vm) == "web1 runs here, and waits for no source");
   command.epoch = 0;
-  CHECK(bench.controller.wait_for_replies(bench.controller.give(command), {"refused stale_order"}));
+  CHECK(
+      bench.controller.wait_for_replies(bench.controller.give(command), {"refused stale_command"}));
 }
 
 TEST_CASE("agent: it lists autostart VMs until they have run or the controller cancels them") {
@@ -249,12 +251,13 @@ TEST_CASE("agent: an order from before its start: never heard") {
   CHECK(bench.controller.replies(command).empty());
 }
 
-TEST_CASE("agent: another boot's, an expired, an older controller's order: stale_order") {
+TEST_CASE("agent: another boot's, an expired, an older controller's order: stale_command") {
   Bench bench;
   REQUIRE(bench.start_and_wait());
   AgentCommand command = Bench::command(CommandKind::suspend);
   command.boot = {"boot-b"};
-  CHECK(bench.controller.wait_for_replies(bench.controller.give(command), {"refused stale_order"}));
+  CHECK(
+      bench.controller.wait_for_replies(bench.controller.give(command), {"refused stale_command"}));
   command = Bench::command(CommandKind::suspend);
   CHECK(bench.controller.wait_for_replies(
       bench.controller.give(Bench::command(CommandKind::identify)), {"accepted"}));
@@ -262,10 +265,10 @@ TEST_CASE("agent: another boot's, an expired, an older controller's order: stale
   command.boot = {"boot-b"};
   (void)bench.controller.give(command);
   CHECK(bench.controller.wait([&] { return bench.controller.info()->epoch == 5; }));
-  CHECK(bench.controller.wait_for_replies(bench.suspend(), {"refused stale_order"}));
+  CHECK(bench.controller.wait_for_replies(bench.suspend(), {"refused stale_command"}));
 }
 
-TEST_CASE("agent: an order that waited for longer than its ttl: stale_order") {
+TEST_CASE("agent: an order that waited for longer than its ttl: stale_command") {
   Bench bench;
   REQUIRE(bench.start_and_wait());
   AgentCommand command = Bench::command(CommandKind::suspend);
@@ -274,7 +277,7 @@ TEST_CASE("agent: an order that waited for longer than its ttl: stale_order") {
   const auto now_ms = std::stoll(time.items.at(0).text) * 1'000;
   const auto id = std::to_string(now_ms - 5'000) + "-0";
   CHECK(bench.controller.give(command, id) == id);
-  CHECK(bench.controller.wait_for_replies(id, {"refused stale_order"}));
+  CHECK(bench.controller.wait_for_replies(id, {"refused stale_command"}));
 }
 
 TEST_CASE("agent: a new agent on the same host: keeps the epoch that was heard") {
@@ -290,7 +293,7 @@ TEST_CASE("agent: a new agent on the same host: keeps the epoch that was heard")
     REQUIRE(controller.wait([&] { return controller.samples().size() > samples; }));
     AgentCommand command = Bench::command(CommandKind::identify);
     command.epoch = epoch;
-    const Texts expected{epoch == 7 ? "accepted" : "refused stale_order"};
+    const Texts expected{epoch == 7 ? "accepted" : "refused stale_command"};
     CHECK(controller.wait_for_replies(controller.give(command), expected));
     CHECK(controller.info()->epoch == 7);
   }

@@ -12,7 +12,7 @@ using reactor::Instant;
 
 namespace {
 
-const CommandId kOrder{"1-0"}, kOther{"2-0"};
+const CommandId kCommand{"1-0"}, kOther{"2-0"};
 
 std::string text(const Reply& reply) {
   std::string text = std::string{actors::name_of(reply.kind)} + " " + reply.command.text;
@@ -49,14 +49,14 @@ struct Bench {
     return on(TimePassed{});
   }
 
-  void to_looking() { CHECK(on(SuspendAsked{kOrder}) == "look"); }
+  void to_looking() { CHECK(on(SuspendAsked{kCommand}) == "look"); }
   void to_waiting() {
     to_looking();
     CHECK(looked(Presence::quiet) == "accepted 1-0, down, going_down 1-0");
   }
   void to_looking_again() {
     to_waiting();
-    CHECK(on(AckHeard{kOrder}) == "look");
+    CHECK(on(AckHeard{kCommand}) == "look");
   }
   void to_asleep() {
     to_looking_again();
@@ -105,7 +105,7 @@ TEST_CASE("power: looking: it would not go down, or not be woken: unable, never 
 
 TEST_CASE("power: the host's own clock: as the order says, or the later one's") {
   Bench bench;
-  const auto first = bench.keeper.on(bench.now, SuspendAsked{kOrder, {Duration{60'000}}});
+  const auto first = bench.keeper.on(bench.now, SuspendAsked{kCommand, {Duration{60'000}}});
   CHECK(std::get<CheckSleep>(first.at(0)).plan.wake_after == Duration{60'000});
   const auto second = bench.keeper.on(bench.now, SuspendAsked{kOther, {Duration{90'000}}});
   CHECK(std::get<CheckSleep>(second.at(1)).plan.wake_after == Duration{90'000});
@@ -118,7 +118,7 @@ TEST_CASE("power: the host's own clock: as the order says, or the later one's") 
 TEST_CASE("power: looking: called off: stays up") {
   Bench bench;
   bench.to_looking();
-  CHECK(bench.on(CancelAsked{kOther, kOrder}) == "accepted 2-0");
+  CHECK(bench.on(CancelAsked{kOther, kCommand}) == "accepted 2-0");
   CHECK(bench.looked(Presence::quiet).empty());
 }
 
@@ -126,7 +126,7 @@ TEST_CASE("power: looking: a later suspend takes its place and is looked at anew
   Bench bench;
   bench.to_looking();
   const int first = bench.look;
-  CHECK(bench.on(SuspendAsked{kOther}) == "refused 1-0 stale_order, look");
+  CHECK(bench.on(SuspendAsked{kOther}) == "refused 1-0 stale_command, look");
   CHECK(bench.on(SleepChecked{first, Presence::quiet, ""}).empty());
   CHECK(bench.looked(Presence::quiet) == "accepted 2-0, down, going_down 2-0");
 }
@@ -144,21 +144,22 @@ TEST_CASE("power: waiting for ack: another order's ack: goes on waiting") {
   Bench bench;
   bench.to_waiting();
   CHECK(bench.on(AckHeard{kOther}).empty());
-  CHECK(bench.on(AckHeard{kOrder}) == "look");
+  CHECK(bench.on(AckHeard{kCommand}) == "look");
 }
 
 TEST_CASE("power: waiting for ack: called off: up") {
   Bench bench;
   bench.to_waiting();
   CHECK(bench.on(CancelAsked{kOther, {}}) == "accepted 2-0, up");
-  CHECK(bench.on(AckHeard{kOrder}).empty());
+  CHECK(bench.on(AckHeard{kCommand}).empty());
 }
 
 TEST_CASE("power: waiting for ack: a later suspend takes its place, with its own goodbye") {
   Bench bench;
   bench.to_waiting();
-  CHECK(bench.on(SuspendAsked{kOther}) == "refused 1-0 stale_order, accepted 2-0, going_down 2-0");
-  CHECK(bench.on(AckHeard{kOrder}).empty());
+  CHECK(bench.on(SuspendAsked{kOther}) ==
+        "refused 1-0 stale_command, accepted 2-0, going_down 2-0");
+  CHECK(bench.on(AckHeard{kCommand}).empty());
   CHECK(bench.on(AckHeard{kOther}) == "look");
 }
 
@@ -177,14 +178,15 @@ TEST_CASE("power: looking again: libvirt says nothing: up, not now") {
 TEST_CASE("power: looking again: called off: up") {
   Bench bench;
   bench.to_looking_again();
-  CHECK(bench.on(CancelAsked{kOther, kOrder}) == "accepted 2-0, up");
+  CHECK(bench.on(CancelAsked{kOther, kCommand}) == "accepted 2-0, up");
   CHECK(bench.looked(Presence::quiet).empty());
 }
 
 TEST_CASE("power: looking again: a later suspend: waits for its own ack") {
   Bench bench;
   bench.to_looking_again();
-  CHECK(bench.on(SuspendAsked{kOther}) == "refused 1-0 stale_order, accepted 2-0, going_down 2-0");
+  CHECK(bench.on(SuspendAsked{kOther}) ==
+        "refused 1-0 stale_command, accepted 2-0, going_down 2-0");
   CHECK(bench.looked(Presence::quiet).empty());
   CHECK(bench.on(AckHeard{kOther}) == "look");
 }
@@ -199,14 +201,14 @@ TEST_CASE("power: asleep: other orders are too late") {
   Bench bench;
   bench.to_asleep();
   CHECK(bench.on(SuspendAsked{kOther}) == "refused 2-0 unable");
-  CHECK(bench.on(CancelAsked{kOther, kOrder}) == "refused 2-0 unable");
-  CHECK(bench.on(AckHeard{kOrder}).empty());
+  CHECK(bench.on(CancelAsked{kOther, kCommand}) == "refused 2-0 unable");
+  CHECK(bench.on(AckHeard{kCommand}).empty());
 }
 
 TEST_CASE("power: up: what belongs to no order changes nothing") {
   Bench bench;
-  CHECK(bench.on(CancelAsked{kOther, kOrder}) == "refused 2-0 unable");
-  CHECK(bench.on(AckHeard{kOrder}).empty());
+  CHECK(bench.on(CancelAsked{kOther, kCommand}) == "refused 2-0 unable");
+  CHECK(bench.on(AckHeard{kCommand}).empty());
   CHECK(bench.looked(Presence::quiet).empty());
   CHECK(bench.on(SleepEnded{{}, {}}).empty());
   CHECK(bench.wait(Duration{60'000}).empty());

@@ -96,7 +96,7 @@ class PowerCut(WithServers):
         pool.start()
         for name in ("h1", "h2"):
             pool.redis("HSET", f"nemuri:{{default}}:host:{name}", "v", 1, "host", name, "boot", BOOT + name, "state", "down",
-                       "revision", 1, "hello_ms", 1, "capacity_mcores", 1000, "memory_kib", 1 << 20, "address", "127.0.0.1",
+                       "revision", 1, "up_since_ms", 1, "capacity_mcores", 1000, "memory_kib", 1 << 20, "address", "127.0.0.1",
                        "migration_address", "", "version", "test", "epoch", 0, "vms", "[]")
             if name == "h1":  # so the base and the increment both have data
                 pool.redis("BGREWRITEAOF")

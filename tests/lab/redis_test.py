@@ -156,7 +156,7 @@ class OwnRedis(RedisTest):
         self.assertGreater(self.tail.find(to="waiting")[0].index, full.index)
         self.brings_back(self.relieved(leading)["name"])
         self.settled()
-        order = entry_of(Redis(self.lab)("XREVRANGE", "nemuri:{lab}:orders:h2", "+", "-", "COUNT", "1"))
+        order = entry_of(Redis(self.lab)("XREVRANGE", "nemuri:{lab}:commands:h2", "+", "-", "COUNT", "1"))
         self.assertGreaterEqual(int(order[order.index("epoch") + 1]), epoch)
 
     def test_a_host_that_sleeps_is_found_though_redis_was_deleted(self):

@@ -52,8 +52,8 @@ TEST_CASE_FIXTURE(Served,
   };
   const std::vector<std::vector<std::string>> allowed{
       hset(keys, "h1"),
-      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.orders({"h1"}), "0"},
-      {"XREVRANGE", keys.orders({"h1"}), "+", "-", "COUNT", "1"},
+      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.commands({"h1"}), "0"},
+      {"XREVRANGE", keys.commands({"h1"}), "+", "-", "COUNT", "1"},
       xadd(keys.stats({"h1"}), 1'000, {{"v", "1"}}),
       xadd(keys.replies({"h1"}), 1'000, {{"host", "h1"}}),
       {"TIME"},
@@ -69,11 +69,11 @@ TEST_CASE_FIXTURE(Served,
       xadd(keys.stats({"h2"}), 0, {{"a", "b"}}),
       xadd(keys.replies({"h2"}), 1'000, {{"host", "h2"}}),
       {"HSET", keys.stats({"h1"}), "a", "b"},
-      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.orders({"h2"}), "0"},
-      {"XREAD", "COUNT", keys.orders({"h1"}), "BLOCK", "1", "STREAMS", keys.journal(), "0"},
+      {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", keys.commands({"h2"}), "0"},
+      {"XREAD", "COUNT", keys.commands({"h1"}), "BLOCK", "1", "STREAMS", keys.journal(), "0"},
       {"GET", keys.certificate({"h2"})},
       {"GETDEL", keys.revoked()},
-      xadd(keys.orders({"h1"}), 10, {{"order", "suspend"}}),
+      xadd(keys.commands({"h1"}), 10, {{"command", "suspend"}}),
       xadd(keys.journal(), 10, {{"a", "b"}}),
       {"XRANGE", keys.stats({"h2"}), "-", "+"},
       {"XTRIM", keys.stats({"h1"}), "MAXLEN", "0"},
@@ -119,12 +119,12 @@ TEST_CASE_FIXTURE(Served, "access: a proxy takes the first address that it can, 
 TEST_CASE_FIXTURE(Served,
                   "access: a host that waits for a command gets it when the doorbell rings") {
   Connection h1{loop, host("h1"), {}, 1};
-  const Words read{"XREAD", "COUNT", "1", "BLOCK", "1000", "STREAMS", keys.orders(kHost), "0"};
+  const Words read{"XREAD", "COUNT", "1", "BLOCK", "1000", "STREAMS", keys.commands(kHost), "0"};
   REQUIRE(run_until(loop, [&] { return h1.up(); }));
   std::optional<Result<Value>> got;
   h1.command(read, [&](Result<Value> reply) { got = std::move(reply); }, Duration{1'000});
   run_for(loop, Duration{50});
-  ask_redis({"XADD", keys.orders(kHost), "1-1", "a", "b"});
+  ask_redis({"XADD", keys.commands(kHost), "1-1", "a", "b"});
   ask_redis(ring_doorbell(keys, kHost));
   REQUIRE(run_until(loop, [&] { return got.has_value(); }));
   CHECK(got->value().items.size() == 1);  // without the ring, this read would end empty

@@ -96,7 +96,7 @@ TEST_CASE("lease: lost without noticing: no write of any kind reaches Redis") {
     for (const Write& write : writes)
       CHECK(bench.read(write.table, kVm) == "saved");
     CHECK(refused == 2 * writes.size() + 2);
-    CHECK(bench.ask({"EXISTS", kKeys.journal(), kKeys.orders(kHost)}).value().integer == 0);
+    CHECK(bench.ask({"EXISTS", kKeys.journal(), kKeys.commands(kHost)}).value().integer == 0);
     CHECK(bench.ask({"EXISTS", kKeys.replies(kHost)}).value().integer == 1);
     CHECK_FALSE(bench.reconciler.sees);
   }

@@ -95,14 +95,14 @@ TEST_CASE("proxy: commands are read correctly, however their bytes are split") {
 
 TEST_CASE_FIXTURE(ProxyBench,
                   "gate: commands that could block Redis or its next start are refused") {
-  const std::string stats = keys.stats(kHost), orders = keys.orders(kHost);
+  const std::string stats = keys.stats(kHost), commands = keys.commands(kHost);
   Caller h1 = agent("h1");
   for (const Words& command :
        Commands{{"XADD", stats, "MINID", "~", "0", "*", "a", "b"},
                 {"XADD", stats, "MAXLEN", "0", "*", "a", "b"},
                 {"XADD", stats, "18446744073709551615-0", "a", "b"},
                 {std::string{"HSET\0x", 6}, keys.host(kHost), "a", "b"},
-                {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", orders, orders, "0", "0"},
+                {"XREAD", "COUNT", "1", "BLOCK", "1", "STREAMS", commands, commands, "0", "0"},
                 {"XADD", keys.stats(kOther), "*", "a", "b"},
                 {"HELLO", "2", "SETNAME", "h2"},
                 {"RESET"},
@@ -240,12 +240,12 @@ TEST_CASE_FIXTURE(ProxyBench, "gate: a client without a password can cause only 
 }
 
 TEST_CASE_FIXTURE(ProxyBench, "gate: a host that does not read its answers is disconnected") {
-  ask_redis({"XADD", keys.orders(kHost), "*", "a", std::string(4'000'000, 'x')});
+  ask_redis({"XADD", keys.commands(kHost), "*", "a", std::string(4'000'000, 'x')});
   Caller h1 = agent("h1");
   h1.limit_buffer();
   // More than the proxy reads at once. Only unread bytes turn its close into a reset that we see.
   for (int i = 0; i < 400; ++i)
-    h1.send(in_protocol({"XREVRANGE", keys.orders(kHost), "+", "-", "COUNT", "1"}));
+    h1.send(in_protocol({"XREVRANGE", keys.commands(kHost), "+", "-", "COUNT", "1"}));
   CHECK(h1.gets_closed());
 }
 

@@ -26,8 +26,8 @@ TEST_CASE("store: Redis is there: leading, samples and replies come, journal and
   CHECK(parse_entries(journal.value()).value()[0].id == id);
 
   REQUIRE(bench.identify().ok());
-  const auto orders = bench.ask({"XRANGE", kKeys.orders(kHost), "-", "+"});
-  const auto given = parse_entries(orders.value()).value();
+  const auto commands = bench.ask({"XRANGE", kKeys.commands(kHost), "-", "+"});
+  const auto given = parse_entries(commands.value()).value();
   REQUIRE(given.size() == 1);
   CHECK(decode_command(as_value(given[0].fields)).value().kind == CommandKind::identify);
 }

@@ -298,7 +298,8 @@ TEST_CASE("command: written and read back: the same") {
   CHECK(read.of == command.of);
   command.of.reset();
   const Fields fields = encode_command(command);
-  CHECK(fields == Fields{{"order", "cancel"}, {"boot", "b1"}, {"epoch", "4"}, {"ttl_ms", "10000"}});
+  CHECK(fields ==
+        Fields{{"command", "cancel"}, {"boot", "b1"}, {"epoch", "4"}, {"ttl_ms", "10000"}});
   CHECK_FALSE(decode_command(as_value(fields)).value().of);
   CHECK_FALSE(decode_command(as_value(fields)).value().wake_after);
   command.wake_after = Duration{43'200'000};
@@ -307,7 +308,7 @@ TEST_CASE("command: written and read back: the same") {
   CHECK(decode_command(as_value(encode_command(command))).value().wake_after == command.wake_after);
 }
 
-TEST_CASE("order, reply: of one VM: named, and written back by its agent") {
+TEST_CASE("command, reply: of one VM: named, and written back by its agent") {
   AgentCommand command;
   command.kind = CommandKind::end_incoming;
   command.boot.text = "b1";
@@ -326,16 +327,16 @@ TEST_CASE("order, reply: of one VM: named, and written back by its agent") {
   CHECK(decode_reply(as_value(encode_reply(reply))).value().vm == vm_id("a"));
 }
 
-TEST_CASE("order, reply: garbage: malformed, and the error says where") {
-  const Fields fields{{"order", "suspend"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
+TEST_CASE("command, reply: garbage: malformed, and the error says where") {
+  const Fields fields{{"command", "suspend"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
   const std::vector<Spoiled> table{
-      {"kind", set("order", "explode"), "order: order"},
+      {"kind", set("command", "explode"), "command: command"},
       {"no boot", set("boot", ""), "boot"},
       {"epoch", set("epoch", "-1"), "epoch"},
       {"huge", set("epoch", "1000000000000001"), "epoch"},
       {"ttl", set("ttl_ms", ""), "ttl_ms"},
       {"missing", [](Fields& f) { f.pop_back(); }, "ttl_ms: missing"},
-      {"too long", set("order", std::string(5'000, 'x')), "order: too long: 5000 bytes"},
+      {"too long", set("command", std::string(5'000, 'x')), "command: too long: 5000 bytes"},
       {"too many", [](Fields& f) { f.resize(101, f[0]); }, "number of fields"},
       {"of", [](Fields& f) { f.emplace_back("of", "17"); }, "of: no entry id"},
       {"vm", [](Fields& f) { f.emplace_back("vm", "no-uuid"); }, "vm"},
@@ -460,7 +461,7 @@ TEST_CASE(
   set("facts", R"({"v":2,"userfaultfd":"root","qemu_user":"q","first_port":1,"last_port":2,)"
                R"("clock":"unknown","duties":[],"moon":"full"})")(newer);
   CHECK(decode_info(as_value(newer)).value().facts->qemu_user == "q");
-  Fields more{{"order", "identify"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
+  Fields more{{"command", "identify"}, {"boot", "b"}, {"epoch", "1"}, {"ttl_ms", "5"}};
   more.emplace_back("moon", "full");
   CHECK(decode_command(as_value(more)).ok());
 }

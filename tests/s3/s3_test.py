@@ -157,8 +157,8 @@ class S3Test(unittest.TestCase):
     def order(self, kind, **fields):
         """Into the stream as a controller does; its id."""
         hello = self.hash_of_s1()
-        words = {"order": kind, "boot": hello["boot"], "epoch": hello["epoch"], "ttl_ms": 10000, **fields}
-        return self.redis("XADD", "nemuri:{s3}:orders:s1", "*",
+        words = {"command": kind, "boot": hello["boot"], "epoch": hello["epoch"], "ttl_ms": 10000, **fields}
+        return self.redis("XADD", "nemuri:{s3}:commands:s1", "*",
                           *(str(word) for pair in words.items() for word in pair))
 
     def reply(self, kind, order=None, within=300):
@@ -167,7 +167,7 @@ class S3Test(unittest.TestCase):
             read = "return cjson.encode(redis.call('XRANGE', KEYS[1], '-', '+'))"
             for _, words in json.loads(self.redis("EVAL", read, "1", "nemuri:{s3}:replies:s1")):
                 fields = dict(zip(words[::2], words[1::2]))
-                if fields["reply"] == kind and order in (None, fields["order"]):
+                if fields["reply"] == kind and order in (None, fields["command"]):
                     return fields
             return None
 
@@ -185,7 +185,7 @@ class S3Test(unittest.TestCase):
 class ByTheController(S3Test):
     settings = {"power": {"wake_test": {"mode": "required", "sleep": "3s"}, "idle_before_sleep": "8s"}}
 
-    def test_a_drill_suspends_it_and_wakes_it_by_ipmi(self):
+    def test_a_wake_test_suspends_it_and_wakes_it_by_ipmi(self):
         ordered = self.wait(actor="host", name="s1", to="suspending", text="wake test: ")
         asleep = self.wait(actor="host", name="s1", to="asleep", after=ordered)
         self.assertIn("off", self.bmc.ipmitool("power", "status"))

@@ -141,7 +141,7 @@ struct Bare {
   Models models{loop, scenario};
   actors::Controller controller{
       loop,
-      {models.hypervisor(), models.wake(), models.orders(), models.store()},
+      {models.hypervisor(), models.wake(), models.commands(), models.store()},
       {.settings = scenario.settings,
        .version = "",
        .wall_clock = [] { return Duration{}; },

@@ -121,12 +121,12 @@ class Live(WithSimulation):
         self.tail().wait(LIMIT, to="leading")
         dice = random.Random(5)
         keys = ["hosts", "vms", "all_empty", "since_ms", "op", "x", "xml", "name", "host", "to", "on", "time_ms", "longer", "at_once"]
-        ops = ["status", "drill", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
+        ops = ["status", "wake_test", "vm", "create", "stop", "explain", "maintenance", "meters", "migrate", "pause", "place",
                "sleep", "start", "want"]
         odd = [{"op": dice.choice(ops),
                 **{key: anything(dice) for key in dice.sample(keys, dice.randrange(4))}}
                for _ in range(1000)]
-        odd += [{"op": "drill", "all_empty": 1}, {"op": "drill", "hosts": [None]}]
+        odd += [{"op": "wake_test", "all_empty": 1}, {"op": "wake_test", "hosts": [None]}]
         answers = list(self.ask(*(request for request in odd if request["op"] != "tail")))
         self.assertGreater(sum(answer["type"] == "error" for answer in answers), 90)
         for _ in range(30):

@@ -51,13 +51,13 @@ Agent::Agent(reactor::Loop& loop, AgentSettings settings, const drivers::redis::
                  [this](const DomainList& domains) { have_domains(domains); },
                  [this] { look_at_inventory(); }}),  // libvirt may have a new UUID
       redis_(loop, endpoint, {[this] { connected(); }, [this](const auto&) { outbox_.down(); }}),
-      orders_(loop, redis_, keys_.orders(settings_.host),
-              {[this](std::int64_t epoch) {
-                 gate_.heard(epoch);
-                 orders_heard_ = true;
-                 open_outbox();
-               },
-               [this](const ReceivedCommand& command) { heard(command); }}) {
+      commands_(loop, redis_, keys_.commands(settings_.host),
+                {[this](std::int64_t epoch) {
+                   gate_.heard(epoch);
+                   commands_read_ = true;
+                   open_outbox();
+                 },
+                 [this](const ReceivedCommand& command) { heard(command); }}) {
   const HostSize size = read_size(settings_);
   info_.host = settings_.host;
   info_.boot = std::move(boot);
@@ -79,7 +79,7 @@ void Agent::connected() {
 
 // The agent writes its hash after each connect, because Redis may have lost it.
 void Agent::open_outbox() {
-  if (!orders_heard_ || !redis_.up()) return;
+  if (!commands_read_ || !redis_.up()) return;
   if (watch_.known()) put_info();
   outbox_.up();
 }
@@ -169,7 +169,7 @@ void Agent::heard(const ReceivedCommand& heard) {
   drivers::log::info("command {}: {}", heard.id.text, actors::name_of(heard.command.kind));
   if (gate_.epoch() != epoch && watch_.known()) put_info();
   if (why_not)
-    refuse(heard, RefusalKind::stale_order, *why_not);
+    refuse(heard, RefusalKind::stale_command, *why_not);
   else
     follow(heard);
 }
@@ -315,10 +315,10 @@ void Agent::act(const actors::agent::ComeUp& action) {
 // outbox opens again when the new end of the commands is known.
 void Agent::begin_after_sleep() {
   slept_so_far_ = boottime() - steady_time();
-  orders_heard_ = false;
+  commands_read_ = false;
   outbox_.down();
   redis_.drop("the host slept");
-  orders_.begin_anew();
+  commands_.begin_anew();
 }
 
 // Notices that somebody else put the host to sleep. The agent must then do the same as after a

@@ -71,7 +71,7 @@ class Agent {
   const drivers::redis::Keys keys_;
   actors::ports::HostInfo info_;
   std::string machine_;
-  bool orders_heard_ = false, ending_ = false;
+  bool commands_read_ = false, ending_ = false;
   bool awaits_libvirt_ = false;  ///< only prevents repeated lines in the log
   /// From the last suspend command: refuse to sleep if somebody typed within this time.
   std::optional<reactor::Duration> manual_grace_;
@@ -86,8 +86,8 @@ class Agent {
   Sampling sampling_;
   Controllers controllers_{loop_, settings_};
   drivers::redis::Connection
-      redis_;  ///< this and orders_ come last, because their events use the others
-  CommandReceiver orders_;
+      redis_;  ///< this and commands_ come last, because their events use the others
+  CommandReceiver commands_;
 };
 
 /// Runs the agent until SIGTERM or SIGINT, then exits with 0. Returns 1 if it could not start.

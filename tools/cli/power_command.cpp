@@ -20,7 +20,7 @@ namespace {
 reactor::Result<std::set<std::string>> ask_for_wake_tests(const TestOptions& options) {
   const auto answer =
       ask(command_socket(options.socket),
-          {{"op", "drill"}, {"hosts", options.hosts}, {"all_empty", options.all_empty}});
+          {{"op", "wake_test"}, {"hosts", options.hosts}, {"all_empty", options.all_empty}});
   if (!answer.ok()) return answer.error();
   return answer.value()["hosts"].get<std::set<std::string>>();
 }

@@ -93,7 +93,7 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
   if (request.op == "pause") return pause(request);
   if (request.op == "want") return want(request);
   const auto acts = {
-      std::pair{"maintenance", &Requests::maintain}, std::pair{"drill", &Requests::wake_test},
+      std::pair{"maintenance", &Requests::maintain}, std::pair{"wake_test", &Requests::wake_test},
       std::pair{"migrate", &Requests::migrate},      std::pair{"sleep", &Requests::let_sleep},
       std::pair{"start", &Requests::start},          std::pair{"stop", &Requests::stop},
       std::pair{"place", &Requests::place},          std::pair{"create", &Requests::place}};
@@ -138,7 +138,7 @@ Requests::Answer Requests::wake_test(const Request& request) {
   if (request.all_empty.value_or(false))
     for (const auto& [id, host] : pool.hosts)
       if (host.actor.may_sleep() && actors::Pool::needed_by(host) == 0) hosts.insert(id);
-  Json out{{"type", "drill"}, {"hosts", Json::array()}};
+  Json out{{"type", "wake_test"}, {"hosts", Json::array()}};
   for (const HostId& host : hosts) {
     if (!pool.hosts.contains(host)) return no_host(host);
     out["hosts"].push_back(host.text);

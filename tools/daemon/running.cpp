@@ -17,7 +17,7 @@ using drivers::config::Loaded;
 namespace {
 
 constexpr std::size_t kLongestFaults = 4'000;
-constexpr reactor::Duration kLongestFarewell{60'000};  // longest wait for running migrations
+constexpr reactor::Duration kShutdownTimeout{60'000};  // longest wait for running migrations
 
 reactor::Duration utc_offset() {
   const std::time_t now = std::time(nullptr);
@@ -210,7 +210,7 @@ void Running::take(Loaded config) {
 
 void Running::wind_down() {
   if (leaving_at_) return leave();
-  leaving_at_ = loop_.now() + kLongestFarewell;
+  leaving_at_ = loop_.now() + kShutdownTimeout;
   const auto next_settings = reactor::read_file(options_.config, SIZE_MAX);
   hands_over_ = next_settings.ok() && node_.peers().has_standby_with(next_settings.value());
   controller_.wind_down();

@@ -61,7 +61,7 @@ void RedisProbe::probe(const actors::ports::HostInfo& host, actors::ports::Probe
                        const Probed& done) {
   using namespace drivers::redis;
   const auto command = encode_command(probe_command(host.boot, host.epoch, std::move(probe)));
-  const Words add{"XADD", keys_.orders(host.host), "MAXLEN", std::to_string(kOrdersKept), "*"};
+  const Words add{"XADD", keys_.commands(host.host), "MAXLEN", std::to_string(kCommandsKept), "*"};
   connection_.command(with_fields(add, command), [this, name = host.host, done](const auto& id) {
     if (!id.ok()) return done(std::nullopt);
     await_reply(name, id.value().text, loop_.now() + actors::ports::kProbeTimeout, done);

@@ -126,7 +126,7 @@ void forget_in_redis(const Loaded& config, const actors::HostId& host) {
       break;
   }
   static_cast<void>(
-      ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.orders(host),
+      ask_redis(config, {"UNLINK", keys.host(host), keys.stats(host), keys.commands(host),
                          keys.replies(host), keys.wakes(host), keys.certificate(host)}));
 }
 

@@ -200,14 +200,15 @@ HostPicture picture_of(const Tools& tools, const HostId& id,
   const actors::Host& host = pool.hosts.at(id);
   const HostState state = host.actor.state();
   const auto sampled = host.load.sampled_at();
-  const bool said_goodbye = host.actor.info() &&
-                            host.actor.record().last_power() != actors::LastPower::may_be_on &&
-                            host.actor.info()->state == actors::ports::AgentState::down;
+  const bool gave_suspend_notice =
+      host.actor.info() && host.actor.record().last_power() != actors::LastPower::may_be_on &&
+      host.actor.info()->state == actors::ports::AgentState::down;
   return {.name = id.text,
           .connected = host.actor.connected(),
           .agent_reports =
               sampled && tools.loop.now() - *sampled < pool.settings.power.unreachable_after,
-          .sleeps = said_goodbye && (state == HostState::asleep || state == HostState::suspending),
+          .sleeps =
+              gave_suspend_notice && (state == HostState::asleep || state == HostState::suspending),
           .wakes = state == HostState::waking,
           .known_dead = host.actor.record().is_dead(),
           .powers_off = host.actor.profile().powers_off(),

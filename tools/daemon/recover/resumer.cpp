@@ -46,7 +46,7 @@ void Resumer::take(RecoveryStep step) {
   using enum RecoveryStep;
   const auto ignore = [](const auto&) {};
   if (step == end_incoming || step == pause_and_end)
-    tools_.ports.orders.give(plan_.target, closing_command(), ignore);
+    tools_.ports.commands.give(plan_.target, closing_command(), ignore);
   if (step == pause_source || step == pause_and_end)
     tools_.ports.hypervisor.act({plan_.source, plan_.vm, actors::ports::DomainAct::pause_postcopy},
                                 ignore);

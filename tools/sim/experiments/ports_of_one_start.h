@@ -80,7 +80,7 @@ class PortsOfOneStart : public actors::ports::Hypervisor,
             actors::ports::Done<actors::CommandId> done) override {
     if (isolated_) return refuse(std::move(done));
     referee_.check_agent_command(host, command);
-    to_.orders.give(host, command, guard(std::move(done)));
+    to_.commands.give(host, command, guard(std::move(done)));
   }
   void append(const actors::ports::JournalFields& entry,
               actors::ports::Done<actors::StreamId> done) override {

@@ -46,7 +46,8 @@ Simulation::Simulation(const Scenario& scenario, SimulationOptions options)
 void Simulation::start_controller() {
   referee_.controller_starts();
   ports_ = std::make_unique<PortsOfOneStart>(
-      loop_, actors::Ports{models_.hypervisor(), models_.wake(), models_.orders(), models_.store()},
+      loop_,
+      actors::Ports{models_.hypervisor(), models_.wake(), models_.commands(), models_.store()},
       referee_);
   const auto if_current = [this, start = ++starts_](const auto& use) {
     return [this, start, use](const auto& line) {

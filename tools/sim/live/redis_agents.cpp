@@ -7,10 +7,10 @@ namespace tools::sim {
 /// One agent's two connections. The agent sends nothing until it listens for commands.
 class RedisAgents::Line {
  public:
-  Line(drivers::redis::Endpoint endpoint, std::string orders,
+  Line(drivers::redis::Endpoint endpoint, std::string commands,
        std::function<void(agent::ReceivedCommand)> on_command)
       : endpoint_(std::move(endpoint)),
-        stream_(std::move(orders)),
+        stream_(std::move(commands)),
         on_command_(std::move(on_command)),
         outbox_([this](const agent::Words& words, drivers::redis::ReplyDone done) {
           redis_->command(words, std::move(done));
@@ -26,7 +26,7 @@ class RedisAgents::Line {
       open();
       listening();
     };
-    orders_.emplace(loop, *redis_, stream_, agent::CommandEvents{first, on_command_});
+    commands_.emplace(loop, *redis_, stream_, agent::CommandEvents{first, on_command_});
   }
 
   agent::Outbox& outbox() { return outbox_; }
@@ -42,7 +42,7 @@ class RedisAgents::Line {
   bool listening_ = false;
   agent::Outbox outbox_;
   std::optional<drivers::redis::Connection> redis_;
-  std::optional<agent::CommandReceiver> orders_;
+  std::optional<agent::CommandReceiver> commands_;
 };
 
 RedisAgents::RedisAgents(reactor::Loop& caller, const RedisAccess& access,
@@ -56,7 +56,7 @@ RedisAgents::RedisAgents(reactor::Loop& caller, const RedisAccess& access,
     const auto heard = [&caller, on_command, place](const agent::ReceivedCommand& command) {
       caller.post([=] { on_command(place, command); });
     };
-    lines_[host] = std::make_unique<Line>(endpoint.value(), keys_.orders(host), heard);
+    lines_[host] = std::make_unique<Line>(endpoint.value(), keys_.commands(host), heard);
     unconnected_.push_back(lines_[host].get());
   }
   connect_next();

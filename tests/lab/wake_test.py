@@ -9,7 +9,7 @@ from pool import PoolTest
 PROVING = {"power": {"wake_test": {"mode": "required", "sleep": "2s"}, "max_sleep": "0s"}}
 
 
-class Drill(PoolTest):
+class WakeTest(PoolTest):
     hosts, guests = 3, ["vm0"]
 
     def test_fresh_pool_then_by_hand_then_the_next_controller(self):
