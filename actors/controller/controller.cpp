@@ -260,12 +260,12 @@ void Controller::leading(ports::Leadership lead) {
 
 void Controller::wind_down() {
   winding_down_ = true;
-  put(input::Blind{"told to end"});
+  put(input::NotLeading{"told to end"});
 }
 
-void Controller::blind(std::string why) {
+void Controller::not_leading(std::string why) {
   leading_ = false;
-  put(input::Blind{std::move(why)});
+  put(input::NotLeading{std::move(why)});
 }
 
 void Controller::carry(const Effect& effect) {

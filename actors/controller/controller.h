@@ -80,7 +80,7 @@ class Controller final : public ports::HypervisorListener, public ports::StoreLi
   void reply(ports::Reply reply) override;
   void deleted(HostId host, std::string why) override;
   void leading(ports::Leadership lead) override;
-  void blind(std::string why) override;
+  void not_leading(std::string why) override;
 
  private:
   void set_clock();

@@ -11,9 +11,9 @@ constexpr auto names(ActorKind) {
 }
 
 /// The states of the pool. Tail lines that report no change of state show `running` instead.
-enum class PoolState { leading, held, blind, paused };
+enum class PoolState { leading, held, not_leading, paused };
 constexpr auto names(PoolState) {
-  return std::array{"leading"sv, "held"sv, "blind"sv, "paused"sv};
+  return std::array{"leading"sv, "held"sv, "not_leading"sv, "paused"sv};
 }
 
 struct Change {

@@ -383,8 +383,8 @@ struct Calibrated {
   static void fields(auto& archive, auto& self) { archive("host", self.host)("watts", self.watts); }
 };
 
-struct Blind {
-  static constexpr auto kKind = "blind"sv;
+struct NotLeading {
+  static constexpr auto kKind = "not_leading"sv;
   std::string why;
   static void fields(auto& archive, auto& self) { archive("why", self.why); }
 };
@@ -424,7 +424,7 @@ using Input =
                  input::PowerDone, input::WakeTestAsked, input::MaintenanceAsked, input::HostWanted,
                  input::HostReleased, input::PauseAsked, input::MoveAsked, input::CreateAsked,
                  input::StartAsked, input::StopAsked, input::AlertDone, input::Leading,
-                 input::Blind, input::NewSettings, input::Ticked, input::SnapshotsSaved,
+                 input::NotLeading, input::NewSettings, input::Ticked, input::SnapshotsSaved,
                  input::SnapshotsRestored, input::ClockSet, input::Calibrated, input::RecoveryAsked,
                  input::DefinitionChosen, input::HostDead, input::CloudRead, input::CordonDone,
                  input::StandbyChanged>;

@@ -76,7 +76,7 @@ std::span<HostView> ClusterView::hosts() {
     hosts_.push_back(read(*host));
   guess_own_use(hosts_);
   for (const VmState state :
-       {VmState::asking, VmState::waiting, VmState::moving, VmState::stranded})
+       {VmState::pending, VmState::waiting, VmState::moving, VmState::stranded})
     for (const VmId& id : pool_.in_state(state))
       send_ahead(id, pool_.vms.at(id).actor.target());
   for (const DeferredMove& deferred : pool_.deferred)

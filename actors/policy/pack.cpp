@@ -88,7 +88,7 @@ void end_overload(ClusterView& cluster, HostView& host, const Packer::Why& why) 
 // that an overload needs. A later review drains again.
 std::vector<Stay> give_way(const Pool& pool, const std::vector<Move>& moves) {
   std::vector<Stay> out;
-  for (const VmId& id : pool.in_state(VmState::asking)) {
+  for (const VmId& id : pool.in_state(VmState::pending)) {
     const VmActor& vm = pool.vms.at(id).actor;
     const auto urgent = std::ranges::find_if(moves, [&](const Move& move) {
       return move.motive == Motive::overload && move.to == vm.target();

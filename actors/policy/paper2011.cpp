@@ -27,7 +27,7 @@ class Planner {
   Plan run() {
     for (const Host* warehouse : warehouses())
       if (warehouse->actor.state() == HostState::awake) distribute(*warehouse);
-    for (const VmId& vm : pool_.asking(now_))
+    for (const VmId& vm : pool_.pending(now_))
       bring_back(vm);
     return std::move(plan_);
   }
@@ -65,7 +65,7 @@ class Planner {
   std::int64_t underway(const Host& warehouse) const {
     return std::ranges::count_if(warehouse.use.leaving, [&](const VmId& id) {
       const VmActor& vm = pool_.vms.at(id).actor;
-      return vm.state() != VmState::asking && vm.motive() == Motive::overload;
+      return vm.state() != VmState::pending && vm.motive() == Motive::overload;
     });
   }
 

@@ -53,7 +53,7 @@ std::vector<VmId> queued_to_leave(const ClusterView& cluster) {
       const VmActor& vm = pool.vms.at(id).actor;
       const auto to = pool.hosts.find(vm.target());
       const bool ready = to != pool.hosts.end() && to->second.actor.state() == HostState::awake;
-      if (vm.state() == VmState::asking ||
+      if (vm.state() == VmState::pending ||
           (vm.state() == VmState::waiting && (!ready || vm.slot() == Slot::awaited)))
         out.push_back(id);
     }

@@ -88,9 +88,9 @@ void Alerts::dropped(const HostId& host) {
 
 // A new controller knows the VMs of a silent host only from its agent's last report. After a power
 // cut, such a host may still boot. An empty host may be silent because a person works on it.
-void Alerts::watch(Instant now, const Host& host, bool blind) {
+void Alerts::watch(Instant now, const Host& host, bool leads) {
   const HostActor& actor = host.actor;
-  const bool silent = actor.state() == HostState::unreachable && !blind;
+  const bool silent = actor.state() == HostState::unreachable && leads;
   if (!silent && !actor.in_maintenance() && open_.empty()) return;
   const std::string& name = host.name().text;
   const std::int64_t residents = std::ssize(host.use.residents);
@@ -208,7 +208,7 @@ void Alerts::take_pool(Instant now, const AlertSettings& settings, const Change&
   if (code == standby_lacks) return raise(AlertKind::degraded, change, now, now + kPeerIsLate);
   if (code == standby_ready) return clear(AlertKind::degraded, change.id, change.reason);
   if (code == alert_failed || code == alert_works || change.to == "running") return;
-  if (change.to == name_of(PoolState::blind) || change.to == name_of(PoolState::held))
+  if (change.to == name_of(PoolState::not_leading) || change.to == name_of(PoolState::held))
     raise(AlertKind::held, change, now, now + settings.held_after);
   else
     clear(AlertKind::held, change.id, change.reason);

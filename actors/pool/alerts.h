@@ -19,9 +19,9 @@ class Alerts {
   /// Returns the alerts to send. Call it at the end of each turn.
   std::vector<Alert> on(reactor::Instant now, const AlertSettings& settings,
                         const std::vector<Change>& changes);
-  /// Begins or ends the alerts about trouble that lasts on this host. `blind`: Redis is gone, or
-  /// another controller leads.
-  void watch(reactor::Instant now, const Host& host, bool blind);
+  /// Begins or ends the alerts about trouble that lasts on this host. Without `leads`, Redis is
+  /// gone, or another controller leads.
+  void watch(reactor::Instant now, const Host& host, bool leads);
   /// The host was removed from conf.yaml: ends its alerts.
   void dropped(const HostId& host);
   /// Alerts that were sent, and have not ended.

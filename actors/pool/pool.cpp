@@ -133,9 +133,9 @@ const std::set<VmId>& Pool::residents(const HostId& host) const {
   return found == hosts.end() ? kNobody : found->second.use.residents;
 }
 
-std::set<VmId> Pool::asking(reactor::Instant now) const {
+std::set<VmId> Pool::pending(reactor::Instant now) const {
   std::set<VmId> out;
-  for (auto next = asking_.begin(); next != asking_.end() && next->first <= now; ++next)
+  for (auto next = pending_.begin(); next != pending_.end() && next->first <= now; ++next)
     out.insert(next->second);
   return out;
 }
@@ -364,7 +364,7 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   in(by_state_[slot(place.state)], id);
   slots_[static_cast<std::size_t>(place.slot)] += indexed ? 1 : -1;
   if (place.flaps) in(flapping_, id);
-  if (place.asks_at) in(asking_, std::pair{*place.asks_at, id});
+  if (place.asks_at) in(pending_, std::pair{*place.asks_at, id});
   if (Host* target = find(place.target)) in(target->use.coming, id);
   if (Host* other = find(place.alternative)) in(other->use.dependents, id);
   Host* host = find(place.host);
@@ -374,7 +374,7 @@ void Pool::set_indexed(const VmId& id, const Place& place, bool indexed) {
   indexed ? host->use.sorted.insert(at, id) : host->use.sorted.erase(at);
   in(host->use.names, std::pair{place.name, id});
   host->use.memory.count += indexed ? place.memory.count : -place.memory.count;
-  if (place.state == VmState::asking || comes(place.state)) in(host->use.leaving, id);
+  if (place.state == VmState::pending || comes(place.state)) in(host->use.leaving, id);
   if (place.listens) in(host->use.listening, id);
   if (place.unread) in(host->use.unread, id);
 }

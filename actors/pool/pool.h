@@ -331,10 +331,10 @@ struct Pool {
   const std::set<VmId>& flapping() const { return flapping_; }
   /// Number of VMs that wait in an admission queue.
   std::size_t in_admission_queues() const {
-    return in_state(VmState::asking).size() - asking_.size();
+    return in_state(VmState::pending).size() - pending_.size();
   }
   /// VMs that ask for another host now.
-  std::set<VmId> asking(reactor::Instant now) const;
+  std::set<VmId> pending(reactor::Instant now) const;
   /// Above 0 if a VM runs there, is coming, will start there, or still has memory there; or if a
   /// cloud needs the host.
   static std::int64_t needed_by(const Host& host);
@@ -409,7 +409,7 @@ struct Pool {
   std::array<std::set<VmId>, names(VmState{}).size()> by_state_;
   std::array<std::int64_t, names(Slot{}).size()> slots_{};
   std::set<VmId> flapping_;
-  std::set<std::pair<reactor::Instant, VmId>> asking_;  ///< sorted by when each VM asks again
+  std::set<std::pair<reactor::Instant, VmId>> pending_;  ///< sorted by when each VM asks again
   std::vector<const Host*> in_order_;
 };
 

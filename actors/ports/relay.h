@@ -38,8 +38,8 @@ class Relay final : public HypervisorListener, public StoreListener {
   void leading(Leadership lead) override {
     if (store_) store_->leading(std::move(lead));
   }
-  void blind(std::string why) override {
-    if (store_) store_->blind(std::move(why));
+  void not_leading(std::string why) override {
+    if (store_) store_->not_leading(std::move(why));
   }
 
  private:

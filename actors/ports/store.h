@@ -100,7 +100,7 @@ class StoreListener {
   /// another controller has led, because all that this one knows may then be outdated.
   virtual void leading(Leadership lead) = 0;
   /// Redis is gone, or another controller leads the pool. `why` is for people.
-  virtual void blind(std::string why) = 0;
+  virtual void not_leading(std::string why) = 0;
 };
 
 class Store {

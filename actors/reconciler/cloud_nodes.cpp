@@ -14,7 +14,7 @@ void CloudNodes::tick() {
   if (!pool_.settings.cloud) return;
   if (read_began_ && context_.now - *read_began_ >= kCloudIsSlow)
     guard_.hold_for_cloud("it has been silent for 30 s");
-  if (read_began_ || guard_.why_blind() || context_.now < read_at_) return;
+  if (read_began_ || guard_.why_not_leading() || context_.now < read_at_) return;
   read_began_ = context_.now;
   context_.ask(effect::ReadCloud{});
 }
@@ -85,7 +85,7 @@ std::optional<bool> CloudNodes::wanted_cordon(const Host& host) const {
 }
 
 void CloudNodes::reconcile(Host& host) {
-  if (!host.cloud || guard_.why_blind() || !guard_.synced()) return;
+  if (!host.cloud || guard_.why_not_leading() || !guard_.synced()) return;
   const auto cordon = wanted_cordon(host);
   if (!cordon || (*cordon && pool_.settings.dry_run)) return;
   if (host.cloud->want(*cordon)) context_.ask(effect::Cordon{host.name(), *cordon});

@@ -56,7 +56,7 @@ void Hosts::reconcile(Host& host) {
   const auto before = usable();
   const Demand demand{Pool::needed_by(host),
                       std::ssize(host.use.residents),
-                      !guard_.why_blind(),
+                      !guard_.why_not_leading(),
                       guard_.may_act(),
                       host.reserve,
                       !in_wake_test_,
@@ -100,7 +100,7 @@ void Hosts::configure(const input::HostRecords& records) {
     host.admission = Admission{id};
     if (pool_.settings.cloud) host.cloud.emplace();
     guard_.wait_for(id);
-    if (!guard_.why_blind() || records.contains(id)) meet(id, records);
+    if (!guard_.why_not_leading() || records.contains(id)) meet(id, records);
   }
   rebuild_index();
   for (const auto& [id, vm] : pool_.vms)
@@ -151,7 +151,7 @@ void Hosts::take(const input::Leading& event) {
 // If `records` lacks the host, our record is the newest, and Redis may have lost its copy.
 void Hosts::meet(const HostId& id, const input::HostRecords& records) {
   tell(id, [&](HostActor& host) {
-    if (!guard_.why_blind()) host.read_info(turn());
+    if (!guard_.why_not_leading()) host.read_info(turn());
     if (!records.contains(id)) return host.save_soon();
     host.load(turn(), records.at(id).record);
     pool_.inventory.load(id, records.at(id).copies);

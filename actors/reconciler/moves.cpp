@@ -33,9 +33,9 @@ void Moves::take(const input::MoveAsked& event) {
       event.to,
       Asked{event.vm, pool_.need_of(event.vm), Motive::asked, {.code = moved_by_command}});
   const VmActor& vm = pool_.vms.at(event.vm).actor;
-  if (vm.state() != VmState::resting && target && !target->actor.answers())
+  if (vm.state() != VmState::running && target && !target->actor.answers())
     context_.report(event.vm, vm.host(), {.code = awaits_host, .about = event.to.text});
-  if (vm.state() != VmState::resting) return;
+  if (vm.state() != VmState::running) return;
   const Reason refused{.code = host_unusable, .about = event.to.text};
   context_.report(event.vm, vm.host(), refused);
 }
@@ -103,7 +103,7 @@ void Moves::follow(const Plan& plan) {
     const auto vm = pool_.vms.find(move.vm);
     if (vm == pool_.vms.end() || !pool_.find(move.to))
       refuse_unknown(vm == pool_.vms.end() ? move.vm.text() : move.to.text);
-    else if (vm->second.actor.state() == VmState::resting && is_blocked(move))
+    else if (vm->second.actor.state() == VmState::running && is_blocked(move))
       pool_.deferred.push_back({move, vm->second.actor.host(), context_.now + kRoomAppears});
     else
       follow(move);
@@ -141,7 +141,7 @@ void Moves::follow_deferred() {
       continue;
     }
     const auto vm = pool_.vms.find(deferred.move.vm);
-    if (vm == pool_.vms.end() || !to || vm->second.actor.state() != VmState::resting ||
+    if (vm == pool_.vms.end() || !to || vm->second.actor.state() != VmState::running ||
         vm->second.actor.host() != deferred.from || context_.now > deferred.until + kPause)
       continue;
     if (!to->use.leaving.empty()) deferred.until = context_.now + kRoomAppears;
@@ -165,7 +165,7 @@ void Moves::follow(const Move& move) {
   const auto vm = pool_.vms.find(move.vm);
   const Host* to = pool_.find(move.to);
   if (vm->second.actor.fixed(context_.now) || vm->second.actor.host() == move.to) return;
-  const bool asked = vm->second.actor.state() == VmState::asking;
+  const bool asked = vm->second.actor.state() == VmState::pending;
   auto why = why_none_leaves(pool_, vm->second.actor.host());
   if (!why && saves_power(move.motive) && vm->second.attachments.console_open)
     why = Reason{.code = console_open};

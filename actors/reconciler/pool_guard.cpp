@@ -22,7 +22,7 @@ Presence presence_of(const HostActor& host) {
 }  // namespace
 
 PoolState PoolGuard::state() const {
-  if (blind_) return PoolState::blind;
+  if (why_not_leading_) return PoolState::not_leading;
   if (held_ || cloud_silent_) return PoolState::held;
   return paused_ ? PoolState::paused : PoolState::leading;
 }
@@ -70,7 +70,7 @@ void PoolGuard::say(PoolState from, Reason reason) {
 void PoolGuard::take(const input::Leading& event) {
   context_.epoch = std::max(context_.epoch, event.epoch);
   const PoolState from = state();
-  blind_.reset();
+  why_not_leading_.reset();
   if (event.pause && !paused_) {
     paused_ = event.pause->on;
     paused_until_ = event.pause->until;
@@ -84,11 +84,11 @@ void PoolGuard::take(const input::Leading& event) {
   context_.touch_all();
 }
 
-void PoolGuard::take(const input::Blind& event) {
-  if (blind_ == event.why) return;
+void PoolGuard::take(const input::NotLeading& event) {
+  if (why_not_leading_ == event.why) return;
   const PoolState from = state();
-  blind_ = event.why;
-  say(from, {.code = blind_pool, .detail = event.why});
+  why_not_leading_ = event.why;
+  say(from, {.code = pool_not_leading, .detail = event.why});
   context_.touch_all();
 }
 
@@ -121,11 +121,11 @@ bool PoolGuard::met_all() const {
   return true;
 }
 
-// After the pool was blind, hosts first get `host.unreachable_after` to report.
+// After an interruption of the leadership, hosts first get `host.unreachable_after` to report.
 void PoolGuard::count_unreachable() {
   const Settings& settings = context_.pool.settings;
   const bool early = context_.now - context_.leads_since < settings.power.unreachable_after;
-  if (blind_ || early) return;
+  if (why_not_leading_ || early) return;
   const auto unreachable = hosts_[Presence::missing] + (synced_ ? hosts_[Presence::expected] : 0);
   const auto all = unreachable + hosts_[Presence::awake];
   const std::int64_t limit = settings.guard.max_unreachable_pct;

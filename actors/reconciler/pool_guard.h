@@ -19,14 +19,14 @@ class PoolGuard {
   /// True if the host has listed its VMs at least once, or its agent said that it sleeps.
   bool has_met(const HostId& host) const { return !unmet_.contains(host); }
   bool may_act() const { return state() == PoolState::leading && synced_; }
-  const std::optional<std::string>& why_blind() const { return blind_; }
+  const std::optional<std::string>& why_not_leading() const { return why_not_leading_; }
   /// Why the pool is held or paused; none: it is neither.
   std::optional<Reason> why_held() const;
   /// The pool's state. nemuri starts new actions only in the state `leading`.
   PoolState state() const;
 
   void take(const input::Leading& event);
-  void take(const input::Blind& event);
+  void take(const input::NotLeading& event);
   void take(const input::PauseAsked& event);
   void take(const input::StandbyChanged& event);
   /// Says why the last reading of the cloud has failed. None: it has succeeded.
@@ -45,7 +45,8 @@ class PoolGuard {
   void end_pause();
 
   static void fields(auto& archive, auto& self) {
-    archive("blind", self.blind_)("synced", self.synced_)("led_since", self.led_since_);
+    archive("not_leading", self.why_not_leading_)("synced", self.synced_)("led_since",
+                                                                          self.led_since_);
     archive("held", self.held_)("paused", self.paused_)("paused_until", self.paused_until_);
     archive("unmet", self.unmet_)("cloud_silent", self.cloud_silent_);
   }
@@ -55,7 +56,7 @@ class PoolGuard {
   void say(PoolState from, Reason reason);
 
   TurnContext& context_;
-  std::optional<std::string> blind_{"not leading yet"};
+  std::optional<std::string> why_not_leading_{"not leading yet"};
   bool synced_ = false;
   std::optional<reactor::Instant> led_since_;  ///< when this controller first led
   std::optional<Reason> held_;

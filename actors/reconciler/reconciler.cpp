@@ -101,12 +101,12 @@ void Reconciler::reconcile(bool changed) {
 }
 
 void Reconciler::reconcile(Host& host) {
-  if (!blind()) checks_.check_after_boot(host);
-  if (!blind()) checks_.recheck(host);
+  if (leads()) checks_.check_after_boot(host);
+  if (leads()) checks_.recheck(host);
   hosts_.reconcile(host);
-  alerts_.watch(context_.now, host, blind());
+  alerts_.watch(context_.now, host, leads());
   cloud_.reconcile(host);
-  if (!blind() && guard_.synced()) commands_.autostart(host);
+  if (leads() && guard_.synced()) commands_.autostart(host);
   commands_.go_on(host);
   inspector_.refresh(host);
   discovery_.poll(host, ticked_);

@@ -29,9 +29,9 @@ class Reconciler {
   const Pool& pool() const { return context_.pool; }
   std::int64_t epoch() const { return context_.epoch; }
   const Policy& policy() const { return moves_.policy(); }
-  bool blind() const { return guard_.why_blind().has_value(); }
-  const std::optional<std::string>& why_blind() const { return guard_.why_blind(); }
-  /// The pool's state. It is `blind` if Redis is gone or another controller leads.
+  bool leads() const { return !guard_.why_not_leading(); }
+  const std::optional<std::string>& why_not_leading() const { return guard_.why_not_leading(); }
+  /// The pool's state. It is `not_leading` if Redis is gone or another controller leads.
   PoolState pool_state() const { return guard_.state(); }
   std::optional<Reason> why_held() const { return guard_.why_held(); }
   const Alerts& alerts() const { return alerts_; }

@@ -63,7 +63,7 @@ void Vms::left_state(const VmId& id, VmState from, const HostId& target) {
   Host* host = pool_.find(vm.host());
   if (host && to == VmState::waiting && from != to && vm.motive() == Motive::overload)
     restart_window(*host);
-  const bool asked = from == VmState::asking || from == VmState::waiting;
+  const bool asked = from == VmState::pending || from == VmState::waiting;
   const bool comes = (to == VmState::waiting || to == VmState::moving) && vm.target() == target;
   if (asked && !comes) withdraw(target, id);
 }

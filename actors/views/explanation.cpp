@@ -88,10 +88,10 @@ class Explanation {
     if (reconciler_.pool_state() != PoolState::leading)
       return no("nemuri moves no VM now; nemuri status says why");
     const VmActor& actor = pool_.vms.at(id).actor;
-    if (actor.state() != VmState::resting) {
+    if (actor.state() != VmState::running) {
       const auto why = why_fixed(id);
       return no(why ? as_name(pool_.name_of_vm(id)) + " cannot move now: " + why->text
-                    : "it is not `resting`; try again later");
+                    : "it is not `running`; try again later");
     }
     if (const auto stays = actor.fixed(now_); stays && stays->code == ReasonCode::stop_asked)
       return no("it " + to_text(*stays) + "; see nemuri explain " +

@@ -67,8 +67,8 @@ Json live_view(Instant now, const Reconciler& reconciler, const EnergyBooks& boo
       {"power", {power.now, power.all_awake, power.ideal}},
       {"today", {today.total(), today.all_awake, today.ideal, today.metered_ms, today.covered_ms}},
       {"hosts", Json::array()}};
-  if (reconciler.blind())
-    out["why"] = *reconciler.why_blind();
+  if (!reconciler.leads())
+    out["why"] = *reconciler.why_not_leading();
   else if (reconciler.why_held())
     out["why"] = to_text(*reconciler.why_held());
   for (const Host* host : pool.in_order())

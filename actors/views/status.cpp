@@ -122,7 +122,7 @@ Json vm_status(Instant now, const Reconciler& reconciler, const VmId& id, const 
     out["target"] = ends->target.text;
   if (known && host->second.actor.state() == HostState::switched_off)
     out["waits"] = {{"why", host->first.text + " is off, so the VM has stopped"}};
-  else if (known && host->second.actor.state() == HostState::unreachable && !reconciler.blind())
+  else if (known && host->second.actor.state() == HostState::unreachable && reconciler.leads())
     out["waits"] = {{"why", host->first.text + " does not answer, so the VM may have stopped"}};
   else if (vm.actor.state() == VmState::stranded)
     out["waits"] = {{"why", "the repair of its broken migration"}};
@@ -136,7 +136,7 @@ Json vm_status(Instant now, const Reconciler& reconciler, const VmId& id, const 
     out["waits"] = wait_of(now, *reason);
   else if (known && host->second.actor.in_maintenance() && vm.last_error)
     out["waits"] = {{"why", *vm.last_error}};
-  if (vm.actor.state() == VmState::resting) add_deferred_move(out, pool, id);
+  if (vm.actor.state() == VmState::running) add_deferred_move(out, pool, id);
   return out;
 }
 
@@ -271,8 +271,8 @@ Json status_of(Instant now, const Reconciler& reconciler, const std::vector<Host
   out["type"] = "status";
   out["pool"] = pool.settings.pool;
   out["state"] = name_of(reconciler.pool_state());
-  if (reconciler.blind())
-    out["why"] = *reconciler.why_blind();
+  if (!reconciler.leads())
+    out["why"] = *reconciler.why_not_leading();
   else if (reconciler.why_held())
     out.update(wait_of(now, *reconciler.why_held()));
   out["dry_run"] = pool.settings.dry_run;

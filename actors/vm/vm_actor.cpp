@@ -20,7 +20,7 @@ constexpr std::int64_t kMcoresPerPct = 10;  // of one vCPU
 constexpr Duration kShutsDownWithin{300'000};
 
 bool has_target(VmState state) {
-  return state == asking || state == waiting || state == moving || state == stranded;
+  return state == pending || state == waiting || state == moving || state == stranded;
 }
 
 /// Returns the reason's code if it raises an alert.
@@ -58,7 +58,7 @@ std::optional<VmChanged> VmActor::on(Instant now, const Settings& settings, cons
   since_ = now;
   slot_ = state_ == moving ? Slot::held : Slot::none;
   if (!has_target(state_)) target_ = {};
-  if (state_ != asking) refused_.reset();
+  if (state_ != pending) refused_.reset();
   if (!listens()) average_.reset();
   return change;
 }
@@ -86,8 +86,8 @@ VmActor::Next VmActor::step(Turn& turn) {
   if (Next next = on_anywhere(turn)) return next;
   switch (state_) {
     case unknown: return on_unknown();
-    case resting: return on_resting(turn);
-    case asking: return on_asking(turn);
+    case running: return on_running(turn);
+    case pending: return on_pending(turn);
     case waiting: return on_waiting(turn);
     case moving:
     case stranded: return on_moving(turn);
@@ -106,7 +106,7 @@ VmActor::Next VmActor::on_anywhere(Turn& turn) {
   if (const auto* found = turn.get<FoundMoving>(); found && at_rest()) return found_moving(*found);
   if (turn.get<ToldToStop>() && at_rest()) return told_to_stop(turn);
   if (unmovable_ && at_rest() && state_ != unmanaged) return Step{unmanaged, *unmovable_};
-  if (turn.get<Tick>()) return to_and_fro(turn);
+  if (turn.get<Tick>()) return report_flapping(turn);
   return {};
 }
 
@@ -114,12 +114,12 @@ VmActor::Next VmActor::on_anywhere(Turn& turn) {
 // lost, and `on_lost: restart` would start it again.
 VmActor::Step VmActor::told_to_stop(const Turn& turn) {
   stop_until_ = turn.now + kShutsDownWithin;
-  return {has_target(state_) ? resting : state_, {.code = stop_asked, .clears_at = stop_until_}};
+  return {has_target(state_) ? running : state_, {.code = stop_asked, .clears_at = stop_until_}};
 }
 
 // Reports a change of flapping when the VM is not migrating.
-VmActor::Next VmActor::to_and_fro(const Turn& turn) {
-  const bool stands = state_ == resting || state_ == asking || state_ == unmanaged;
+VmActor::Next VmActor::report_flapping(const Turn& turn) {
+  const bool stands = state_ == running || state_ == pending || state_ == unmanaged;
   const FlappingSettings& settings = turn.settings.flapping;
   if (!stands || !flapping_.update(turn.now, settings)) return {};
   return Step{state_,
@@ -141,7 +141,7 @@ VmActor::Next VmActor::placed(const Turn& turn, const Placed& event) {
   host_ = event.host;
   terms_ = event.terms;
   if (!first || event.moved) hold(turn);
-  hold_until_ = std::max(hold_until_, event.held_until);
+  extend_hold(event.held_until, held_by_predecessor);
   if (first) since_ = turn.now;
   if (first) return Step{state_, {.code = first_seen, .about = host_.text}};
   average_.reset();
@@ -152,7 +152,7 @@ VmActor::Next VmActor::placed(const Turn& turn, const Placed& event) {
 
 VmActor::Next VmActor::on_unknown() const {
   if (host_.text.empty() || !average_ || !listed_) return {};
-  return Step{resting, {.code = settled, .values = {average_->count}, .about = host_.text}};
+  return Step{running, {.code = settled, .values = {average_->count}, .about = host_.text}};
 }
 
 VmActor::Step VmActor::found_moving(const FoundMoving& event) {
@@ -168,30 +168,30 @@ std::optional<std::int64_t> VmActor::threshold() const {
   return vcpus_ * kMcoresPerPct * *terms_.leave_below_pct;
 }
 
-VmActor::Next VmActor::on_resting(Turn& turn) {
+VmActor::Next VmActor::on_running(Turn& turn) {
   if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
   if (const auto* place = turn.get<Queued>()) {
     target_ = place->target;
     motive_ = place->motive;
-    return Step{asking, place->why};
+    return Step{pending, place->why};
   }
   const auto limit = threshold();
   if (!turn.get<Measure>() || !average_ || !limit || average_->count >= *limit) return {};
   if (turn.now < std::max(retry_at_, free_at())) return {};
   motive_ = Motive::idle;
-  return Step{asking,
+  return Step{pending,
               {.code = below_return_threshold,
                .values = {average_->count, turn.settings.window.count(), *limit}}};
 }
 
-VmActor::Next VmActor::on_asking(Turn& turn) {
+VmActor::Next VmActor::on_pending(Turn& turn) {
   if (Next next = busy_again(turn)) return next;
   if (const auto* no = turn.get<Refused>()) return refused(turn, *no);
   if (const auto* ticket = turn.get<Granted>()) return granted(*ticket);
   const auto* place = turn.get<Queued>();
   if (!place || target_ == place->target) return {};
   target_ = place->target;
-  return Step{asking, place->why};
+  return Step{pending, place->why};
 }
 
 // A VM asks to leave because it needs little. When it needs more again, it stays.
@@ -199,7 +199,7 @@ VmActor::Next VmActor::busy_again(const Turn& turn) const {
   const auto limit = threshold();
   const bool busy = motive_ == Motive::idle && limit && average_ && average_->count >= *limit;
   if (!turn.get<Measure>() || !busy) return {};
-  return Step{resting, {.code = above_return_threshold, .values = {average_->count, *limit}}};
+  return Step{running, {.code = above_return_threshold, .values = {average_->count, *limit}}};
 }
 
 VmActor::Step VmActor::granted(const Granted& event) {
@@ -213,22 +213,22 @@ VmActor::Step VmActor::granted(const Granted& event) {
 VmActor::Next VmActor::refused(const Turn& turn, const Refused& event) {
   retry_at_ = turn.now + kReturnRetry;
   if (event.why.code == ticket_expired) avoid_target();
-  if (state_ != asking || motive_ != Motive::idle) return Step{resting, event.why};
+  if (state_ != pending || motive_ != Motive::idle) return Step{running, event.why};
   target_ = {};
   if (std::exchange(refused_, event.why.code) == event.why.code) return {};
-  return Step{asking, event.why};
+  return Step{pending, event.why};
 }
 
 std::optional<Instant> VmActor::asks_at() const {
-  if (state_ != asking || !target_.text.empty()) return std::nullopt;
+  if (state_ != pending || !target_.text.empty()) return std::nullopt;
   return retry_at_;
 }
 
 bool VmActor::listens() const {
   const bool may_leave = terms_.leave_below_pct.has_value();
-  const bool asked = motive_ == Motive::idle && (state_ == asking || state_ == waiting);
+  const bool asked = motive_ == Motive::idle && (state_ == pending || state_ == waiting);
   const bool leaves_by_itself = unmovable_ && at_rest() && state_ != unmanaged;
-  return state_ == unknown || leaves_by_itself || (may_leave && (state_ == resting || asked));
+  return state_ == unknown || leaves_by_itself || (may_leave && (state_ == running || asked));
 }
 
 VmActor::Next VmActor::on_waiting(Turn& turn) {
@@ -255,7 +255,7 @@ VmActor::Next VmActor::on_moving(Turn& turn) {
 // still has a longer one.
 VmActor::Next VmActor::on_unmanaged(const Turn& turn) {
   if (unmovable_) return {};
-  hold_until_ = std::max(hold_until_, turn.now + terms_.hold);
+  extend_hold(turn.now + terms_.hold, held_to_measure);
   return Step{unknown, {.code = movable_again}};
 }
 
@@ -288,7 +288,7 @@ VmActor::Step VmActor::move_failed(const Turn& turn, const MoveFailed& event) {
   cool(turn, failures_);
   failures_ = std::min(failures_ + 1, kMostFailures);
   if (event.why.code == migration_failed) avoid_target();
-  hold(turn);
+  hold(turn, held_after_failure);
   Reason reason = event.why;
   reason.clears_at = free_at();
   return {home(), std::move(reason)};
@@ -298,7 +298,14 @@ void VmActor::avoid_target() {
   if (!failed_to_reach(target_)) failed_.push_back(target_);
 }
 
-void VmActor::hold(const Turn& turn) {
+void VmActor::extend_hold(Instant until, ReasonCode cause) {
+  if (until <= hold_until_) return;
+  hold_until_ = until;
+  hold_cause_ = cause;
+}
+
+void VmActor::hold(const Turn& turn, ReasonCode cause) {
+  hold_cause_ = cause;
   hold_until_ = turn.now + terms_.hold;
   manual_until_ = {};
 }
@@ -306,14 +313,14 @@ void VmActor::hold(const Turn& turn) {
 std::optional<Reason> VmActor::why_held(Instant now) const {
   if (now >= std::max(hold_until_, manual_until_)) return std::nullopt;
   if (manual_until_ > hold_until_) return Reason{.code = held_manually, .clears_at = manual_until_};
-  return Reason{.code = held, .clears_at = hold_until_};
+  return Reason{.code = hold_cause_, .clears_at = hold_until_};
 }
 
 std::optional<Reason> VmActor::fixed(Instant now) const {
   if (now < stop_until_) return Reason{.code = stop_asked, .clears_at = stop_until_};
   if (auto why = why_held(now)) return why;
   if (now < cool_until_) return cools();
-  if (state_ != resting && state_ != asking) return Reason{.code = not_ready};
+  if (state_ != running && state_ != pending) return Reason{.code = not_ready};
   return std::nullopt;
 }
 

@@ -1,4 +1,4 @@
-// One VM: it rests on a host, or is on its way to another one.
+// One VM: it runs on a host, or is on its way to another one.
 //
 // The actor keeps the VM in place during the hold after each migration. It asks to leave when the
 // VM's load falls below the host's threshold. The VM moves only with a ticket of its target's
@@ -85,8 +85,8 @@ using VmEvent = std::variant<Placed, Movable, StayTerms, Measure, Queued, Grante
 
 enum class VmState {
   unknown,    ///< seen, but its load is not known yet
-  resting,    ///< runs on its host
-  asking,     ///< asks for a ticket to another host
+  running,    ///< runs on its host
+  pending,    ///< asks for a ticket to another host
   waiting,    ///< has a ticket, and waits for both hosts and a migration slot
   moving,     ///< migrates
   stranded,   ///< its migration broke
@@ -94,7 +94,7 @@ enum class VmState {
   gone
 };
 constexpr auto names(VmState) {
-  return std::array{"unknown"sv, "resting"sv,  "asking"sv,    "waiting"sv,
+  return std::array{"unknown"sv, "running"sv,  "pending"sv,   "waiting"sv,
                     "moving"sv,  "stranded"sv, "unmanaged"sv, "gone"sv};
 }
 
@@ -147,6 +147,7 @@ class VmActor {
     archive("retry_at", self.retry_at_)("failures", self.failures_)("unmovable", self.unmovable_);
     archive("stop_until", self.stop_until_)("listed", self.listed_)("refused", self.refused_);
     archive("failed", self.failed_)("slot", self.slot_)("manual_until", self.manual_until_);
+    archive("hold_cause", self.hold_cause_);
     Flapping::fields(archive, self.flapping_);
   }
 
@@ -162,8 +163,8 @@ class VmActor {
   Next step(Turn& turn);
   Next on_anywhere(Turn& turn);
   Next on_unknown() const;
-  Next on_resting(Turn& turn);
-  Next on_asking(Turn& turn);
+  Next on_running(Turn& turn);
+  Next on_pending(Turn& turn);
   Next on_waiting(Turn& turn);
   Next on_moving(Turn& turn);
   Next on_unmanaged(const Turn& turn);
@@ -175,14 +176,15 @@ class VmActor {
   Step found_moving(const FoundMoving& event);
   Step came(const Turn& turn, const CameTo& event);
   Step move_failed(const Turn& turn, const MoveFailed& event);
-  Next to_and_fro(const Turn& turn);
+  Next report_flapping(const Turn& turn);
   void cool(const Turn& turn, std::int64_t before);
   Reason cools() const;
   std::optional<Reason> why_held(reactor::Instant now) const;
   void avoid_target();
-  void hold(const Turn& turn);
+  void hold(const Turn& turn, ReasonCode cause = ReasonCode::held);
+  void extend_hold(reactor::Instant until, ReasonCode cause);
   std::optional<std::int64_t> threshold() const;
-  VmState home() const { return listed_ ? VmState::resting : VmState::unknown; }
+  VmState home() const { return listed_ ? VmState::running : VmState::unknown; }
   bool at_rest() const;
 
   VmState state_ = VmState::unknown;
@@ -193,7 +195,8 @@ class VmActor {
   StayTerms terms_;  ///< of its host
   std::optional<Mcores> average_;
   std::int64_t vcpus_ = 1;
-  reactor::Instant hold_until_{};    ///< end of the hold after a move, or after being unmanaged
+  reactor::Instant hold_until_{};  ///< end of the hold after a move, or after being unmanaged
+  ReasonCode hold_cause_ = ReasonCode::held;
   reactor::Instant manual_until_{};  ///< end of the hold after `nemuri migrate`
   reactor::Instant cool_until_{};  ///< no migration before this, after a failure or while it flaps
   reactor::Instant stop_until_{};  ///< until then, its guest has time to shut down

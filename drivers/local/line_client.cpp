@@ -83,7 +83,7 @@ void LineClient::on_read(ssize_t size) {
 
 // Answers the received requests in order. Stops while a write is unfinished or the budget is empty.
 void LineClient::serve_requests(bool at_end) {
-  while (!writing_ && !broken_ && !resting_ && !confirming_) {
+  while (!writing_ && !broken_ && !throttled_ && !confirming_) {
     const std::size_t newline = requests_.find('\n');
     if (newline == requests_.npos) break;
     if (const Duration pause = setting_.budget.pause(); pause > Duration{}) return rest(pause);
@@ -91,7 +91,7 @@ void LineClient::serve_requests(bool at_end) {
     requests_.erase(0, newline + 1);
     if (!std::exchange(skipping_, false)) setting_.budget.charge([&] { serve(line); });
   }
-  if (writing_ || broken_ || resting_ || confirming_) return;
+  if (writing_ || broken_ || throttled_ || confirming_) return;
   if (at_end && !requests_.empty()) return serve(std::exchange(requests_, {}));
   if (requests_.size() < setting_.longest_request) return;
   requests_.clear();
@@ -100,7 +100,7 @@ void LineClient::serve_requests(bool at_end) {
 }
 
 void LineClient::rest(Duration pause) {
-  resting_ = true;
+  throttled_ = true;
   uv_read_stop(stream(pipe_));
   timer_.start(pause, kLook);
 }
@@ -109,7 +109,7 @@ void LineClient::rest(Duration pause) {
 void LineClient::go_on() {
   serve_requests(ended_);
   pump();
-  if (!writing_ && !resting_ && !confirming_) read_on();
+  if (!writing_ && !throttled_ && !confirming_) read_on();
 }
 
 void LineClient::serve(const std::string& line) {
@@ -230,8 +230,8 @@ void LineClient::on_written(int status) {
 }
 
 void LineClient::on_timer() {
-  if (std::exchange(resting_, false)) go_on();
-  if (resting_) return;
+  if (std::exchange(throttled_, false)) go_on();
+  if (throttled_) return;
   if (!std::exchange(asked_, true)) follow(setting_.log.end());
   const reactor::Instant now = setting_.loop.now();
   const std::size_t queued = uv_stream_get_write_queue_size(stream(pipe_));
@@ -249,7 +249,7 @@ bool LineClient::hung_up() const {
 }
 
 void LineClient::settle() {
-  const bool idle = ended_ && asked_ && !following_ && !writing_ && !resting_ && !confirming_;
+  const bool idle = ended_ && asked_ && !following_ && !writing_ && !throttled_ && !confirming_;
   if (broken_ || idle) setting_.leave(*this);
 }
 

@@ -80,7 +80,7 @@ class LineClient {
   std::string requests_;  ///< received and not answered yet
   uid_t user_;
   bool requested_ = false;  ///< the client has sent at least one request
-  bool resting_ = false;    ///< the next request waits for the CPU budget
+  bool throttled_ = false;  ///< the next request waits for the CPU budget
   /// Set while an answer waits for `confirm`. Later requests wait, too.
   std::shared_ptr<LineClient*> confirming_;
   bool skipping_ = false;  ///< we discard the rest of a request that was too long

@@ -194,7 +194,7 @@ void RedisStore::look_again() {
   if (settings_.endpoint.servers.size() > 1) say_at_ = loop_.now() + kReportEvery;
   leading_ = false;
   said_ = why;
-  listener_.blind(why);
+  listener_.not_leading(why);
   if (outdated_ || lease_.is_taken()) settings_.replaced();
 }
 

@@ -3,8 +3,8 @@
 //
 // The controller leads while both connections are up, the lease is held, Redis takes writes, and
 // the tables are loaded. The listener gets samples and replies only then, between leading() and
-// blind(). All writes use Lease::run_fenced(), so a controller that lost the lease without noticing
-// writes nothing. Source: design.md §5, bench.md.
+// not_leading(). All writes use Lease::run_fenced(), so a controller that lost the lease without
+// noticing writes nothing. Source: design.md §5, bench.md.
 #pragma once
 
 #include <map>
@@ -84,7 +84,7 @@ class RedisStore final : public actors::ports::Store, public actors::ports::Agen
   std::map<actors::HostId, reactor::Instant> next_report_;  ///< earliest next report of a deletion
   bool loading_ = false, leading_ = false, has_led_ = false, outdated_ = false, stopped_ = false;
   reactor::Instant say_at_{};  ///< until then, a new reason for the same outage is not passed on
-  std::string said_;           ///< the last reason given to listener_.blind()
+  std::string said_;           ///< the last reason given to listener_.not_leading()
   std::map<actors::HostId, std::string> said_of_;  ///< last logged error in each host's hash
 };
 

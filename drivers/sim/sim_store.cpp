@@ -55,7 +55,7 @@ IdNumbers numbers_of(const StreamId& id) {
 void SimStore::tell(actors::ports::StoreListener& listener) {
   listener_ = &listener;
   ++epoch_;
-  said_blind_ = leads_ = false;
+  said_not_leading_ = leads_ = false;
   if (std::exchange(isolated_at_, std::nullopt)) was_cut_off_ = cut_off();
   delivered_ = stats_.size();
   rewind();
@@ -72,7 +72,7 @@ void SimStore::rewind() {
 
 void SimStore::lead() {
   if (cut_off()) return;
-  said_blind_ = false;
+  said_not_leading_ = false;
   leads_ = true;
   actors::ports::Tables tables = tables_;
   tables.erase(Table::definitions);
@@ -221,9 +221,9 @@ void SimStore::check() {
   if (was_cut_off || !cut_off()) return;
   leads_ = false;
   loop_.after(kGoneNoticed, [this] {
-    if (cut_off() && !std::exchange(said_blind_, true))
-      listener_->blind(gone() ? "Redis does not answer: connection refused"
-                              : "Redis does not answer: no route");
+    if (cut_off() && !std::exchange(said_not_leading_, true))
+      listener_->not_leading(gone() ? "Redis does not answer: connection refused"
+                                    : "Redis does not answer: no route");
   });
 }
 

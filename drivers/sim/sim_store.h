@@ -89,7 +89,7 @@ class SimStore final : public actors::ports::Store, public AgentOutlet {
   const Faults& faults_;
   const Duration wall_;
   actors::ports::StoreListener* listener_ = nullptr;
-  bool said_blind_ = false, was_gone_ = false, was_cut_off_ = false;
+  bool said_not_leading_ = false, was_gone_ = false, was_cut_off_ = false;
   bool leads_ = false, isolating_ = false;
   std::optional<reactor::Instant> isolated_at_;
   std::int64_t epoch_ = 0;

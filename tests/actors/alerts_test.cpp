@@ -23,7 +23,7 @@ Change host(const std::string& from, const std::string& to,
   return {ActorKind::host, "h1", "h1", from, to, {.code = code}, {}, {}};
 }
 Change pool(const std::string& from, const std::string& to,
-            ReasonCode code = ReasonCode::blind_pool) {
+            ReasonCode code = ReasonCode::pool_not_leading) {
   return {ActorKind::pool, "lab", "lab", from, to, {.code = code}, {}, {}};
 }
 Change migration(ReasonCode code) {
@@ -146,20 +146,20 @@ TEST_CASE("alerts: a VM is lost, with lost_for 0s: told once") {
 
 TEST_CASE("alerts: a VM that is stopped: nobody is told") {
   People people;
-  CHECK(people.hear({vm("resting", "gone", ReasonCode::stopped)}).empty());
+  CHECK(people.hear({vm("running", "gone", ReasonCode::stopped)}).empty());
 }
 
 TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") {
   People people;
-  CHECK(people.hear({pool("blind", "blind")}).empty());
-  CHECK(people.after(9s, {pool("blind", "leading", ReasonCode::leading_pool)}).empty());
+  CHECK(people.hear({pool("not_leading", "not_leading")}).empty());
+  CHECK(people.after(9s, {pool("not_leading", "leading", ReasonCode::leading_pool)}).empty());
   CHECK(people.after(1h).empty());  // nobody was told, so its end is nobody's news
   CHECK(people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)}).empty());
   CHECK(people.after(10s) == Told{"held raised 1"});
-  CHECK(people.after(1s, {pool("held", "blind")}).empty());
+  CHECK(people.after(1s, {pool("held", "not_leading")}).empty());
   CHECK(people.after(15min) == Told{"held repeated 2"});
-  CHECK(people.last.reason.code == ReasonCode::blind_pool);
-  CHECK(people.after(1s, {pool("blind", "leading", ReasonCode::leading_pool)}) ==
+  CHECK(people.last.reason.code == ReasonCode::pool_not_leading);
+  CHECK(people.after(1s, {pool("not_leading", "leading", ReasonCode::leading_pool)}) ==
         Told{"held cleared 2"});
   CHECK(people.hear({pool("running", "running", ReasonCode::settings_read)}).empty());
 }
@@ -167,8 +167,8 @@ TEST_CASE("alerts: the pool is blind or held: told if it lasts, once for both") 
 TEST_CASE("alerts: held, blind, held again: why it is held, not that it leads") {
   People people;
   people.hear({pool("leading", "held", ReasonCode::hosts_unreachable)});
-  people.after(10s, {pool("held", "blind")});
-  people.after(1s, {pool("blind", "held", ReasonCode::leading_pool),
+  people.after(10s, {pool("held", "not_leading")});
+  people.after(1s, {pool("not_leading", "held", ReasonCode::leading_pool),
                     pool("held", "held", ReasonCode::hosts_unreachable)});
   CHECK(people.after(15min) == Told{"held repeated 2"});
   CHECK(people.last.reason.code == ReasonCode::hosts_unreachable);
@@ -193,11 +193,11 @@ TEST_CASE("alerts: that telling failed while the pool is held: not why it is hel
 
 TEST_CASE("alerts: a VM goes to and fro: told till it has calmed down, or is gone") {
   for (const Change& end : {vm("active", "active", ReasonCode::ping_pong_over),
-                            vm("resting", "gone", ReasonCode::stopped)}) {
+                            vm("running", "gone", ReasonCode::stopped)}) {
     People people;
-    CHECK(people.hear({vm("resting", "resting", ReasonCode::ping_pong)}) ==
+    CHECK(people.hear({vm("running", "running", ReasonCode::ping_pong)}) ==
           Told{"ping_pong raised 1"});
-    CHECK(people.after(1min, {vm("resting", "waiting")}).empty());
+    CHECK(people.after(1min, {vm("running", "waiting")}).empty());
     CHECK(people.after(1min, {end}) == Told{"ping_pong cleared 1"});
     CHECK(people.alerts.open().empty());
   }
@@ -205,7 +205,7 @@ TEST_CASE("alerts: a VM goes to and fro: told till it has calmed down, or is gon
 
 TEST_CASE("alerts: cut and restored: told as before") {
   People people;
-  people.hear({host("waking", "faulty"), vm("moving", "stranded"), pool("leading", "blind")});
+  people.hear({host("waking", "faulty"), vm("moving", "stranded"), pool("leading", "not_leading")});
   People again;
   again.alerts = restored(people.alerts);
   for (int i = 0; i < 5; ++i)
@@ -233,7 +233,7 @@ TEST_CASE("alerts: a VM runs twice: told until one copy is gone, even if the oth
   for (const Change& end : {vm("unmanaged", "unknown", ReasonCode::movable_again),
                             vm("unmanaged", "unmanaged", ReasonCode::paused_by_owner)}) {
     People people;
-    CHECK(people.hear({vm("resting", "unmanaged", ReasonCode::runs_on_both)}) ==
+    CHECK(people.hear({vm("running", "unmanaged", ReasonCode::runs_on_both)}) ==
           Told{"twice raised 1"});
     CHECK(people.after(1s, {vm("unmanaged", "unmanaged", ReasonCode::not_started)}).empty());
     CHECK(people.after(1s, {end}) == Told{"twice cleared 1"});
@@ -242,8 +242,8 @@ TEST_CASE("alerts: a VM runs twice: told until one copy is gone, even if the oth
 
 TEST_CASE("alerts: snapshots that only Redis has: until they are restored") {
   People people;
-  CHECK(people.hear({vm("resting", "resting", ReasonCode::snapshots_not_restored)}) ==
+  CHECK(people.hear({vm("running", "running", ReasonCode::snapshots_not_restored)}) ==
         Told{"snapshots raised 1"});
-  CHECK(people.hear({vm("resting", "resting", ReasonCode::snapshots_restored)}) ==
+  CHECK(people.hear({vm("running", "running", ReasonCode::snapshots_restored)}) ==
         Told{"snapshots cleared 1"});
 }

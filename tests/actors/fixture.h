@@ -126,7 +126,7 @@ class World {
   // What the controller has done, by its journal.
   const std::vector<actors::Change>& changes() const { return done().changes; }
   std::vector<actors::Change> changes(Name id) const;
-  /// The changes of state of a VM or a host, as "resting>waiting".
+  /// The changes of state of a VM or a host, as "running>waiting".
   std::vector<std::string> path(Name id) const;
   std::int64_t count(Name id, actors::ReasonCode code) const;
   template <class T>
@@ -164,7 +164,7 @@ class World {
   struct Run;
   const actors::Turn& done() const;
   const actors::VmActor& actor(Name vm) const { return pool().vms.at(vm_id(vm)).actor; }
-  bool rests(Name vm) const { return vm_state(vm) == actors::VmState::resting; }
+  bool rests(Name vm) const { return vm_state(vm) == actors::VmState::running; }
 
   std::unique_ptr<Run> run_;
 };

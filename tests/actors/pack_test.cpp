@@ -314,7 +314,7 @@ TEST_CASE("pack: a rule that cannot be kept: said once, and replayed from any st
   world.run(3min);
   const auto before = said();
   CHECK(before > 0);
-  world.give(input::Blind{"Redis is gone"});
+  world.give(input::NotLeading{"Redis is gone"});
   world.run(10s);
   world.give(input::Leading{2});
   world.run(1min);

@@ -207,13 +207,13 @@ TEST_CASE("paper: consolidation: no room: remains, and asks again at one second 
   world.run(15s);
   world.load("a", 300);
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::nowhere_to_go) == 1; }));
-  int asking = 0;
+  int pending = 0;
   for (int turn = 0; turn < 100; ++turn) {
     world.run(100ms);
     const auto asks_at = world.pool().vms.at(vm_id("a")).actor.asks_at();
-    asking += asks_at && *asks_at <= world.now() + 100ms ? 1 : 0;
+    pending += asks_at && *asks_at <= world.now() + 100ms ? 1 : 0;
   }
-  CHECK(asking == 10);
+  CHECK(pending == 10);
   CHECK(world.place("a") == "s1");
 }
 

@@ -123,7 +123,7 @@ TEST_CASE("reconciler: blind: no new moves, no suspends; a migration goes on to 
   World world = quiet_world(2, 1, 20s);
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.migrating("a"); }));
-  world.give(input::Blind{"redis is gone"});
+  world.give(input::NotLeading{"redis is gone"});
   REQUIRE(world.run_until([&] { return world.active("a"); }));
   world.load("a", 10);
   world.run(60s);
@@ -141,7 +141,7 @@ TEST_CASE("reconciler: blind while a host is awake and empty for long: it is not
   World world{settings};
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   world.run(29s);
-  world.give(input::Blind{"redis is gone"});
+  world.give(input::NotLeading{"redis is gone"});
   world.run(60s);
   CHECK(world.state("s1") == HostState::awake);
 }
@@ -150,7 +150,7 @@ TEST_CASE("reconciler: blind while a distribution waits for its host: the wake g
   World world = quiet_world();
   world.load("a", 900);
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::waking; }));
-  world.give(input::Blind{"redis is gone"});
+  world.give(input::NotLeading{"redis is gone"});
   REQUIRE(world.run_until([&] { return world.state("s1") == HostState::awake; }));
   world.run(30s);
   CHECK(world.migrations().empty());
@@ -231,7 +231,7 @@ TEST_CASE("reconciler: words that are no UTF-8: the journal takes them, and the 
       {input::Leading{1}, input::InfoRead{{"wh1"}, {{.host = {"wh1"}, .address = "wh1"}}}});
   witness.turn(reactor::Instant{2s}, {input::Connected{{"wh1"}}});
   witness.turn(reactor::Instant{3s},
-               {input::Disconnected{{"wh1"}, "cut \xc3"}, input::Blind{"redis: \xff\xfe"}});
+               {input::Disconnected{{"wh1"}, "cut \xc3"}, input::NotLeading{"redis: \xff\xfe"}});
   witness.turn(reactor::Instant{4s}, {input::Leading{3}});
   witness.check_replays();
 }

@@ -92,9 +92,9 @@ TEST_CASE("reconciler: held, blind, and back: why it is held is said again") {
   World world = busy_world();
   silence(world, {"wh2", "s1", "s2"});
   REQUIRE(world.run_until([&] { return held(world); }, 10s));
-  world.give(input::Blind{"Redis is gone"});
+  world.give(input::NotLeading{"Redis is gone"});
   world.run(1s);
-  CHECK(world.reconciler().pool_state() == PoolState::blind);
+  CHECK(world.reconciler().pool_state() == PoolState::not_leading);
   world.give(input::Leading{2});
   world.run(1s);
   REQUIRE(held(world));
@@ -193,7 +193,7 @@ TEST_CASE("reconciler: the budget of moves: a VM that wants back asks, and is to
   REQUIRE(world.run_until([&] { return world.count("a", ReasonCode::budget_spent) == 1; }));
   world.run(5min);
   CHECK(world.count("a", ReasonCode::budget_spent) == 1);
-  CHECK(world.vm_state("a") == VmState::asking);
+  CHECK(world.vm_state("a") == VmState::pending);
   CHECK(world.seen("wh1").admission.tickets_out() == 0);
   CHECK(world.run_until([&] { return world.parked("a"); }, 61min));
 }

@@ -81,7 +81,7 @@ TEST_CASE("reconciler: it gets a label while it moves: the label counts when it 
 }
 
 TEST_CASE("reconciler: stopped while it waits for a ticket, or has one: nobody waits behind it") {
-  for (const VmState when : {VmState::asking, VmState::waiting}) {
+  for (const VmState when : {VmState::pending, VmState::waiting}) {
     World world = two_active(5s);
     world.stop("b");  // wh1 falls asleep, so the VM with the ticket waits, too
     REQUIRE(world.run_until([&] { return world.seen("wh1").admission.waiting() == 1; }));
@@ -97,7 +97,7 @@ TEST_CASE("reconciler: stopped while it waits for a ticket, or has one: nobody w
 TEST_CASE("reconciler: load comes back while it waits for a ticket: withdraws, the target knows") {
   World world = two_active(30s);
   REQUIRE(world.run_until([&] { return world.seen("wh1").admission.waiting() == 1; }));
-  const std::string waiting = in_state(world, VmState::asking);
+  const std::string waiting = in_state(world, VmState::pending);
   world.load(waiting, 900);
   REQUIRE(world.run_until([&] { return world.active(waiting); }, 30s));
   CHECK(world.seen("wh1").admission.waiting() == 0);
@@ -222,7 +222,7 @@ TEST_CASE("reconciler: settings: the warehouse a VM waits at is taken out: it as
   Settings settings = paper_pool_of(2, 3);
   settings.hosts.erase(settings.hosts.begin());
   world.set(settings);
-  const std::string waiting = in_state(world, VmState::asking);
+  const std::string waiting = in_state(world, VmState::pending);
   CHECK(world.run_until([&] { return world.place(waiting) == "wh2"; }, 5min));
   world.check_replays();
 }

@@ -271,7 +271,7 @@ TEST_CASE("maintenance: an idle VM that no warehouse node may take moves to anot
   settings.rules = {{.vms = {"a"}, .hosts = {"s1", "s2"}}};
   World world{settings};
   world.add("a", "s1", 50);
-  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::asking; }));
+  REQUIRE(world.run_until([&] { return world.vm_state("a") == VmState::pending; }));
   world.give(input::MaintenanceAsked{{"s1"}, true});
   CHECK(world.run_until([&] { return world.place("a") == "s2"; }, 2min));
   world.check_replays();
@@ -347,7 +347,7 @@ TEST_CASE("maintenance: the VMs of a dead host take no room from an overloaded o
   maintain();
   world.load("a", 950);
   CHECK(world.run_until([&] { return world.out("a"); }, 50s));
-  CHECK(world.vm_state("dead") == VmState::resting);
+  CHECK(world.vm_state("dead") == VmState::running);
   world.load("a", 100);
   world.cut_off("wh2", false);
   CHECK(world.run_until([&] { return world.place("dead") != "wh2"; }, 2min));

@@ -37,25 +37,25 @@ struct Life {
   std::optional<VmChanged> uses(std::int64_t mcores) { return on(Measure{Mcores{mcores}, 1}); }
 };
 
-Life resting_vm(const HostId& host = kHome, const StayTerms& terms = kBusy) {
+Life running_vm(const HostId& host = kHome, const StayTerms& terms = kBusy) {
   Life life;
   life.on(Placed{host, terms});
   life.on(Movable{});
   life.uses(800);
-  REQUIRE(life.actor.state() == resting);
+  REQUIRE(life.actor.state() == running);
   return life;
 }
 
-Life asking_vm() {
-  Life life = resting_vm();
+Life pending_vm() {
+  Life life = running_vm();
   life.uses(499);
-  REQUIRE(life.actor.state() == asking);
+  REQUIRE(life.actor.state() == pending);
   return life;
 }
 
 /// Has a ticket for kOther.
 Life waiting_vm(Motive motive = Motive::overload) {
-  Life life = motive == Motive::idle ? asking_vm() : resting_vm();
+  Life life = motive == Motive::idle ? pending_vm() : running_vm();
   life.on(Granted{kOther, motive, kWhy});
   REQUIRE(life.actor.state() == waiting);
   return life;
@@ -95,7 +95,7 @@ TEST_CASE("vm: unknown: waits for its place, its agent's word and its first wind
   CHECK_FALSE(life.on(Measure{}));
   CHECK_FALSE(life.uses(100));
   CHECK(why(life.on(Movable{})) == ReasonCode::settled);
-  CHECK(life.actor.state() == resting);
+  CHECK(life.actor.state() == running);
 }
 
 TEST_CASE("vm: unknown: first seen where a migration brought it: held from then on") {
@@ -103,10 +103,10 @@ TEST_CASE("vm: unknown: first seen where a migration brought it: held from then 
   life.on(Placed{.host = kHome, .terms = kBusy, .moved = true});
   life.on(Movable{});
   life.uses(100);
-  CHECK(life.actor.state() == resting);
+  CHECK(life.actor.state() == running);
   CHECK_FALSE(life.uses(100));
   life.now += kBusy.hold;
-  CHECK(to(life.uses(100)) == asking);
+  CHECK(to(life.uses(100)) == pending);
 }
 
 TEST_CASE("vm: unknown: seen on another host: stays unknown there") {
@@ -127,19 +127,19 @@ TEST_CASE("vm: found on its way: moving, and then at rest where its migration en
   Life unlisted = life;
   CHECK(unlisted.on(CameTo{kOther, kAny, {}})->to == unknown);
   unlisted.uses(500);
-  CHECK(unlisted.on(Movable{})->to == resting);
+  CHECK(unlisted.on(Movable{})->to == running);
 
   life.on(Movable{});
   Life back = life;
-  CHECK(back.on(MoveFailed{})->to == resting);
+  CHECK(back.on(MoveFailed{})->to == running);
   CHECK(back.actor.target().text.empty());
   CHECK(back.actor.fixed(back.now));  // held, and left alone
   Life broken = life;
   CHECK(broken.on(Broke{})->to == stranded);
-  CHECK(life.on(CameTo{kOther, kAny, {}})->to == resting);
+  CHECK(life.on(CameTo{kOther, kAny, {}})->to == running);
 }
 
-TEST_CASE("vm: resting: a ticket that the policy asked for is followed") {
+TEST_CASE("vm: running: a ticket that the policy asked for is followed") {
   const Life life = waiting_vm();
   CHECK(life.actor.target() == kOther);
   CHECK(life.actor.motive() == Motive::overload);
@@ -148,7 +148,7 @@ TEST_CASE("vm: resting: a ticket that the policy asked for is followed") {
 TEST_CASE("vm: held after it arrived, till the hold is over") {
   Life life = moving_vm();
   const auto came = life.on(CameTo{kOther, kBusy, {}});
-  CHECK(to(came) == resting);
+  CHECK(to(came) == running);
   CHECK(came->reason.clears_at == life.now + 20s);
   CHECK(life.actor.host() == kOther);
   CHECK_FALSE(life.actor.average());
@@ -157,16 +157,16 @@ TEST_CASE("vm: held after it arrived, till the hold is over") {
   CHECK_FALSE(life.uses(10));
   life.now += 1ms;
   CHECK_FALSE(life.actor.fixed(life.now));
-  CHECK(to(life.uses(10)) == asking);
+  CHECK(to(life.uses(10)) == pending);
 }
 
 TEST_CASE("vm: stayed: left alone, longer after each failure") {
-  Life life = resting_vm();
+  Life life = running_vm();
   Duration expected = life.settings.migration.cool_down;
   for (int failure = 1; failure < 20; ++failure) {
     life.on(Granted{kOther, Motive::overload, kWhy});
     life.on(MigrationBegan{});
-    REQUIRE(to(life.on(MoveFailed{})) == resting);
+    REQUIRE(to(life.on(MoveFailed{})) == running);
     life.now += expected - 1ms;
     CHECK(life.actor.fixed(life.now)->code == ReasonCode::cooling_down);
     life.now += 1ms;
@@ -178,52 +178,52 @@ TEST_CASE("vm: stayed: left alone, longer after each failure") {
 TEST_CASE("vm: broke in postcopy: stranded, till it heals or is found where it was") {
   Life healed = stranded_vm();
   CHECK_FALSE(healed.on(Granted{kThird, Motive::overload, kWhy}));
-  CHECK(to(healed.on(CameTo{kOther, kBusy, {}})) == resting);
-  CHECK(to(stranded_vm().on(MoveFailed{})) == resting);
+  CHECK(to(healed.on(CameTo{kOther, kBusy, {}})) == running);
+  CHECK(to(stranded_vm().on(MoveFailed{})) == running);
 }
 
 TEST_CASE("vm: below its host's threshold: asks to leave; at it, or not covered: stays") {
-  Life life = resting_vm();
+  Life life = running_vm();
   CHECK_FALSE(life.uses(500));
   CHECK_FALSE(life.on(Measure{}));
   const auto asks = life.uses(499);
-  CHECK(to(asks) == asking);
+  CHECK(to(asks) == pending);
   CHECK(asks->reason.values == std::vector<std::int64_t>{499, 10'000, 500});
 }
 
 TEST_CASE("vm: the threshold is a share of its vCPUs") {
-  Life life = resting_vm();
+  Life life = running_vm();
   CHECK_FALSE(life.on(Measure{Mcores{2'000}, 4}));
-  CHECK(to(life.on(Measure{Mcores{1'999}, 4})) == asking);
+  CHECK(to(life.on(Measure{Mcores{1'999}, 4})) == pending);
 }
 
 TEST_CASE("vm: where no threshold is set, it never asks, until one is") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   CHECK_FALSE(life.uses(1));
   CHECK_FALSE(life.actor.listens());
   CHECK_FALSE(life.on(kBusy));
-  CHECK(to(life.uses(1)) == asking);
+  CHECK(to(life.uses(1)) == pending);
 }
 
-TEST_CASE("vm: asking: the host where it waits is remembered") {
-  Life life = asking_vm();
+TEST_CASE("vm: pending: the host where it waits is remembered") {
+  Life life = pending_vm();
   CHECK(life.actor.asks_at());
-  CHECK(to(life.on(Queued{kOther, Motive::idle, {}})) == asking);
+  CHECK(to(life.on(Queued{kOther, Motive::idle, {}})) == pending);
   CHECK(life.actor.target() == kOther);
   CHECK_FALSE(life.actor.asks_at());
   CHECK_FALSE(life.on(Queued{kOther, Motive::idle, {}}));
 }
 
 TEST_CASE("vm: needs much again before it moves: stays, and not once it moves") {
-  CHECK(why(asking_vm().uses(500)) == ReasonCode::above_return_threshold);
-  CHECK(to(waiting_vm(Motive::idle).uses(500)) == resting);
+  CHECK(why(pending_vm().uses(500)) == ReasonCode::above_return_threshold);
+  CHECK(to(waiting_vm(Motive::idle).uses(500)) == running);
   CHECK_FALSE(moving_vm(Motive::idle).uses(500));
   CHECK_FALSE(waiting_vm(Motive::overload).uses(500));  // that is why it is to move
 }
 
-TEST_CASE("vm: asking: refused: says why once, asks again after a second") {
-  Life life = asking_vm();
-  CHECK(to(life.on(Refused{{.code = ReasonCode::cpu_does_not_fit}})) == asking);
+TEST_CASE("vm: pending: refused: says why once, asks again after a second") {
+  Life life = pending_vm();
+  CHECK(to(life.on(Refused{{.code = ReasonCode::cpu_does_not_fit}})) == pending);
   CHECK(life.actor.asks_at() == life.now + 1s);
   life.now += 1s;
   CHECK_FALSE(life.on(Refused{{.code = ReasonCode::cpu_does_not_fit}}));
@@ -233,7 +233,7 @@ TEST_CASE("vm: asking: refused: says why once, asks again after a second") {
 
 TEST_CASE("vm: waiting: refused before it moved: at rest; not once it moves") {
   for (const Motive motive : {Motive::overload, Motive::idle, Motive::drain}) {
-    CHECK(to(waiting_vm(motive).on(Refused{})) == resting);
+    CHECK(to(waiting_vm(motive).on(Refused{})) == running);
     CHECK_FALSE(moving_vm(motive).on(Refused{}));
   }
 }
@@ -248,16 +248,16 @@ TEST_CASE("vm: waiting: its ticket expires: it prefers other hosts, but not afte
 }
 
 TEST_CASE("vm: in the queue for a move that the policy wants: refused: at rest") {
-  Life life = resting_vm();
-  CHECK(to(life.on(Queued{kOther, Motive::drain, kWhy})) == asking);
-  CHECK(to(life.on(Refused{kWhy})) == resting);
+  Life life = running_vm();
+  CHECK(to(life.on(Queued{kOther, Motive::drain, kWhy})) == pending);
+  CHECK(to(life.on(Refused{kWhy})) == running);
 }
 
 // libvirt's word on it is the only one there is: no migration of ours will correct it later.
 TEST_CASE("vm: moved by somebody else: it is where libvirt says, and held there") {
-  for (Life life : {resting_vm(), asking_vm(), waiting_vm()}) {
+  for (Life life : {running_vm(), pending_vm(), waiting_vm()}) {
     CHECK(why(life.on(Placed{kThird, kAny})) == ReasonCode::moved_by_operator);
-    CHECK(life.actor.state() == resting);
+    CHECK(life.actor.state() == running);
     CHECK(life.actor.host() == kThird);
     CHECK(life.actor.target().text.empty());
     CHECK(life.actor.fixed(life.now)->code == ReasonCode::held);
@@ -271,7 +271,7 @@ TEST_CASE("vm: seen on both ends of its own migration: no event") {
 }
 
 TEST_CASE("vm: can't be moved: unmanaged in any state in which nothing moves it") {
-  for (Life life : {resting_vm(), asking_vm(), waiting_vm()}) {
+  for (Life life : {running_vm(), pending_vm(), waiting_vm()}) {
     CHECK(to(life.on(Movable{kUnmovable})) == unmanaged);
     CHECK(life.actor.waits(life.now) == kUnmovable);
     CHECK(to(life.on(Movable{})) == unknown);
@@ -286,7 +286,7 @@ TEST_CASE("vm: can't be moved, says its agent while it moves: unmanaged once it 
 }
 
 TEST_CASE("vm: unmanaged: moved by somebody else: stays so, on the other host") {
-  Life life = resting_vm();
+  Life life = running_vm();
   life.on(Movable{kUnmovable});
   CHECK(to(life.on(Placed{kOther, kAny})) == unmanaged);
   CHECK(life.actor.host() == kOther);
@@ -302,7 +302,7 @@ TEST_CASE("vm: a backup does not shorten its stay after `nemuri migrate`") {
 }
 
 TEST_CASE("vm: vanished: gone from any state, for good") {
-  for (Life life : {Life{}, resting_vm(), asking_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {
+  for (Life life : {Life{}, running_vm(), pending_vm(), waiting_vm(), moving_vm(), stranded_vm()}) {
     CHECK(to(life.on(Vanished{})) == gone);
     CHECK_FALSE(life.on(Vanished{}));
     CHECK_FALSE(life.on(Placed{kOther, kAny}));
@@ -324,14 +324,14 @@ void go_round(Life& life) {
   life.on(Tick{});  // may say that it flaps
   life.uses(100);
   goes(life, kHome, kAny, Motive::idle);
-  REQUIRE(life.actor.state() == resting);
+  REQUIRE(life.actor.state() == running);
   life.now += 20s;  // its hold
 }
 
 }  // namespace
 
 TEST_CASE("vm: out and back too often within the window: said once, and its end once") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   for (int trip = 1; trip < 12; ++trip) {
     go_round(life);
     CHECK_FALSE(life.on(Tick{}));
@@ -349,7 +349,7 @@ TEST_CASE("vm: out and back too often within the window: said once, and its end 
 }
 
 TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to the longest") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   for (int trip = 1; trip <= 12; ++trip)
     go_round(life);
   REQUIRE(why(life.on(Tick{})) == ReasonCode::ping_pong);
@@ -363,7 +363,7 @@ TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to th
     CHECK(life.actor.waits(life.now)->code == ReasonCode::flapping);
     CHECK(life.actor.waits(life.now)->values == std::vector<std::int64_t>{flap});
     life.now += expected - 20s;
-    CHECK(to(life.uses(100)) == asking);
+    CHECK(to(life.uses(100)) == pending);
     goes(life, kHome, kAny, Motive::idle);
     life.now += 20s;
     expected = std::min<Duration>(2 * expected, 30min);
@@ -372,7 +372,7 @@ TEST_CASE("vm: it flaps: stays on its server node for longer each time, up to th
 }
 
 TEST_CASE("vm: it flaps: what is longer ago than remembered counts no more") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   life.settings.flapping = {.trips = 2, .window = 1h};
   for (int trip = 1; trip <= 5; ++trip)
     go_round(life);  // three of them too often
@@ -383,7 +383,7 @@ TEST_CASE("vm: it flaps: what is longer ago than remembered counts no more") {
 }
 
 TEST_CASE("vm: out and back as often as it likes: not watched if conf.yaml says so") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   life.settings.flapping.trips = 0;
   for (int trip = 1; trip <= 50; ++trip) {
     go_round(life);
@@ -392,7 +392,7 @@ TEST_CASE("vm: out and back as often as it likes: not watched if conf.yaml says 
 }
 
 TEST_CASE("vm: moved to and fro by an operator, or a return that failed: no trip") {
-  Life life = resting_vm(kHome, kAny);
+  Life life = running_vm(kHome, kAny);
   life.settings.flapping = {.trips = 2};
   for (int i = 0; i < 5; ++i) {
     life.on(Placed{kOther, kBusy});

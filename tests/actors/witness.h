@@ -52,7 +52,7 @@ class TurnRules {
   std::int64_t needed_by(const actors::HostId& host) const {
     std::int64_t count = 0;
     for (const auto& [id, vm] : pool().vms) {
-      const bool comes = vm.actor.state() != actors::VmState::asking && vm.actor.target() == host;
+      const bool comes = vm.actor.state() != actors::VmState::pending && vm.actor.target() == host;
       count += vm.actor.host() == host || comes ? 1 : 0;
     }
     for (const auto& [id, migration] : pool().migrations)
@@ -63,12 +63,12 @@ class TurnRules {
   void check_effects(const actors::Turn& turn) const {
     for (const actors::Effect& effect : turn.effects) {
       const auto* keep = std::get_if<actors::effect::SaveDefinition>(&effect);
-      if (keep && reconciler_.blind())
+      if (keep && !reconciler_.leads())
         REQUIRE(pool().migrations.at(keep->migration).phase() == actors::Phase::restarting);
       const auto* command = std::get_if<actors::effect::SendCommand>(&effect);
       if (!command || command->command.kind != actors::ports::CommandKind::suspend) continue;
       CAPTURE(command->host.text);
-      REQUIRE_FALSE(reconciler_.blind());
+      REQUIRE(reconciler_.leads());
       REQUIRE(needed_by(command->host) == 0);
     }
     std::set<actors::VmId> moving;
@@ -99,7 +99,7 @@ class TurnRules {
     CAPTURE(id.text());
     CAPTURE(host.text);
     const bool comes = vm.target() == host;
-    if (comes && vm.state() == VmState::asking) REQUIRE(state == RequestState::queued);
+    if (comes && vm.state() == VmState::pending) REQUIRE(state == RequestState::queued);
     if (comes && vm.state() == VmState::waiting) REQUIRE(state == RequestState::granted);
     if (comes && vm.state() == VmState::moving) REQUIRE(state == RequestState::moving);
     if (state == RequestState::queued) REQUIRE(vm.target() == host);

@@ -187,7 +187,7 @@ class Waiting(unittest.TestCase):
 
         moving = {"host": "h1", "state": "moving"}
         self.assertEqual(exit_code(moving, None), 1)
-        self.assertEqual(exit_code(moving, {"host": "h2", "state": "resting"}), 0)
+        self.assertEqual(exit_code(moving, {"host": "h2", "state": "running"}), 0)
         self.assertEqual(exit_code({"host": "h1", "state": "unmanaged"}, None), 0)  # its owner shut it down
 
     def test_pause_waits_for_snapshots_and_a_blind_controller_and_fails_if_the_pause_ends(self):
@@ -195,14 +195,14 @@ class Waiting(unittest.TestCase):
             return self.play(["pool", "pause", "--wait"], [{"state": "leading"}], [{"type": "pause"}],
                              *([state] for state in states))
 
-        code, said = waits({"state": "blind", "why": "no Redis"}, {"state": "paused", "restores": [{"name": "a"}]},
+        code, said = waits({"state": "not_leading", "why": "no Redis"}, {"state": "paused", "restores": [{"name": "a"}]},
                            {"state": "paused"})
         self.assertEqual(code, 0)
         self.assertRegex(said, "(?s)no Redis.*snapshots of a\nno migration runs\n$")
         self.assertEqual(waits({"state": "leading"})[0], 1)
 
     def test_migrate_fails_if_the_vm_ends_on_its_target(self):
-        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="resting"), 0)
+        self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="running"), 0)
         self.assertEqual(self.exit_code(["migrate", "a", "h2"], to="gone"), 1)
 
     def test_stop_fails_if_the_host_falls_silent(self):
@@ -238,7 +238,7 @@ class WithController(unittest.TestCase):
         with open(f"{self.state}/redis/redis.pid", encoding="utf-8") as text:
             redis = int(text.read())
         os.kill(redis, signal.SIGSTOP)
-        self.until(lambda: self.status()["state"] == "blind")
+        self.until(lambda: self.status()["state"] == "not_leading")
         with subprocess.Popen([NEMURI, "pool", "resume", "--socket", self.socket]) as waits:
             self.assertIn("nemuri cannot", nemuri("maintenance", "--no-wait", "s1", "--socket", self.socket).stderr)
             os.kill(redis, signal.SIGCONT)

@@ -36,13 +36,13 @@ class Cluster(WithServers):
 
     def works(self, pool):
         """A VM migrates, which needs samples, the journal, commands to both agents, and their answers."""
-        def resting_on():
+        def running_on():
             status = self.status(pool)
-            return status.get("state") == "leading" and [vm["host"] for vm in status["vms"] if vm["state"] == "resting"]
+            return status.get("state") == "leading" and [vm["host"] for vm in status["vms"] if vm["state"] == "running"]
 
-        target = "h1" if self.until(resting_on) == ["h0"] else "h0"
+        target = "h1" if self.until(running_on) == ["h0"] else "h0"
         self.until(lambda: run(NEMURI, "migrate", "vm", target, "--socket", f"{self.folder}/{pool}/nemuri.sock").returncode == 0)
-        self.until(lambda: resting_on() == [target])
+        self.until(lambda: running_on() == [target])
 
     def test_both_pools_keep_working(self):
         for pool in POOLS:
@@ -64,7 +64,7 @@ class Cluster(WithServers):
         cli(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", cli(source, "CLUSTER", "MYID"))
         cli(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", cli(target, "CLUSTER", "MYID"))
         cli(source, "MIGRATE", "127.0.0.1", target, f"nemuri:{{{pool}}}:journal", 0, 5000)
-        self.until(lambda: self.status(pool)["state"] == "blind")
+        self.until(lambda: self.status(pool)["state"] == "not_leading")
         self.works(other)
         while keys := cli(source, "CLUSTER", "GETKEYSINSLOT", slot, 100).split():
             cli(source, "MIGRATE", "127.0.0.1", target, "", 0, 5000, "KEYS", *keys)
@@ -87,7 +87,7 @@ class Cluster(WithServers):
         self.succeeds(run(NEMURI, "pool", "pause", "--socket", f"{self.folder}/{pool}/nemuri.sock"))
         self.servers.pop(self.owner(pool)).kill()
         began = time.monotonic()
-        self.until(lambda: self.status(pool)["state"] == "blind")
+        self.until(lambda: self.status(pool)["state"] == "not_leading")
         self.until(lambda: self.status(pool)["state"] == "paused")
         print(f"leads again {time.monotonic() - began:.1f} s after its master died")
         self.until(lambda: run(NEMURI, "pool", "resume", "--socket", f"{self.folder}/{pool}/nemuri.sock").returncode == 0)

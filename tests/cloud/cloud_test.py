@@ -192,7 +192,7 @@ class Cloud(PoolTest):
         # Nova calls an aborted migration `failed` if its poll misses the moment in which libvirt shows the abort.
         for limit, ends_as in (("80s", ("cancelled", "failed")), ("1h", ("completed",))):
             self.restart_controller(awake=3, mode="precopy", precopy_timeout_per_gib=limit)
-            self.said(-1, actor="vm", name=self.admin.server(uuid)["OS-EXT-SRV-ATTR:instance_name"], to="resting")
+            self.said(-1, actor="vm", name=self.admin.server(uuid)["OS-EXT-SRV-ATTR:instance_name"], to="running")
             self.said(-1, actor="host", text="new disks")  # so nemuri has read the cloud
             source, before = self.home("d"), self.records(uuid)
             with subprocess.Popen([NEMURI, "migrate", uuid, "--socket", self.controller.socket]) as command:

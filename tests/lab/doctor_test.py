@@ -82,7 +82,7 @@ class Doctor(PoolTest):
     def test_a_device_that_is_plugged_in_ties_the_vm_at_once(self):
         self.start_own("<features><acpi/></features>")
         self.run_pool(self.settings)
-        self.wait(actor="vm", name="own", to="resting")
+        self.wait(actor="vm", name="own", to="running")
         self.lab("agent", "h2", "kill")  # it would notice the device, too, but later
         self.addCleanup(self.lab, "agent", "h2", "start")
         self.virsh_with("<shmem name='own'><model type='ivshmem-plain'/></shmem>", "attach-device", "own")
@@ -105,9 +105,9 @@ class Doctor(PoolTest):
         self.run_pool(self.settings)
         alone = self.wait(actor="vm", name="vm1", to="unmanaged")
         self.assertIn("no other host can run it: the name vm1 is taken on h2", alone["text"])
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.wait(actor="vm", name="vm0", to="running")
         self.lab(*VIRSH, "undefine", "vm1")
-        self.wait(actor="vm", name="vm1", to="resting", after=alone)
+        self.wait(actor="vm", name="vm1", to="running", after=alone)
         self.replay()
         self.report(f"{alone['from']} -> {alone['to']}: {alone['text']}")
 

@@ -90,7 +90,7 @@ class Failover(PoolTest):
             time.sleep(0.2)
             node, status = self.leader() or (None, None)
             ready = node and [one["ready"] for one in status["controllers"]] == [True, True]
-            return ready and [vm["state"] for vm in status["vms"]] == ["resting"] * 2 and (node, status)
+            return ready and [vm["state"] for vm in status["vms"]] == ["running"] * 2 and (node, status)
 
         master = until(self.master, 90, "a master with two replicas")
         leader, status = until(at_rest, 120, "a leader, a standby, and VMs at rest")
@@ -102,7 +102,7 @@ class Failover(PoolTest):
         vm = node and next((vm for vm in status["vms"] if vm["name"] == "vm1"), None)
         if not vm:
             return False
-        if vm["state"] == "resting" and vm["host"] == home:
+        if vm["state"] == "running" and vm["host"] == home:
             self.ask(node, op="migrate", name="vm1", to="h2" if home == "h1" else "h1")
         return vm["host"] != home or any(one["vm"] == "vm1" and one["phase"] != "preparing" for one in status["migrations"])
 
@@ -158,7 +158,7 @@ class Failover(PoolTest):
         began = time.monotonic()
         until(lambda: time.sleep(1) or self.lab.state_of("h3") == "awake", 90, "the standby wakes h3")
         self.report(f"h3 is awake after {time.monotonic() - began:.0f} s")
-        self.assertEqual(self.ask(who["standby"], op="controllers")["state"], "blind")
+        self.assertEqual(self.ask(who["standby"], op="controllers")["state"], "not_leading")
         self.assertEqual(self.lab.state_of("h4"), "asleep")
         doctor = self.nemuri(who["standby"], "doctor", check=False)
         self.assertRegex(doctor, r"These Sentinels name no working Redis: [\d.]+:7382,[\d.]+:7382\n")

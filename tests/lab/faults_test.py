@@ -50,7 +50,7 @@ class ThereAndBack(Broken):
             self.falls_silent(*after_the_resume)
             self.assertEqual(self.tail.find(after=resumed, actor="migration"), [])
         done = self.wait(actor="migration", name="vm0", to="complete", after=resumed)
-        self.wait(actor="vm", name="vm0", to="resting", after=done)
+        self.wait(actor="vm", name="vm0", to="running", after=done)
         self.report(done["text"])
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))
 
@@ -64,7 +64,7 @@ class Crashed(Broken):
         gone = self.host_crashes()
         with fault(self.lab, "link-slow", "h1"):
             self.lab("guest", "h1", "vm0")
-            self.wait(actor="vm", name="vm0", to="resting", after=gone)
+            self.wait(actor="vm", name="vm0", to="running", after=gone)
             resumed = self.migrate_until("resumed")
             self.falls_silent("host-crashed", "h2", NO_SAMPLE)
         self.is_lost(resumed)
@@ -130,7 +130,7 @@ class SecondChoice(PoolTest):
         self.obstruct()
         self.run_pool({"migration": {"cool_down": "5m"}})
         self.settled()
-        at_rest = self.wait(actor="vm", name="vm0", to="resting", after=self.migrate_until("failed"))
+        at_rest = self.wait(actor="vm", name="vm0", to="running", after=self.migrate_until("failed"))
         self.report(f"refused: {at_rest['text']}")
         self.assertEqual(self.lab("where", "vm0"), "h1")
         self.assertEqual(self.relieved(self.overload())["name"], "vm1")

@@ -109,7 +109,7 @@ class Places(ByHand):
         self.controller.command("recover", "--yes", "vm0")
         self.assertEqual(self.states("vm0"), {"h1": "shut off"})
         self.controller.command("start", "vm0")
-        until(lambda: (self.seen() or {}).get("state") == "resting", 60, "nemuri manages vm0 again")
+        until(lambda: (self.seen() or {}).get("state") == "running", 60, "nemuri manages vm0 again")
 
     def test_somebody_is_starting_it_on_a_host_without_its_definition(self):
         self.run_awake(OWN)
@@ -205,7 +205,7 @@ class Ends(ByHand):
         return self.is_back()
 
     def is_back(self):
-        until(lambda: (self.seen() or {}).get("state") in ("resting", "waiting", "moving"), 30, "vm0 is back")
+        until(lambda: (self.seen() or {}).get("state") in ("running", "waiting", "moving"), 30, "vm0 is back")
 
     def test_saved_to_a_file(self):
         self.leaves()
@@ -340,7 +340,7 @@ class Ends(ByHand):
         self.run_awake()
         self.virsh("h1", "managedsave", "vm0")
         self.virsh(host, "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "resting"), 30, f"status shows it on {host}")
+        until(lambda: (self.seen()["host"], self.seen()["state"]) == (host, "running"), 30, f"status shows it on {host}")
         self.virsh(host, "destroy", "vm0")
         until(lambda: "may be old" in (self.seen() or {}).get("why_not", ""), 60, "status warns of the saved memory")
         self.refuses("saved memory of it that may be old", "start", "vm0")
@@ -430,7 +430,7 @@ class AtWork(ByHand):
         self.assertTrue(any(self.first_resume_works() for _ in range(5)))
 
     def first_resume_works(self):
-        until(lambda: self.seen()["state"] == "resting", 30, "vm0 may move")
+        until(lambda: self.seen()["state"] == "running", 30, "vm0 may move")
         self.migrate_until("copying")
         self.virsh("h1", "suspend", "vm0")
         works = self.types("h1", "resume", "vm0").wait(60) == 0
@@ -486,7 +486,7 @@ class AtWork(ByHand):
         self.stays("vm0", {"h2": "paused"})
         self.assertEqual(self.tail.find(actor="migration"), [])
         self.virsh("h2", "resume", "vm0")
-        self.wait(actor="vm", name="vm0", to="resting", host="h1", after=paused)
+        self.wait(actor="vm", name="vm0", to="running", host="h1", after=paused)
 
 
 class LeftOver(ByHand):
@@ -513,7 +513,7 @@ class LeftOver(ByHand):
     def test_a_half_of_an_old_migration(self):
         awake = {"power": {"never_sleep": self.lab.names}}
         self.run_pool(awake)
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.wait(actor="vm", name="vm0", to="running")
         self.slow_link("h2", 50)
         broken = self.postcopy("h1", "h2")
         self.virsh("h1", "domjobabort", "--postcopy", "vm0")
@@ -521,7 +521,7 @@ class LeftOver(ByHand):
         self.virsh("h2", "destroy", "vm0", check=False)  # its QEMU may have ended by itself
         mark = self.tail.mark()
         self.virsh("h3", "create", f"{self.lab.folder}/hosts/h1/run/vm0.xml")
-        self.wait(actor="vm", name="vm0", to="resting", after=mark)
+        self.wait(actor="vm", name="vm0", to="running", after=mark)
         self.controller.end()
         later = self.postcopy("h3", "h2")
         self.controller = self.start(awake)  # it finds three parts of the VM

@@ -67,7 +67,7 @@ class NetworkDisks(PoolTest):
                  f"<source protocol='{protocol}' name='{name}'><host name='{STORAGE_ADDRESS}' port='{port}'/></source>"
                  f"<target dev='vda' bus='virtio'/></disk>")
         self.run_awake()
-        self.wait(actor="vm", name=vm, to="resting")
+        self.wait(actor="vm", name=vm, to="running")
         for host in "h2", "h1":
             self.controller.command("migrate", vm, host)
             arrived = self.lab.verify(vm)

@@ -18,7 +18,7 @@ class Operator(PoolTest):
         for label, line in (("manage=no", {"to": "unmanaged"}), ("hosts=h2", {"to": "waiting", "text": "hosts=h2"})):
             self.label("h1", label)
             said = self.wait(actor="vm", name="vm0", **line)
-        self.wait(actor="vm", name="vm0", to="resting", after=said)
+        self.wait(actor="vm", name="vm0", to="running", after=said)
         self.assertEqual(self.lab("where", "vm0"), "h2")
         self.replay()
 
@@ -113,7 +113,7 @@ class Operator(PoolTest):
         found = self.wait(actor="vm", name="vm0", text="found a running migration from h1 to h2")
         heal()
         done = self.wait(actor="migration", name="vm0", to="complete", after=found)
-        self.wait(actor="vm", name="vm0", to="resting", after=found)
+        self.wait(actor="vm", name="vm0", to="running", after=found)
         self.report(f"killed in mid postcopy: found {found.read_at - began:.1f} s after the next "
                     f"start, complete {done.read_at - found.read_at:.1f} s later")
         self.assertEqual(self.states("vm0"), {"h2": "running"})
@@ -150,7 +150,7 @@ class Overloaded(PoolTest):
         self.assertEqual(self.controller.end(), 0)
         wakes = self.lab.wakes_of("h2")
         self.run_pool(options=["--dry-run"])
-        at_rest = self.wait(actor="vm", name="vm0", to="resting")
+        at_rest = self.wait(actor="vm", name="vm0", to="running")
         self.overload()
         self.wait(actor="vm", text="dry run: nemuri would migrate it from h1 to h2", after=at_rest)
         self.wait(actor="host", name="h2", text="dry run: nemuri would wake it", after=at_rest)

@@ -20,12 +20,12 @@ class Paper(PoolTest):
         mark = self.tail.mark()
         self.lab.load("vm0", BUSY, 10)
         self.wait(actor="vm", name="vm0", to="waiting", text="h1 is overloaded", after=mark)
-        return self.wait(actor="vm", name="vm0", to="resting", host="h2", after=mark)
+        return self.wait(actor="vm", name="vm0", to="running", host="h2", after=mark)
 
     def test_a_busy_vm_leaves_and_returns(self):
         there = self.goes_out("4s")
         self.lab.load("vm0", IDLE)
-        asks = self.wait(actor="vm", name="vm0", to="asking", after=there)
+        asks = self.wait(actor="vm", name="vm0", to="pending", after=there)
         self.assertGreaterEqual(asks["t_ms"] - there["t_ms"], 4000)  # the hold
         self.wait(actor="vm", name="vm0", to="waiting", text="admission ticket", after=asks)
         self.wait(actor="host", name="h2", to="asleep", after=asks)

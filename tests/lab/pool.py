@@ -143,7 +143,7 @@ class PoolTest(unittest.TestCase):
         until(lambda: is_settled(self.controller.status()), within, "the pool is at rest")
         # The tail comes behind the status.
         for vm in self.guests:
-            self.wait(actor="vm", name=vm, to="resting")
+            self.wait(actor="vm", name=vm, to="running")
         for host in self.lab.names[1:]:
             until(lambda: [line["to"] for line in self.tail.find(actor="host", name=host)][-1:] == ["asleep"], within,
                   f"the tail shows that {host} sleeps")
@@ -154,7 +154,7 @@ class PoolTest(unittest.TestCase):
         for host in awake or self.lab.names:
             self.wait(actor="host", name=host, to="awake")
         for vm in self.guests:
-            self.wait(actor="vm", name=vm, to="resting")
+            self.wait(actor="vm", name=vm, to="running")
 
     def migrate(self, vm="vm0", host="h2"):
         """Begins `nemuri migrate`. Returns a mark of the tail from before."""
@@ -175,7 +175,7 @@ class PoolTest(unittest.TestCase):
 
     def relieved(self, after):
         """The line in which a VM has arrived on another host. Then the load ends."""
-        arrived = self.wait(actor="vm", to="resting", text="migrated to", after=after)
+        arrived = self.wait(actor="vm", to="running", text="migrated to", after=after)
         for vm in self.guests:
             self.lab.load(vm, IDLE)
         return arrived
@@ -278,4 +278,4 @@ def is_settled(status):
     states = {host["name"]: host["state"] for host in status["hosts"]}
     others = [state for name, state in states.items() if name != "h1"]
     return states["h1"] == "awake" and set(others) == {"asleep"} and all(
-        vm["state"] == "resting" and vm["host"] == "h1" for vm in status["vms"])
+        vm["state"] == "running" and vm["host"] == "h1" for vm in status["vms"])

@@ -52,7 +52,7 @@ class NeverEnds(PoolTest):
         stayed = self.wait(actor="migration", name="vm0", to="failed", after=copying)
         self.report(f"{kind} {host}: {stayed['text']}")
         self.wait(actor="host", name=host, to="awake", after=silent)
-        self.wait(actor="vm", name="vm0", to="resting", after=copying)
+        self.wait(actor="vm", name="vm0", to="running", after=copying)
         self.assertEqual(self.lab("where", "vm0"), "h1")
 
     def given_up(self, mark):

@@ -39,7 +39,7 @@ class Recover(PoolTest):
         for host in ("h1", "h2"):
             self.wait(actor="host", name=host, to="awake")
         self.wait(actor="host", name="h3", to="asleep")
-        here = self.wait(actor="vm", name="vm0", to="resting")["host"]
+        here = self.wait(actor="vm", name="vm0", to="running")["host"]
         return here, "h1" if here == "h2" else "h2"
 
     def words(self, *words):
@@ -139,7 +139,7 @@ class Recover(PoolTest):
         said, code = self.recover_at_terminal(f"vm0 --keep {here}", lambda: None)
         self.assertEqual((code, "qemu-img check" in said), (0, True), said)
         self.assertEqual(self.states("vm0"), {here: "running"})
-        self.wait(actor="vm", name="vm0", to="resting", after=mark)
+        self.wait(actor="vm", name="vm0", to="running", after=mark)
         self.replay()
 
     @needs_postcopy
@@ -209,7 +209,7 @@ class Recover(PoolTest):
         wakes = self.lab.wakes_of(dead)
         self.controller.end(signal.SIGKILL)
         self.begin(bmc=False)
-        self.wait(actor="vm", name="vm0", to="resting")
+        self.wait(actor="vm", name="vm0", to="running")
         self.controller.command("stop", "--now", "vm0")
         self.controller.command("start", "vm0")
         self.recover(dead, "--yes", says="None of its VMs needs a recovery")

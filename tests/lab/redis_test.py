@@ -36,7 +36,7 @@ class RedisTest(PoolTest):
     guests = ["vm0", "vm1"]
 
     def assert_blind(self, mark, since, by):
-        line = self.wait(10, actor="pool", to="blind", after=mark)
+        line = self.wait(10, actor="pool", to="not_leading", after=mark)
         took = line.read_at - since
         self.report(f"{by}: blind after {took:.1f} s")
         self.assertLess(took, BLIND_WITHIN)
@@ -73,7 +73,7 @@ class OwnRedis(RedisTest):
     def takes_no_writes(self, kind):
         mark = self.tail.mark()
         with fault(self.lab, kind):
-            blind = self.wait(actor="pool", to="blind", after=mark)
+            blind = self.wait(actor="pool", to="not_leading", after=mark)
             silent = self.wait(actor="host", name="h1", to="unreachable", after=mark)
         self.report(f"{kind}: {blind['text']}")
         self.wait(actor="pool", to="leading", after=blind)
@@ -148,7 +148,7 @@ class OwnRedis(RedisTest):
         self.controller = self.start()
         self.tail = self.controller.follow()
         leading = self.wait(actor="pool", to="leading")
-        full = self.wait(actor="vm", name="vm0", to="resting", after=leading)
+        full = self.wait(actor="vm", name="vm0", to="running", after=leading)
         took = full["t_ms"] / 1000 - emptied
         self.report(f"{leading['text']} with nothing; its windows are full {took:.1f} s after Redis was emptied")
         self.assertGreater(took, WINDOW_S / 2)  # half a second by the statistics of an earlier controller
@@ -260,7 +260,7 @@ class OtherRedis(RedisTest):
         self.lab.calm_down()
         self.controller = self.start(self.settings())
         self.tail = self.controller.follow()
-        self.wait(actor="pool", to="blind", text="refused")
+        self.wait(actor="pool", to="not_leading", text="refused")
         self.start_server()
         self.wait(actor="pool", to="leading")
         self.settled()

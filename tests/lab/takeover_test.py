@@ -40,7 +40,7 @@ class Killed(Takeover):
         self.assertEqual(self.moves_read()[-1], ["vm0"])
         found = self.wait(actor="vm", name="vm0", after=leading)
         self.report(f"{found['text']}, {found.read_at - leading.read_at:.1f} s after the next one leads")
-        self.wait(actor="vm", name="vm0", to="resting", after=leading)  # on h2, if libvirt never got the call
+        self.wait(actor="vm", name="vm0", to="running", after=leading)  # on h2, if libvirt never got the call
         until(lambda: Redis(self.lab)("HLEN", "nemuri:{lab}:moves") == "0", 120, "the move is forgotten")
         self.assertEqual(list(self.states("vm0").values()), ["running"])
         self.assertIn("bad_pages=0", self.lab("verify", "vm0"))

@@ -44,7 +44,7 @@ class TargetCheck(PoolTest):
         for done in (self.migrate(vm, "h2"), self.doctor(vm)):
             self.assertEqual(done.returncode, 1, done.stdout)
             self.assertRegex(done.stdout, why)
-        self.assertEqual(self.wait(actor="vm", name=vm, to="resting", after=mark)["from"], "waiting")
+        self.assertEqual(self.wait(actor="vm", name=vm, to="running", after=mark)["from"], "waiting")
 
     def moves(self, vm, host):
         done = self.migrate(vm, host)
@@ -60,7 +60,7 @@ class TargetCheck(PoolTest):
         self.shell("h1", f"qemu-img create -q -f qcow2 -F raw -b {LOCAL}/base.img {SHARED}/web.qcow2 1G")
         self.virsh("h1", "pool-refresh", "images")
         self.lab("guest", "h1", "web", "--persistent", "--disk", VOLUME, "--nic", NIC.format("lan"), "--device", VNC)
-        self.wait(actor="vm", name="web", to="resting")
+        self.wait(actor="vm", name="web", to="running")
 
     def test_a_vm_moves_only_when_its_target_is_right(self):
         self.start_as_terraform_would()
@@ -114,7 +114,7 @@ class TargetCheck(PoolTest):
         self.controller.configure({**self.settings, "rules": [{"vms": ["*"], "allow": ["inner"]}]})
         self.controller.send(signal.SIGHUP)
         self.assertEqual(self.doctor(vm).returncode, 0)
-        self.wait(actor="vm", name="own", to="resting", after=alone)
+        self.wait(actor="vm", name="own", to="running", after=alone)
         self.moves("own", "h2")
 
 

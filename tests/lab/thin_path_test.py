@@ -43,7 +43,7 @@ class ThinPath(PoolTest):
             self.assertEqual(done["from"], "resumed")
             self.assertRegex(done["text"], r", [1-9]\d* page requests?,")
         heal()  # a precopy would not end on the slow link
-        there = self.wait(actor="vm", name=leaves["name"], to="resting", after=call)
+        there = self.wait(actor="vm", name=leaves["name"], to="running", after=call)
         self.controller.command("pool", "pause")  # a guest that verifies itself is busy
         self.assertEqual((there["host"], self.lab("where", leaves["name"])), ("h2", "h2"))
         self.report(f"the migration began {call['t_ms'] - leaves['t_ms']} ms after the decision; {there['text']}")

@@ -45,7 +45,7 @@ class Twice(PoolTest):
         definition.write_text(EMPTY_VM)
         self.virsh("h1", "define", str(definition))
         self.virsh("h1", "start", "empty")
-        self.wait(actor="vm", name="empty", to="resting")
+        self.wait(actor="vm", name="empty", to="running")
         for source, target in [("h1", "h2"), ("h2", "h1")] * 10:
             mark = self.tail.mark()
             self.virsh(source, "migrate", "--live", "--p2p", "--persistent", "--undefinesource", "empty",

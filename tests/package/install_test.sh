@@ -289,7 +289,7 @@ kill -KILL "${INIT[srv3]}"
 check "srv3 loses power" soon is_off srv3
 check "it boots, and libvirt starts no VM" eval 'power_on srv3 && on srv3 "virsh domstate vm2 | grep \"shut off\""'
 check "its agent starts" on srv3 'cat /proc/sys/kernel/random/uuid >/run/machine; systemctl restart nemuri-agent'
-check "nemuri starts the VM" soon shows '^vm2 +srv3 +(unknown|resting) '
+check "nemuri starts the VM" soon shows '^vm2 +srv3 +(unknown|running) '
 check "a host with a VM is not removed" refuses srv1 'nemuri host remove srv3' "has VMs"
 check "srv3 is removed" eval "on srv3 'virsh destroy vm2; virsh undefine vm2' && on srv1 'sed -i /^hosts:/d /etc/nemuri/conf.yaml' && soon on srv1 'nemuri host remove srv3'"
 check "srv1 then refuses its certificate" soon eval "on srv1 'systemctl start nemuri-renew' && ! on srv3 'virsh -c qemu+tls://10.0.0.1/system list'"

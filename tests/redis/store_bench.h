@@ -42,7 +42,7 @@ struct Reconciler final : StoreListener {
   std::vector<std::pair<HostId, std::string>> deletions;
   Leadership last;
   bool sees = false;
-  int out_of_turn = 0;  // entries while blind
+  int out_of_turn = 0;  // entries while not leading
 
   void stats(StatsBatch batch) override {
     if (!sees) ++out_of_turn;
@@ -61,7 +61,7 @@ struct Reconciler final : StoreListener {
     epochs.push_back(lead.epoch);
     last = std::move(lead);
   }
-  void blind(std::string why) override {
+  void not_leading(std::string why) override {
     sees = false;
     blinds.push_back(std::move(why));
   }

@@ -415,7 +415,7 @@ TEST_CASE("store: a state that is longer than a command of Redis is written, and
   bench.lead();
   std::string state;
   for (int vm = 0; vm < 50'000; ++vm)
-    state += R"({"state":"resting","name":"vm)" + std::to_string(vm) + R"("},)";
+    state += R"({"state":"running","name":"vm)" + std::to_string(vm) + R"("},)";
   REQUIRE(bench.append({{"state", state}}).ok());
   const auto entries = parse_entries(bench.ask({"XRANGE", kKeys.journal(), "-", "+"}).value());
   const std::string& saved = entries.value().at(0).fields.at(0).second;

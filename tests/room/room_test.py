@@ -195,7 +195,7 @@ class Room(unittest.TestCase):
             room("on", host)
         room("wait", "srv1")
         soon(lambda: re.search("^pool default: ", on("srv1", "nemuri status", check=False)), "the controller runs")
-        self.said(actor="vm", name="vm1", to="resting")
+        self.said(actor="vm", name="vm1", to="running")
         self.runs_well_on("srv1")
         self.said(name="srv2", to="awake")
         self.assertFalse({"down", "damaged"} & {alert for alert, _, _ in self.alerts()})

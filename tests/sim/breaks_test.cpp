@@ -144,7 +144,7 @@ TEST_CASE("breaks: cut for longer than the limit: stranded, and complete once it
       tail_of("postcopy", "{kind: migration_cut, host: srv, at: 15s, until: 70s}");
   INFO(tail);
   CHECK(tail.find("vm it moving -> stranded") != std::string::npos);
-  CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
+  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
 }
 
 TEST_CASE("breaks: C4: both ends have failed: resumed, and complete") {
@@ -153,7 +153,7 @@ TEST_CASE("breaks: C4: both ends have failed: resumed, and complete") {
   INFO(tail);
   CHECK(tail.find("stranded -> recovering") != std::string::npos);
   CHECK(tail.find("recovering -> stranded") != std::string::npos);  // till there is a way again
-  CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
+  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
 }
 
 // It is resumed at 45.1 s, and libvirt takes 50 ms to begin.
@@ -193,7 +193,7 @@ TEST_CASE("breaks: C5: a target that does not notice: its agent closes the conne
   INFO(tail);
   CHECK(tail.find("connection to the source is broken; its agent closes it") != std::string::npos);
   CHECK(tail.find("NEEDS OPERATOR") == std::string::npos);
-  CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
+  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 
@@ -208,7 +208,7 @@ TEST_CASE("breaks: C5, and only libvirt there notices: refused once, its agent e
         std::string::npos);
   CHECK(tail.find("nemuri resumes it, attempt 2 of 5") != std::string::npos);
   CHECK(tail.find("nemuri resumes it, attempt 3 of 5") == std::string::npos);
-  CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
+  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
 }
 
 TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back, it is resumed") {
@@ -219,7 +219,7 @@ TEST_CASE("breaks: C5, and the agent is dead: a person is told; once it is back,
                                    "200s");
   INFO(tail);
   CHECK(tail.find("source is broken; NEEDS OPERATOR: nemuri recover it") != std::string::npos);
-  CHECK(tail.find("vm it stranded -> resting") != std::string::npos);
+  CHECK(tail.find("vm it stranded -> running") != std::string::npos);
 }
 
 // It switches at 10.2 s, and would run on its target from 12.2 s on.
@@ -251,7 +251,7 @@ TEST_CASE("breaks: an answer is lost: looks find out whether anything was begun"
 TEST_CASE("breaks: the controller is killed in a migration: the next one finds where the VM is") {
   const std::string tail = tail_of("postcopy", "{kind: controller_killed, at: 15s, until: 20s}");
   INFO(tail);
-  CHECK(tail.rfind("vm it unknown -> resting") != std::string::npos);
+  CHECK(tail.rfind("vm it unknown -> running") != std::string::npos);
   CHECK(tail.find("BROKEN") == std::string::npos);
 }
 

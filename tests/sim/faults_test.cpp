@@ -63,7 +63,7 @@ TEST_CASE("faults: figures of 0, or frozen: not believed, so their host is silen
   INFO(zero);
   CHECK(has(zero, "22.008 host srv awake -> unreachable: its samples are ignored: all figures"));
   CHECK(has(zero, "40.008 host srv unreachable -> awake"));
-  CHECK_FALSE(has(zero, "vm busy resting -> asking"));
+  CHECK_FALSE(has(zero, "vm busy running -> pending"));
   const std::string frozen =
       tail_with("  - {kind: samples_frozen, host: srv, at: 20s, until: 40s}");
   INFO(frozen);
@@ -89,7 +89,7 @@ TEST_CASE("faults: a guest ends while the link is away for a moment: heard once 
       "  - {kind: link_lost, host: srv, at: 20s, until: 23s}\n"
       "  - {kind: guest_off, host: srv, at: 21s}");
   INFO(tail);
-  CHECK(has(tail, "23.005 vm busy resting -> gone"));
+  CHECK(has(tail, "23.005 vm busy running -> gone"));
 }
 
 TEST_CASE("faults: whose they can be, and which have a size") {

@@ -10,7 +10,7 @@
 
 namespace tests {
 
-/// Formats a line of the tail (JSON) as "12.300 vm vm0 resting -> waiting: ...".
+/// Formats a line of the tail (JSON) as "12.300 vm vm0 running -> waiting: ...".
 inline std::string plain_text(const std::string& tail_line) {
   const actors::Json line = actors::Json::parse(tail_line);
   const auto text = [&](const char* key) { return line[key].get<std::string>(); };

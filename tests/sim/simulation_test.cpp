@@ -173,7 +173,7 @@ TEST_CASE_FIXTURE(
     Bare,
     "journal: what waits for Redis is bounded in bytes; then the state stands for all of it") {
   const auto entries_after = [&](int turns) {
-    controller.blind("gone");
+    controller.not_leading("gone");
     for (int i = 0; i < turns; ++i) {
       controller.stats({.host = {"wh"},
                         .first = {std::string(1 << 20, 'x')},

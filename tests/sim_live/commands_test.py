@@ -24,7 +24,7 @@ class Commands(WithSimulation):
         first = self.tail().wait(LIMIT, actor="vm", to="moving")["name"]
         status = self.typed("status").stdout
         self.assertRegex(status, r"\nhot .* 2\.0/4\.0 +2 .*\nfull .* 2\.0/2\.0 +2 ")
-        self.assertRegex(status, r"\n(mail|web) +hot +resting .* full +room on full; other VMs must leave")
+        self.assertRegex(status, r"\n(mail|web) +hot +running .* full +room on full; other VMs must leave")
         self.assertRegex(self.typed("pool", "pause", "--wait").stdout,
                          f"(?s)the migration of {first} from full to hot.*no migration runs\n$")
         self.assertRegex(self.typed("host", "list").stdout, r"^HOST .*\nhot .* 3\.0/4\.0 .*\nfull .* 1\.0/2\.0 .*\n$")
@@ -33,13 +33,13 @@ class Commands(WithSimulation):
 
     def test_migrate_says_that_it_waits_for_a_host_that_sleeps(self):
         self.start("--simulate", SLEEPERS, "--state-dir", self.state)
-        self.tail().wait(LIMIT, actor="vm", name="idle", to="resting")
+        self.tail().wait(LIMIT, actor="vm", name="idle", to="running")
         self.assertRegex(self.typed("migrate", "idle", "h3").stdout, "(?s)you typed.*waits until h3 is awake.*migrated to h3")
         self.end()
 
     def test_the_exported_socket_serves_all_commands(self):
         self.start("--simulate", NO_ROOM, "--state-dir", self.state)
-        self.tail().wait(LIMIT, actor="vm", to="resting")
+        self.tail().wait(LIMIT, actor="vm", to="running")
         for words in (["doctor"], ["wake", "hot"]):
             done = self.typed(*words)
             self.assertEqual(done.returncode, 2)

@@ -82,7 +82,7 @@ class Live(WithSimulation):
 
     def test_a_maintenance_names_the_pause_that_it_waits_for_and_fails_if_it_is_ended(self):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
-        host = self.tail().wait(LIMIT, actor="vm", to="resting")["host"]
+        host = self.tail().wait(LIMIT, actor="vm", to="running")["host"]
         here = ["--socket", os.path.join(self.state, "nemuri.sock")]
         subprocess.run([NEMURI, "pool", "pause", *here], check=True, capture_output=True)
         self.assertIn("the pool is paused", next(self.ask({"op": "migrate", "name": "mail"}))["error"])
@@ -97,7 +97,7 @@ class Live(WithSimulation):
     def test_the_maintenance_of_several_hosts_begins_before_a_vm_moves(self):
         self.start("--simulate", self.long_day(), "--state-dir", self.state)
         tail = self.tail()
-        host = tail.wait(LIMIT, actor="vm", to="resting")["host"]
+        host = tail.wait(LIMIT, actor="vm", to="running")["host"]
         status = next(self.ask({"op": "status"}))
         hosts = [host] + [other["name"] for other in status["hosts"] if other["name"] != host]
         next(self.ask({"op": "maintenance", "hosts": hosts}))
@@ -182,7 +182,7 @@ class Live(WithSimulation):
             with open(self.state + "/redis/redis.pid") as pid:
                 os.kill(int(pid.read()), signal.SIGKILL)
             since = time.monotonic()
-            blind = tail.wait(LIMIT, after=leads, actor="pool", to="blind")
+            blind = tail.wait(LIMIT, after=leads, actor="pool", to="not_leading")
             took.append(time.monotonic() - since)
             leads = tail.wait(LIMIT, after=blind, actor="pool", to="leading")
         print(f"{KILLS} kills, noticed after {max(took) * 1000:.0f} ms at most", flush=True)

@@ -57,10 +57,10 @@ class Web(RunningPool):
             return browser.run("""addLine(arguments[0]);
                 return [...document.querySelectorAll('#lines li:first-child summary span')].map(one => one.textContent)""", line)
 
-        row_after("vm", "resting", "waiting", "h1 is overloaded")
+        row_after("vm", "running", "waiting", "h1 is overloaded")
         self.assertEqual(row_after("vm", "waiting", "moving", "starts"), ["vm a", "moving from h1", "h1 is overloaded"])
         self.assertEqual(row_after("migration", "resumed", "stranded", "NEEDS OPERATOR"), ["vm a", "stranded, from h1", "NEEDS OPERATOR"])
-        self.assertEqual(row_after("vm", "stranded", "resting", "it failed"), ["vm a", "stayed on h1", "it failed"])
+        self.assertEqual(row_after("vm", "stranded", "running", "it failed"), ["vm a", "stayed on h1", "it failed"])
 
     def test_only_this_machine_is_answered_and_nothing_can_be_changed(self):
         self.assertEqual(self.ask("/", Host="evil.example").status, 403)

@@ -39,7 +39,7 @@ std::string clock_text(const Json& line) {
 /// progress. Green: complete or awake.
 const char* colour_of(const Json& line) {
   const std::string to = text(line, "to");
-  for (const char* bad : {"faulty", "unreachable", "stranded", "lost", "blind", "failed"})
+  for (const char* bad : {"faulty", "unreachable", "stranded", "lost", "not_leading", "failed"})
     if (to == bad) return "\x1b[33m";
   for (const char* asleep : {"asleep", "suspending"})
     if (to == asleep) return "\x1b[34m";

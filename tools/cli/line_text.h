@@ -12,7 +12,7 @@ namespace tools::cli {
 std::string shown_name(const actors::Json& entry);
 
 /// Formats a line of the tail for a terminal, for example:
-/// "14:03:07.412  vm web1           resting -> waiting        h1 is overloaded: ..."
+/// "14:03:07.412  vm web1           running -> waiting        h1 is overloaded: ..."
 std::string to_terminal(const actors::Json& line, bool colour);
 
 /// True if the line is about this VM (name or UUID) and this host. An empty argument matches all.

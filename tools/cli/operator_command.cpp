@@ -45,7 +45,7 @@ Left left_on(const Json& status, const std::vector<std::string>& hosts) {
     if (std::ranges::count(hosts, vm.value("host", "")) == 0) continue;
     std::string why = vm.value("state", "");
     if (vm.contains("waits")) why += ": " + vm["waits"].value("why", "");
-    if (why == "resting") why += "; if it stays, see nemuri explain " + vm.value("host", "");
+    if (why == "running") why += "; if it stays, see nemuri explain " + vm.value("host", "");
     out.push_back(fmt::format("{} on {} ({})", shown_name(vm), vm.value("host", ""), why));
   }
   for (const Json& host : status["hosts"]) {

@@ -24,7 +24,7 @@ reactor::Result<Json> ask_for_pause(const PauseOptions& options, bool on) {
   const std::string socket = command_socket(options.socket);
   for (int second = 0; second < kSecondsToWait; ++second) {
     const auto status = ask(socket, {{"op", "status"}, {"hosts", Json::array()}});
-    if (!status.ok() || status.value().value("state", "") != "blind") break;
+    if (!status.ok() || status.value().value("state", "") != "not_leading") break;
     if (second == 2)
       fmt::print(stderr, "waiting up to {} s for the controller: {}\n", kSecondsToWait,
                  status.value().value("why", ""));
@@ -45,9 +45,10 @@ void say_paused(const Json& answer) {
              length);
 }
 
-/// Lists the migrations that are not over, one a line. A blind controller cannot know them.
+/// Lists the migrations that are not over, one a line. A controller that does not lead cannot know
+/// them.
 std::string open_migrations(const Json& status) {
-  if (status.value("state", "") == "blind")
+  if (status.value("state", "") == "not_leading")
     return "  the controller, which cannot see the pool: " + status.value("why", "") + "\n";
   std::string out;
   for (const Json& one : status.value("migrations", Json::array()))

@@ -63,7 +63,7 @@ int follow(const char* command, const VmOptions& options, Json request, Ended en
 std::optional<int> has_moved(const Json& line, const Json& answer) {
   const std::string state = line.value("actor", "") == "vm" ? line.value("to", "") : "";
   if (state == "gone") return kFailed;
-  if (state != "resting" && state != "unmanaged") return std::nullopt;
+  if (state != "running" && state != "unmanaged") return std::nullopt;
   return line.value("host", "") == answer.value("to", "") ? 0 : kFailed;
 }
 

@@ -35,10 +35,10 @@ DryRun::DryRun(reactor::Loop& loop, const drivers::DriverSettings& settings,
   timer_.start(std::chrono::seconds{1}, std::chrono::seconds{1});
 }
 
-// While the controller is blind, the loads are old. That time does not count.
+// While the controller does not lead, the loads are old. That time does not count.
 void DryRun::second() {
   const actors::Reconciler& reconciler = controller_.reconciler();
-  if (reconciler.blind()) return;
+  if (!reconciler.leads()) return;
   if (!reconciler.pool().settings.dry_run) return end();
   if (!shadow_) begin();
   shadow_->second(loop_.now(), reconciler.pool());

@@ -124,15 +124,15 @@ reactor::Result<reactor::Unit> Node::admit_hosts(drivers::redis::Missing missing
 // A failover takes seconds. After a minute, probably no controller can act, and nobody else would
 // wake a host. A host that was just going down needs the second round. Our own Redis is exempt,
 // because we start it again ourselves.
-void Node::wake_all_if_blind(actors::ports::HostWake& wake) {
+void Node::wake_all_if_redis_is_gone(actors::ports::HostWake& wake) {
   constexpr std::array<reactor::Duration, 2> kRounds{1min, 3min};
-  const reactor::Duration blind = loop_.now() - peers_.confirmed_at();
+  const reactor::Duration outage = loop_.now() - peers_.confirmed_at();
   if (peers_.fault().empty()) wakes_ = 0;
   if (peers_.fault().empty() || parts_.own_redis != nullptr || config_.settings.dry_run) return;
-  if (wakes_ < kRounds.size() && blind >= kRounds.at(wakes_)) wake_all(wake, blind);
+  if (wakes_ < kRounds.size() && outage >= kRounds.at(wakes_)) wake_all(wake, outage);
 }
 
-void Node::wake_all(actors::ports::HostWake& wake, reactor::Duration blind) {
+void Node::wake_all(actors::ports::HostWake& wake, reactor::Duration outage) {
   ++wakes_;
   std::int64_t hosts = 0;
   for (const actors::HostConfig& host : config_.settings.hosts) {
@@ -143,7 +143,7 @@ void Node::wake_all(actors::ports::HostWake& wake, reactor::Duration blind) {
         if (!sent.ok()) drivers::log::warn("cannot wake {}: {}", name, sent.error().detail);
       });
   }
-  say("blind", "blind", {actors::ReasonCode::wakes_all, {blind.count(), hosts}});
+  say("not_leading", "not_leading", {actors::ReasonCode::wakes_all, {outage.count(), hosts}});
 }
 
 }  // namespace tools::daemon

@@ -59,11 +59,11 @@ class Node {
   /// Gives the hosts of config() access. Errors: refused, malformed.
   reactor::Result<reactor::Unit> admit_hosts(drivers::redis::Missing missing);
   /// Call this in each tick.
-  void wake_all_if_blind(actors::ports::HostWake& wake);
+  void wake_all_if_redis_is_gone(actors::ports::HostWake& wake);
 
  private:
   void report(const std::vector<drivers::redis::Damage>& damage);
-  void wake_all(actors::ports::HostWake& wake, reactor::Duration blind);
+  void wake_all(actors::ports::HostWake& wake, reactor::Duration outage);
 
   reactor::Loop& loop_;
   drivers::config::Loaded config_;

@@ -99,8 +99,8 @@ Requests::Answer Requests::answer(const Request& request, bool may_act) {
       std::pair{"place", &Requests::place},          std::pair{"create", &Requests::place}};
   for (const auto& [op, act] : acts) {
     if (request.op != op) continue;
-    if (reconciler.blind())
-      return Error{Errc::refused, "nemuri cannot act now: " + *reconciler.why_blind()};
+    if (!reconciler.leads())
+      return Error{Errc::refused, "nemuri cannot act now: " + *reconciler.why_not_leading()};
     return (this->*act)(request);
   }
   return Error{Errc::refused, "there is no op " + actors::in_quotes(request.op)};
@@ -230,7 +230,7 @@ Requests::Answer Requests::start(const Request& request) {
 }
 
 Requests::Answer Requests::pause(const Request& request) {
-  if (const auto& why = controller_.reconciler().why_blind())
+  if (const auto& why = controller_.reconciler().why_not_leading())
     return Error{Errc::refused,
                  "nemuri cannot save this now: " + *why +
                      ". Try again when this controller leads, or ask the one that does"};

@@ -113,7 +113,7 @@ Result<Unit> serve(reactor::Loop& loop, const Job& job, const Holder& holder, Se
   leave_note(job);
   actors::ports::Relay relay;
   const auto hosts = job.make_hosts(loop, job.config, proxy.value().get(), relay);
-  loop.on_tick([&] { node.wake_all_if_blind(hosts->wake()); });
+  loop.on_tick([&] { node.wake_all_if_redis_is_gone(hosts->wake()); });
   const auto may_lead = Standby::wait(loop, node, job.options.config);
   if (!may_lead.ok()) return end_run(loop, server, may_lead.error());
   if (!may_lead.value()) return end_run(loop, server, Unit{});

@@ -121,12 +121,12 @@ std::string Running::answer(const std::string& request, bool may_act) {
   return answer ? *answer : requests_.answer(request, may_act);
 }
 
-// Redis confirms writes in their order, so an empty one confirms all before it. A blind controller
-// has refused every command that it would have to save.
+// Redis confirms writes in their order, so an empty one confirms all before it. A controller that
+// does not lead has refused every command that it would have to save.
 void Running::confirm(std::string answer, std::function<void(const std::string&)> send) {
   constexpr const char* kUnconfirmed =
       R"({"type":"error","error":"Redis has not confirmed this command, so it may be forgotten; check with nemuri status"})";
-  if (!requests_.take_changed() || controller_.reconciler().blind())
+  if (!requests_.take_changed() || !controller_.reconciler().leads())
     return loop_.post([=] { send(answer); });
   stream_.commit({}, [=](const auto& saved) { send(saved.ok() ? answer : kUnconfirmed); });
 }
@@ -142,7 +142,7 @@ Peers::Hosts Running::hosts_to_keep_off() const {
 
 void Running::watch_standby() {
   constexpr reactor::Duration kEvery{2'000};
-  if (controller_.reconciler().blind() || loop_.now() - standby_watched_at_ < kEvery) return;
+  if (!controller_.reconciler().leads() || loop_.now() - standby_watched_at_ < kEvery) return;
   standby_watched_at_ = loop_.now();
   const auto lacks = node_.peers().what_lacks();
   if (lacks && std::exchange(standby_lacks_, *lacks) != *lacks)

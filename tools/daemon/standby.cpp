@@ -23,16 +23,17 @@ reactor::Result<bool> Standby::wait(reactor::Loop& loop, Node& node,
   return *standby.outcome_;
 }
 
-// If our own Redis has a fault, no other controller can lead, and a blind leader shows more.
+// If our own Redis has a fault, no other controller can lead, and the role of the leader shows
+// more.
 void Standby::look() {
   Peers& peers = node_.peers();
-  const bool blind = !peers.fault().empty();
+  const bool has_fault = !peers.fault().empty();
   if (peers.take_new_hosts()) reload();
-  if (peers.may_lead() || (blind && node_.parts().own_redis != nullptr)) return end(true);
-  if (!blind && peers.other_leader().empty()) return;
-  const std::string before = std::exchange(state_, blind ? "blind" : "standby");
+  if (peers.may_lead() || (has_fault && node_.parts().own_redis != nullptr)) return end(true);
+  if (!has_fault && peers.other_leader().empty()) return;
+  const std::string before = std::exchange(state_, has_fault ? "not_leading" : "standby");
   if (before.empty()) open();
-  if (before != state_) node_.say(before.empty() ? "blind" : before, state_, why());
+  if (before != state_) node_.say(before.empty() ? "not_leading" : before, state_, why());
 }
 
 void Standby::open() {
@@ -62,7 +63,7 @@ void Standby::reload() {
 actors::Reason Standby::why() const {
   const Peers& peers = node_.peers();
   if (!peers.fault().empty())
-    return {.code = actors::ReasonCode::blind_pool, .detail = peers.fault()};
+    return {.code = actors::ReasonCode::pool_not_leading, .detail = peers.fault()};
   const std::string leader = peers.other_leader();
   return {.code = actors::ReasonCode::standing_by, .about = leader.empty() ? "nobody" : leader};
 }

@@ -33,7 +33,7 @@ class Standby final : public NodeRole {
   Node& node_;
   const std::string& config_file_;
   std::optional<drivers::web::HttpServer> web_;
-  std::string state_;  ///< "standby" or "blind"; empty: it has not had to wait yet
+  std::string state_;  ///< "standby" or "not_leading"; empty: it has not had to wait yet
   std::optional<reactor::Result<bool>> outcome_;
 };
 

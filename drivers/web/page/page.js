@@ -197,7 +197,7 @@ function addPoint(at, [now, all]) {
 
 // ---- the tail
 
-const ON_THE_WAY = ["asking", "waiting", "moving", "stranded"]; // states of a VM
+const ON_THE_WAY = ["pending", "waiting", "moving", "stranded"]; // states of a VM
 const USUAL_STEPS = ["moving", "copying", "switched", "resumed", "complete"];
 const journeys = new Map(); // the migrations that are not over, by the UUID of their VM
 const changeOf = (line) => (line.from === line.to ? line.to : `${line.from} → ${line.to}`).replaceAll("_", " ");
@@ -239,13 +239,13 @@ function journeyOf(line) {
 function stateOf(journey, line) {
   if (line.actor === "vm" && line.to === "gone") return `gone from ${journey.source}`;
   if (journey.over) return line.host === journey.source ? `stayed on ${journey.source}` : `moved ${journey.source} → ${line.host}`;
-  if (line.to === "asking" || line.to === "waiting") return `waits to leave ${journey.source}`;
+  if (line.to === "pending" || line.to === "waiting") return `waits to leave ${journey.source}`;
   return USUAL_STEPS.includes(line.to) ? `moving from ${journey.source}` : `${line.to}, from ${journey.source}`;
 }
 
 // While all goes well, the row says why the VM moves. Otherwise it shows the latest line.
 function journeyRow(journey, line) {
-  const changes = line.from !== line.to, arrived = journey.over && line.to === "resting" && line.host !== journey.source;
+  const changes = line.from !== line.to, arrived = journey.over && line.to === "running" && line.host !== journey.source;
   if (changes && line.to === "waiting") journey.motive = line.text;
   const usual = changes && (USUAL_STEPS.includes(line.to) || arrived);
   writeColumns(journey.row.firstChild, line, `vm ${asName(line.name)}`, stateOf(journey, line), (usual && journey.motive) || line.text);

@@ -25,7 +25,7 @@ def calm(pool, rounds, operator):
 
 
 def is_at_rest(status):
-    return all(vm["state"] == "resting" for vm in status["vms"]) and all(
+    return all(vm["state"] == "running" for vm in status["vms"]) and all(
         host["state"] == ("awake" if host["vms"] or host["name"] == "h1" else "asleep") for host in status["hosts"])
 
 

@@ -123,7 +123,7 @@ class Losses(unittest.TestCase):
                          "libvirtd-killed h2")
 
     def test_its_host_crashes_while_it_is_at_rest(self):
-        stopped = line(130, "vm", "vm0", "resting", "gone", "stopped", "h2", host="h2")
+        stopped = line(130, "vm", "vm0", "running", "gone", "stopped", "h2", host="h2")
         crash = "host-crashed", "h2", 125, 129
         self.assertEqual(self.explained(crash, said=[complete(120)], loss=stopped), "host-crashed h2")
         for fault in (("host-crashed", "h1", 125, 129), ("host-crashed", "h2", 110, 119),

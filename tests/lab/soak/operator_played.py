@@ -49,7 +49,7 @@ class Operator:
         elif line["to"] == "gone" and line["reason"]["code"] == "lost":
             say(f"  NOT COUNTED, as somebody ended it, or it is counted already: {line}")
             self.show_what_led_to(line)
-        if line["to"] == "resting":  # "moving" may only mean that a new controller found its remains
+        if line["to"] == "running":  # "moving" may only mean that a new controller found its remains
             self.ran_at[vm] = seconds(line)
 
     def heed_migration(self, line):

@@ -120,7 +120,7 @@ void Executor::next() {
     ++case_;
   if (case_ == cases.size()) return end();
   const Case& one = cases[case_];
-  if (tools_.controller.reconciler().blind())
+  if (!tools_.controller.reconciler().leads())
     return end("The controller has stopped leading the pool. Try again when it leads.");
   take(one, one.verdict.steps[step_], [this](const Outcome& outcome) { step_ended(outcome); });
 }

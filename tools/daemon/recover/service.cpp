@@ -77,7 +77,7 @@ Service::Service(reactor::Scheduler& loop, actors::Controller& controller, actor
     : definitions_(std::move(folder)), tools_{loop, controller, ports, definitions_} {}
 
 void Service::tick(reactor::Duration wall) {
-  if (!tools_.controller.reconciler().blind()) keeper_.tick(tools_.loop.now(), wall, tools_.pool());
+  if (tools_.controller.reconciler().leads()) keeper_.tick(tools_.loop.now(), wall, tools_.pool());
 }
 
 Json Service::unrecovered() const {
@@ -110,7 +110,7 @@ std::optional<std::string> Service::answer(const std::string& text) {
 }
 
 reactor::Result<Json> Service::begin(const Request& request) {
-  if (const auto& why = tools_.controller.reconciler().why_blind())
+  if (const auto& why = tools_.controller.reconciler().why_not_leading())
     return Error{Errc::refused, "nemuri cannot act now: " + *why};
   const auto question =
       question_about(tools_, request.name.value_or(""), request.wishes.value_or(Wishes{}));

@@ -150,7 +150,7 @@ void take(Reconciler& reconciler, const std::string& bytes, std::int64_t seq) {
 
 bool at_work(const Reconciler& reconciler) {
   constexpr std::ptrdiff_t kAll = std::ptrdiff_t{kHosts} * kVms;
-  return std::ssize(reconciler.pool().in_state(VmState::resting)) == kAll &&
+  return std::ssize(reconciler.pool().in_state(VmState::running)) == kAll &&
          std::ranges::all_of(reconciler.pool().hosts, [](const auto& host) {
            return host.second.actor.state() == HostState::awake;
          });

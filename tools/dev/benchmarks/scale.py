@@ -82,7 +82,7 @@ def run(nemuri, hosts):
                 result = observe(hosts, process.pid, folder, log)
                 tail = subprocess.run(["timeout", "3", nemuri, "tail", "--since", f"{SECONDS}s", "--state-dir", f"{folder}/state"],
                                       capture_output=True, text=True, check=False).stdout
-                return {**result, "blind": tail.count("-> blind"), "unreachable": tail.count("-> unreachable")}
+                return {**result, "not_leading": tail.count("-> not_leading"), "unreachable": tail.count("-> unreachable")}
             finally:
                 for _ in range(2):  # the second signal does not wait for migrations
                     process.terminate()

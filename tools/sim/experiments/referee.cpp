@@ -123,7 +123,7 @@ void Referee::check_migrate(const MigrateCall& call) {
   const std::size_t vm = *models_.world().find(call.vm);
   const bool others = models_.hands().moves(vm);
   if (models_.migrator().migrating(vm) && !others) broke("a VM in two migrations", call.vm.text());
-  if (models_.store().gone()) broke("a migration while blind", call.vm.text());
+  if (models_.store().gone()) broke("a migration while not leading", call.vm.text());
   const auto ended = ended_.find(vm);
   const auto hold = std::min(settings_.hold_default, settings_.hold_warehouse);
   if (ended != ended_.end() && loop_.now() - ended->second < hold)
@@ -167,7 +167,7 @@ void Referee::check_agent_command(const HostId& host, const actors::ports::Agent
   ++suspends_;
   const std::size_t here = *models_.world().find(host);
   if (in_use(here) && !just_begun(here)) broke("told to sleep while in use", host.text);
-  if (models_.store().gone()) broke("told to sleep while blind", host.text);
+  if (models_.store().gone()) broke("told to sleep while not leading", host.text);
 }
 
 // Checks rules 1 and 2 of design.md §8 on the simulated world.

@@ -24,7 +24,7 @@ class Look {
 
   std::vector<std::string> run() {
     if (!reconciler_.pool().consistent()) wrong("inconsistent", "the pool");
-    if (reconciler_.blind()) wrong("blind", *reconciler_.why_blind());
+    if (!reconciler_.leads()) wrong("not_leading", *reconciler_.why_not_leading());
     if (reconciler_.why_held()) wrong("held", to_text(*reconciler_.why_held()));
     for (const auto& [id, migration] : reconciler_.pool().migrations)
       wrong("a migration " + std::string{name_of(migration.phase())}, migration.plan().vm.text());
@@ -123,8 +123,10 @@ class Look {
     if (left && physical.lost && pool.settings.migration.on_lost == actors::OnLost::restart)
       wrong("lost, and not started anew", move.name);
   }
-  /// A VM that no host has room for stays in `asking`. This is normal, too.
-  static bool rests(VmState state) { return state == VmState::resting || state == VmState::asking; }
+  /// A VM that no host has room for stays in `pending`. This is normal, too.
+  static bool rests(VmState state) {
+    return state == VmState::running || state == VmState::pending;
+  }
 
   std::string states_of(std::size_t vm) const {
     std::string out;
@@ -187,7 +189,7 @@ class Look {
     const std::int64_t out = host.admission.tickets_out(), waiting = host.admission.waiting();
     if (out > coming(host, VmState::waiting) + coming(host, VmState::moving))
       wrong("a ticket nobody holds", name);
-    if (waiting > coming(host, VmState::asking)) wrong("a request of nobody", name);
+    if (waiting > coming(host, VmState::pending)) wrong("a request of nobody", name);
     if (waiting > 0 && out == 0) wrong("a queue behind nobody", name);
   }
 

@@ -49,7 +49,7 @@ bool Planner::is_time_to_consolidate(const ClusterView& cluster) const {
     return pool.vms.at(vm).actor.motive() == Motive::drain;
   };
   return reviews_ % 3 == 0 &&
-         std::ranges::none_of(pool.in_state(actors::VmState::asking), drains) &&
+         std::ranges::none_of(pool.in_state(actors::VmState::pending), drains) &&
          std::ranges::none_of(pool.waiting(), drains);
 }
 
